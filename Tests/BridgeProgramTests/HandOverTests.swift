@@ -16,16 +16,16 @@ import WireFormat
 @testable import ClusterTransport
 @testable import Configuration
 
-/// What Totem proxies of one process send to each other: nodes 1 and 2 have a proxy, node 3 is another host.
+/// Packets between the Totem proxies of one process: nodes 1 and 2 have a proxy, and node 3 is another host.
 @Suite(.timeLimit(.minutes(1))) struct HandOverTests {
-    /// The sockets of a bridge in an event loop, as `BridgeProcess` runs them, with a proxy that does what a test says in place of engines.
+    /// A bridge's sockets in an event loop, as in `BridgeProcess`, with a scripted proxy in place of the engines.
     struct Proxies: LoopParticipant, ~Copyable {
         let sockets: BridgeSockets
-        /// What came, with the proxy that it came to, or `all`.
+        /// The packets received, each with the proxy that received it, or `all`.
         var heard: [String] = []
-        /// The most that was handed over in one turn of the loop.
+        /// The largest number of packets passed in memory in one iteration of the loop.
         var mostInTurn = 0
-        /// Ends the loop, once nothing waits to be handed over.
+        /// Ends the loop, once no packet is waiting to be passed in memory.
         var isDone: ([String]) -> Bool
         var answer: (String) -> Void
 
@@ -154,7 +154,8 @@ import WireFormat
         batch.flush(through: host)
     }
 
-    /// Runs the loop until `isDone`; returns what was heard, and the most that was handed over in one turn.
+    /// Runs the loop until `isDone`. Returns the packets received, and the largest number passed in memory in one
+    /// iteration.
     private func run(
         until isDone: @escaping ([String]) -> Bool,
         _ answer: @escaping (String) -> Void = { _ in }
@@ -164,8 +165,8 @@ import WireFormat
         return (proxies.heard, proxies.mostInTurn)
     }
 
-    /// Node 3 has sent a message to both proxies, and then the token to the first, which passes it on at once. The second copy arrives
-    /// late, when the loop has found nothing at its socket.
+    /// Node 3 sends a message to both proxies, then the token to the first, which forwards it immediately. The second
+    /// copy arrives late, after the loop has found its socket empty.
     @Test func aTokenComesAfterTheMessagesThatWait() throws {
         hostSends(Array("message".utf8), to: 1)
         hostSends(token, to: 1)
@@ -176,8 +177,8 @@ import WireFormat
         #expect(heard == ["1 message", "1 token", "2 message", "2 token"])
     }
 
-    /// The first proxy has sent a message to all and the token to node 3, which is so fast that the token is back before the message was
-    /// handed over.
+    /// The first proxy multicasts a message and sends the token to node 3, which returns the token before the message
+    /// has been passed to the other proxy.
     @Test func aTokenFromOutsideDoesNotOvertakeWhatProxiesSent() throws {
         send("message", from: 1, to: .members)
         hostSends(token, to: 2)
@@ -186,7 +187,7 @@ import WireFormat
         #expect(sockets.counters.handedOver == 2)
     }
 
-    /// Two proxies pass the token to each other without end. The loop still reads what another host sends.
+    /// Two proxies pass the token back and forth forever. The loop must still read packets from another host.
     @Test func proxiesAloneDoNotKeepTheLoopFromItsSockets() throws {
         send(token, from: 1, to: .node(2))
         var passes = 0
@@ -202,12 +203,13 @@ import WireFormat
         #expect(try #require(passesAtMessage) <= 100 + HandOver.turn)
     }
 
-    /// What is on its way to a proxy that is closed is lost, as at a closed socket. From then on its address is another host's.
+    /// Packets in flight to a closed proxy are lost, as with a closed socket. Its address then counts as another
+    /// host's.
     @Test func aClosedProxyIsAnotherHost() throws {
         send("lost", from: 1, to: .node(2))
         sockets.close(2, on: .totem)
         let address = Endpoint(site.address(102), site.totemPort)
-        // A program that another test starts in this moment has a copy of the closed socket until it runs.
+        // A process that another test forks at this moment holds a copy of the closed socket until it calls exec.
         var bound: DatagramSocket?
         for _ in 0..<1000 where bound == nil {
             do { bound = try DatagramSocket(bindingTo: address, role: .node) } catch { usleep(5000) }
@@ -225,7 +227,8 @@ import WireFormat
         #expect(sockets.counters.sendFailures == 3)
     }
 
-    /// With udp a message is on the wire once, and every other proxy has it once, although the loopback interface brings it back.
+    /// With udp, a message goes on the wire once and reaches every other proxy once, although the loopback interface
+    /// returns a copy.
     @Test func aMulticastIsSentOnce() throws {
         let test = try HandOverTests(transport: "udp")
         let group = try #require(test.settings.corosyncConf.multicast)
@@ -241,9 +244,9 @@ import WireFormat
         #expect(LoopbackDatagrams.receive(hearer) == ["\(test.site.address(101)):\(test.site.totemPort) message"])
     }
 
-    /// A recording has what was handed over, once, as if it had been on the wire.
+    /// A packet that was passed in memory appears once in the capture, as if it had been on the wire.
     @Test func recordingsAreWhole() throws {
-        // It is complete when its recorder has gone.
+        // The capture is complete once its recorder has been released.
         let (folder, site) = try {
             let test = try HandOverTests()
             test.send("message", from: 1, to: .members)

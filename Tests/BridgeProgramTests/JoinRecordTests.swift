@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    /// The host's clock begins anew with it, and the file outlives it.
+    /// The host's clock restarts at boot, but the file survives the reboot.
     @Test func aJoinOfAnEarlierStartOfTheHostIsNone() throws {
         try withState { state in
             state.store(join)

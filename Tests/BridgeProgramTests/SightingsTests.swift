@@ -11,7 +11,7 @@ import WireFormat
 
 @testable import BridgeProgram
 
-/// What the network tells of nodes that are kept out.
+/// Diagnoses, from network traffic, of nodes that cannot join.
 @Suite struct SightingsTests {
     private let settings: BridgeSettings
     private var sightings: Sightings
@@ -78,7 +78,7 @@ import WireFormat
         }
     }
 
-    /// The ids of cluster.conf without `nodeid` go by the order of joining.
+    /// Without `nodeid` in cluster.conf, ids are assigned in join order.
     @Test mutating func anIDThatBelongsToAnotherAddressIsTold() throws {
         try take(Self.hello(from: 1), from: "10.0.0.3", on: .legacy)
         #expect(fault(3, .legacy)?.hasPrefix("10.0.0.3 (node3) is node 1 in the running cluster, and node 3 in ") == true)
@@ -137,7 +137,7 @@ import WireFormat
         #expect(fault(2, .totem) == nil)
     }
 
-    /// Node 2 is well.
+    /// Node 2 is healthy.
     @Test func theAlarmNamesTheNodeThatIsWrong() {
         let alarm = BridgeAlarm.doubleIdentity(node: 2, holder: "10.0.1.3:43858 on the totem side")
         #expect(
@@ -148,7 +148,7 @@ import WireFormat
         #expect(both == "node2 (2) is a native member of both sides: stop cman or corosync on that node")
     }
 
-    /// Its firewall lets out what it asks, and nothing in.
+    /// The node's firewall passes its outgoing requests, but drops all incoming packets.
     @Test mutating func aNodeThatAsksAndDoesNotAnswerIsTold() throws {
         for _ in 0..<10 {
             try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
@@ -165,7 +165,7 @@ import WireFormat
         #expect(fault(3, .totem) == nil)
     }
 
-    /// With multicast the bridge hears every JOIN, and few tokens.
+    /// With multicast, the bridge receives every JOIN but few tokens.
     @Test mutating func joinsOfAMemberAreNoFault() throws {
         try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
         sightings.forgetJoins { $0 == 3 }
@@ -194,7 +194,7 @@ import WireFormat
         #expect(goesOn == [false, false, false, true, false])
     }
 
-    /// A master whose transition never ends lets nobody in (docs/protocol/cman-membership.md#b6).
+    /// A master whose transition never ends admits no nodes (docs/protocol/cman-membership.md#b6).
     @Test func proxiesThatAskInVainAreTold() {
         var history = MembershipHistory()
         let start = Instant.zero + .seconds(100)
@@ -215,7 +215,7 @@ import WireFormat
         }
         #expect(history.isRingRestless(at: start + .seconds(3)))
         #expect(!history.isRingRestless(at: start + .seconds(70)))
-        // Whoever comes makes a new ring.
+        // Every join forms a new ring.
         history.take(.memberUp(NativeMember(id: 3), side: .totem), at: start + .seconds(4))
         #expect(!history.isRingRestless(at: start + .seconds(5)))
         for second: Int64 in 0..<3 { history.take(.memberDown(3, .died, side: .totem), at: start + .seconds(second)) }

@@ -65,7 +65,7 @@ import Testing
         UpgradeAdvice(document, circumstances)
     }
 
-    /// The network decides how many packets are refused, not how long the log gets.
+    /// The log must stay bounded however many packets are refused.
     @Test func refusedPacketsDoNotFillTheLog() {
         var log = RefusalLog()
         let start = Instant.zero + .seconds(100)
@@ -94,7 +94,7 @@ import Testing
         #expect(status.problems.first?.contains("has done nothing for 20 s") == true)
     }
 
-    /// What members claim is no reason to break.
+    /// Vote counts that members claim must not cause a crash.
     @Test func hugeVotesAreNoTrouble() {
         var status = Self.document(legacy: [1, 2, 3], totem: [])
         status.legacy.quorum = StatusDocument.Quorum(isQuorate: true, needed: .max, votes: .max, expected: .max)

@@ -4,7 +4,7 @@ import Reporting
 import TestSupport
 import Testing
 
-/// `check` says before the bridge starts whether the list of nodes can crash a kernel.
+/// `check` reports, before the bridge starts, whether the node list can crash a kernel.
 @Suite struct UnsafeSizeTests {
     /// A cluster whose names have 20 bytes, so that each node takes 49 in a view.
     private func settings(nodes count: Int, option: String = "") throws -> BridgeSettings {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BridgeProgram
 
-/// "healthy", and exit status 0, is what operators and their scripts wait for before they take the next step: it has to be safe.
+/// Operators and scripts wait for "healthy" and exit status 0 before the next step, so that verdict must be safe.
 @Suite struct UpgradeAdviceTests {
     private typealias Farewell = MembershipHistory.Farewell
 
@@ -22,7 +22,7 @@ import Testing
         #expect(late.nextStep.contains("UDP port 6809"))
     }
 
-    /// A bridge that starts amid an upgrade hears the legacy members first.
+    /// A bridge that starts in mid-upgrade detects the legacy members first.
     @Test func aNodeInARingThatIsNotSeenYetIsNotCalledDown() {
         var status = StatusTests.document(legacy: [1, 2], totem: [])
         status.nodes[2].standing = .unseen
@@ -31,7 +31,7 @@ import Testing
         #expect(advice.nextStep.hasPrefix("wait "))
     }
 
-    /// With its last legacy member the bridge loses its proxies in the ring, and with them its eyes.
+    /// When the last legacy member leaves, the bridge has no proxies left in the ring, and can no longer observe it.
     @Test func theEndOfTheUpgradeIsTold() {
         var circumstances = UpgradeCircumstances()
         circumstances.age = 4000
@@ -45,7 +45,7 @@ import Testing
         #expect(advice.problems[0].hasSuffix("whose last known members were node2, node3"))
         #expect(advice.nextStep.hasPrefix("start corosync on node1 ("))
         #expect(advice.nextStep.contains("lists all 3 nodes, the upgrade is done"))
-        // Nobody took it down: it is dead, or the bridge is cut off.
+        // The node was not shut down: either it has died or the bridge is cut off.
         circumstances.farewells[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
         #expect(
@@ -127,7 +127,7 @@ import Testing
                 "none: without node3 the legacy side would have 2 of 3 votes needed; make sure that the votes of the quorum disk"
             )
         )
-        // cluster.conf tells them.
+        // The disk's votes come from cluster.conf.
         circumstances.quorumDiskVotes = 2
         #expect(
             StatusTests.advice(status, circumstances).nextStep.hasPrefix(
@@ -154,7 +154,7 @@ import Testing
         )
     }
 
-    /// The proxies take some seconds to notice that they are cut off, or that a member has another view.
+    /// The proxies need a few seconds to detect that they are cut off, or that a member has a different view.
     @Test func legacyMembersHaveTheLastWord() {
         var circumstances = UpgradeCircumstances()
         let status = StatusTests.document(legacy: [1, 2], totem: [3])

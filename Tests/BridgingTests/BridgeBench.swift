@@ -1,11 +1,11 @@
 import Bridging
 import EngineKit
 
-/// A bridge whose sides are played by the test: reports go in, what comes out is collected.
+/// A bridge whose sides the test simulates: it feeds in reports and collects the resulting actions.
 struct BridgeBench {
     var bridge: Bridge
     var now = Instant.zero
-    /// Everything the bridge wanted since the last `take`.
+    /// The bridge's actions since the last `take`.
     private(set) var actions: [BridgeAction] = []
     /// Whether addresses are granted at once.
     var grantsAddresses = true

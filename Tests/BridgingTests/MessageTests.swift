@@ -45,7 +45,7 @@ import Testing
         bench.advance(by: .milliseconds(1))
         #expect(bench.orders(to: .legacy) == [.acknowledge(Receipt(1))])
         #expect(bench.bridge.status(at: bench.now).counters.acknowledgedEarly.legacy == 1)
-        // The next one of the same sender waits behind it, and both go out first in the next ring.
+        // The same sender's next message queues behind it, and both are sent first in the next ring.
         bench.report(.message(message(1, 0, [2], receipt: 2)), from: .legacy)
         bench.report(.operational(true), from: .totem)
         let orders = bench.orders(to: .totem)

@@ -2,7 +2,7 @@ import Bridging
 import EngineKit
 import Testing
 
-/// The promises of docs/upgrade/bridge.md#messages under random behaviour of both sides.
+/// The guarantees of docs/upgrade/bridge.md#messages under random behaviour of both sides.
 @Suite struct PromiseTests {
     @Test(arguments: 1...60) func promisesHold(seed: Int) {
         var cluster = ScriptedCluster(seed: UInt64(seed))
@@ -10,21 +10,21 @@ import Testing
         let status = cluster.bridge.status(at: cluster.now)
         #expect(cluster.violations.isEmpty, "seed \(seed)")
         for side in SideID.allCases {
-            // FIFO and no duplicate: the running numbers of each sender only go up.
+            // FIFO without duplicates: each sender's sequence numbers only increase.
             var last: [UInt32: Int] = [:]
             for message in cluster.delivered[side] {
                 let number = Int(message.payload[0]) << 8 | Int(message.payload[1])
                 #expect(number > last[message.source] ?? 0, "seed \(seed): sender \(message.source) on \(side)")
                 last[message.source] = number
-                // Exactly to its target.
+                // Delivered only to its target.
                 #expect(message.target == UInt32(message.payload[2]), "seed \(seed)")
             }
-            // Nothing is lost in silence: what came in was carried or refused.
+            // No silent loss: every message was either forwarded or refused.
             let refused = status.counters.refused[side].values.reduce(0, +)
             let counters = status.counters
             #expect(counters.carried[side] + refused + counters.withoutRecipient[side] == cluster.accepted[side], "seed \(seed), \(side)")
             #expect(status.sides[side].queues.isEmpty, "seed \(seed), \(side)")
-            // Refusals have a cause: a proxy or a node that went.
+            // Every refusal is explained by the loss of a proxy or node.
             let causes: Set<Refusal> = [.proxyLost, .senderGone, .noSuchTarget]
             #expect(Set(status.counters.refused[side].keys).isSubset(of: causes), "seed \(seed), \(side)")
         }
@@ -33,7 +33,7 @@ import Testing
         #expect(status.isConverged || status.sides.legacy.natives.isEmpty, "seed \(seed)")
     }
 
-    /// The random runs are worth something only if the interesting things happen in them.
+    /// The random runs are useful only if they reach the interesting cases.
     @Test func theRandomRunsReachTheirCases() {
         var early: UInt64 = 0
         var lost: UInt64 = 0

@@ -64,14 +64,15 @@ import Testing
         bench.report(.proxy(2, .gone(.withdrawn)), from: .totem)
         #expect(bench.take().contains(.releaseAddress(node: 2, side: .totem)))
         #expect(bench.phase(2, on: .totem) == .absent)
-        // It comes up on the second side: the bridge takes its other address and its proxy joins the first side under its name.
+        // The node comes up on the second side: the bridge acquires its other address, and its proxy joins the first
+        // side under its name.
         bench.memberUp(2, on: .totem)
         let actions = bench.take()
         #expect(actions.contains(.acquireAddress(node: 2, side: .legacy)))
         #expect(actions.contains(.order(.admit(ProxyIdentity(id: 2, name: "node2", votes: 1)), on: .legacy)))
         bench.join(2, on: .legacy)
         #expect(bench.bridge.status(at: bench.now).isConverged)
-        // And back.
+        // Rollback.
         bench.report(.memberDown(2, .left), from: .totem)
         bench.report(.proxy(2, .gone(.withdrawn)), from: .legacy)
         #expect(bench.take().contains(.releaseAddress(node: 2, side: .legacy)))
@@ -140,7 +141,7 @@ import Testing
         #expect(bench.phase(1, on: .totem) == .absent)
         #expect(bench.phase(1, on: .legacy) == .absent)
         #expect(bench.bridge.status(at: bench.now).doubleIdentities == [1])
-        // When one of them goes, the other gets its proxy.
+        // When one of the two leaves, the other gets its proxy.
         bench.report(.memberDown(1, .left), from: .legacy)
         #expect(bench.phase(1, on: .legacy) == .joining)
     }

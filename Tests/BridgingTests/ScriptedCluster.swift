@@ -1,10 +1,11 @@
 import Bridging
 import EngineKit
 
-/// Two sides that behave at random within what sides may do, a bridge between them, and a record of what happened.
+/// Two sides with random but legal behaviour, a bridge between them, and a record of the run.
 ///
-/// On the first side a native member sends its next message when the last one was acknowledged; on the second side members send in
-/// bursts and wait for nothing. Every payload is the sender's own running number, so that order, loss and repetition show.
+/// On the first side, a native member sends its next message once the last one is acknowledged. On the second side,
+/// members send in bursts without waiting. Each payload is the sender's sequence number, which reveals reordering, loss
+/// and duplicates.
 struct ScriptedCluster {
     enum Event {
         case report(SideReport, SideID)
@@ -25,7 +26,7 @@ struct ScriptedCluster {
     private(set) var natives = PerSide<Set<UInt32>>(both: [])
     private var members = PerSide<Set<UInt32>>(both: [])
     private var isOperational = PerSide<Bool>(both: true)
-    /// What each proxy was given and has not settled, in order.
+    /// Each proxy's unsettled messages, in order.
     private var underWay = PerSide<[UInt32: [(message: SideMessage, tag: SendTag)]]>(both: [:])
     private var numbers: [UInt32: UInt32] = [:]
     private var remaining: [UInt32: Int] = [:]
@@ -34,7 +35,7 @@ struct ScriptedCluster {
     private var acknowledged: Set<Receipt> = []
     var isQuiet = false
 
-    /// What arrived on a side, in order.
+    /// The messages delivered on each side, in order.
     private(set) var delivered = PerSide<[SideMessage]>(both: [])
     private(set) var accepted = PerSide<UInt64>(both: 0)
     private(set) var longestWait = Interval.zero
@@ -60,7 +61,7 @@ struct ScriptedCluster {
 
     private mutating func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &random) < percent }
 
-    /// Runs until `end` with faults, then without, until nothing is left to happen.
+    /// Runs with faults until `end`, then without faults until no events remain.
     mutating func run(faultsUntil end: Instant, until limit: Instant) {
         while now < limit {
             let next = events.indices.min { (events[$0].time, events[$0].order) < (events[$1].time, events[$1].order) }
@@ -149,7 +150,7 @@ struct ScriptedCluster {
             report(.memberDown(node, chance(50) ? .left : .died), side)
             schedule(.up(node, chance(50) ? side : side.other), in: milliseconds(500...20_000))
         case .up(let node, let side):
-            // A host waits until the bridge has given its address back.
+            // A host waits until the bridge has released its address.
             guard !members[side].contains(node), !natives.legacy.contains(node), !natives.totem.contains(node) else {
                 return schedule(.up(node, side), in: .milliseconds(100))
             }
@@ -176,7 +177,7 @@ struct ScriptedCluster {
         }
     }
 
-    /// A proxy is gone: what was under way got out all the same, or did not, and nobody will say which.
+    /// When a proxy is lost, each of its pending messages may or may not have been sent, and no report says which.
     private mutating func resolveSends(of node: UInt32, _ side: SideID) {
         for (message, _) in underWay[side].removeValue(forKey: node) ?? [] {
             if chance(50) { return }
@@ -184,7 +185,7 @@ struct ScriptedCluster {
         }
     }
 
-    /// A side that has forgotten a proxy says nothing more of it.
+    /// A side sends no further reports about a proxy that it has removed.
     private mutating func forgetReports(of node: UInt32, _ side: SideID) {
         events.removeAll { if case .report(.proxy(node, _), side) = $0.event { true } else { false } }
     }

@@ -1,7 +1,7 @@
 import Captures
 import WireFormat
 
-/// Bytes of capture files, put together number by number.
+/// Builds capture files field by field.
 struct CaptureFileBuilder {
     var byteOrder = ByteOrder.little
     var bytes: [UInt8] = []
@@ -79,7 +79,7 @@ struct CaptureFileBuilder {
             $0.append(UInt16(0))
             $0.append(snapLength)
             if let name { $0.option(2, Array(name.utf8)) }
-            // One that nobody knows.
+            // An unknown option.
             $0.option(0x7777, [1, 2, 3])
             if let resolution { $0.option(9, [resolution]) }
             if let offset {
@@ -156,7 +156,7 @@ struct CaptureFileBuilder {
 }
 
 extension CaptureFileBuilder {
-    /// A file with everything in it that a pcapng file can have, and what its packets are.
+    /// A pcapng file with every kind of block, and the packets that it contains.
     static func everyBlock() -> (bytes: [UInt8], packets: [ReadPacket]) {
         var file = CaptureFileBuilder()
         file.section(.little)

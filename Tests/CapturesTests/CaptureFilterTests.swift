@@ -4,7 +4,7 @@ import Testing
 
 /// The filter of live captures, run by libpcap over frames that are built byte by byte.
 @Suite struct CaptureFilterTests {
-    /// Whether the default filter takes `frame`.
+    /// Whether the default filter accepts `frame`.
     func takes(_ frame: [UInt8]) throws -> Bool {
         let handle = try #require(pcap_open_dead(DLT_EN10MB, 65535))
         defer { pcap_close(handle) }
@@ -43,7 +43,7 @@ import Testing
         for frame in Self.frames([8, 0], DecapsulatorTests.ipv4(segment, next: 132)) { #expect(try takes(frame)) }
     }
 
-    /// Errors of ICMP tell why packets do not arrive; its other messages do not.
+    /// ICMP errors explain why packets do not arrive; other ICMP messages do not.
     @Test func errorsOfICMP() throws {
         for type: UInt8 in [3, 11] {
             for frame in Self.frames([8, 0], DecapsulatorTests.ipv4([type, 3, 0, 0, 0, 0, 0, 0], next: 1)) { #expect(try takes(frame)) }

@@ -40,12 +40,12 @@ import WireFormat
                 try writer.write($0, from: datagram.source, to: datagram.destination, time: datagram.time)
             }
         }
-        // The writer is still open: what it wrote must be there already.
+        // The writer is still open, so this checks that it has flushed.
         #expect(try CaptureFile.datagrams(atPath: path) == sent)
         withExtendedLifetime(writer) {}
     }
 
-    /// The headers of a packet that a kernel sent, with the checksums that it computed, are what the writer makes of the same datagram.
+    /// For the same datagram, the writer produces the headers and checksums that a real kernel sent.
     @Test func checksumsAreThoseOfAKernel() throws {
         // cman/02-join3.pcap holds UDP checksums that were computed in software.
         let reader = try PacketReader(path: TestSupport.path(of: "cman/02-join3.pcap"))

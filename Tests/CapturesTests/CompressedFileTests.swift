@@ -37,7 +37,7 @@ import WireFormat
         #expect(result.packets == packets && result.error == nil, "\(result.error?.description ?? "")")
     }
 
-    /// A capture with a packet that is larger than what is read at once.
+    /// A capture with a packet that is larger than one read.
     static let capture: (bytes: [UInt8], packets: [ReadPacket]) = {
         var (file, generator) = (CaptureFileBuilder(), SplitMix(state: 7))
         file.pcapHeader(magic: 0xA1B2_3C4D, linkType: 1)
@@ -49,7 +49,7 @@ import WireFormat
         return (file.bytes, packets)
     }()
 
-    /// In one frame, and in several with frames to be skipped and empty ones in between.
+    /// As one frame, and as several frames with skippable and empty frames between them.
     @Test(arguments: Compressor.allCases) func wholeFiles(_ compressor: Compressor) throws {
         let (bytes, packets) = Self.capture
         try expect(packets, from: compressor.frame(bytes))
@@ -58,7 +58,7 @@ import WireFormat
         try expect(packets, from: pieces[0] + skipped + pieces[1] + pieces[2] + pieces[3])
     }
 
-    /// Parallel zstd begins with a frame that only tells the size of the next one.
+    /// Parallel zstd begins with a frame that holds only the size of the next frame.
     @Test func skippableFrameInFront() throws {
         let skipped: [UInt8] = [0x50, 0x2A, 0x4D, 0x18, 4, 0, 0, 0, 9, 9, 9, 9]
         try expect(Self.capture.packets, from: skipped + Compressor.zstd.frame(Self.capture.bytes))
@@ -70,7 +70,7 @@ import WireFormat
         #expect(packets.count > 10 && packets == Array(Self.capture.packets[..<packets.count]))
         #expect(error?.reason == "the compressed data is truncated")
         #expect(error?.place?.framesBefore == packets.count)
-        // The end of a frame is all that is missing.
+        // Only the end of the frame is missing.
         #expect(try read(Array(whole.dropLast())).error?.reason == "the compressed data is truncated")
     }
 
@@ -85,7 +85,7 @@ import WireFormat
         }
     }
 
-    /// A file cannot ask for more memory than there is: its header wants a window of two terabytes.
+    /// The header requests a window of two terabytes, which must be refused.
     @Test func windowsThatAreTooLarge() throws {
         folder.write([0x28, 0xB5, 0x2F, 0xFD, 0, 0xF8] + [UInt8](repeating: 0, count: 20), to: "x")
         let error = #expect(throws: CaptureError.self) { try PacketReader(path: folder.file("x")) }

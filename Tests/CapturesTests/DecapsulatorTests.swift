@@ -103,7 +103,7 @@ import WireFormat
         #expect(Self.run([atomic]) == [Seen(kind: .datagram, payload: payload)])
     }
 
-    /// The fragments of a datagram at every order, with one twice.
+    /// The fragments of a datagram in every order, with one duplicate.
     @Test func fragmentsInAnyOrder() {
         let body = Self.udp((0..<200).map { UInt8($0) })
         let parts = [(0, 72), (72, 144), (144, 208)]
@@ -179,7 +179,7 @@ import WireFormat
         #expect(Self.run([header]).first?.problem == .invalidLength(.ipv4, 128))
     }
 
-    /// Nothing in a frame may crash the reader: every cut and seeded changes of the frames above.
+    /// No frame may crash the reader: tries every truncation and seeded mutations of the frames above.
     @Test func hostileFrames() {
         let samples: [(LinkType, [UInt8])] = [
             (.ethernet, Self.ethernet + [0x81, 0, 0, 5, 8, 0] + Self.ipv4(Self.udp(payload))),
@@ -205,7 +205,7 @@ import WireFormat
     }
 }
 
-/// A seeded source of numbers (SplitMix64).
+/// A seeded random number generator (SplitMix64).
 struct SplitMix {
     var state: UInt64
 

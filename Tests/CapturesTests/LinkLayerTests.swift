@@ -3,9 +3,9 @@ import Glibc
 import Testing
 import WireFormat
 
-/// One datagram below every header that a capture can have, as this library and as tshark see it.
+/// One datagram inside every supported link-layer header, decoded by this library and by tshark.
 @Suite struct LinkLayerTests {
-    /// Number of the link type in a file, and the frame.
+    /// A frame and its link type number.
     struct Frame {
         var linkType: UInt16
         var bytes: [UInt8]
@@ -24,7 +24,7 @@ import WireFormat
         return packet
     }()
 
-    /// Every extension header that can stand before UDP.
+    /// Every extension header that can precede UDP.
     static let extensions: [UInt8] = {
         let hopByHop: [UInt8] = [60, 0, 1, 4, 0, 0, 0, 0]
         let destination: [UInt8] = [43, 1, 1, 12] + [UInt8](repeating: 0, count: 12)
@@ -77,7 +77,7 @@ import WireFormat
         return file.bytes
     }
 
-    /// What is below UDP, as tshark's columns would say it.
+    /// The layers below UDP, formatted like tshark's columns.
     static func view(_ source: any PacketSource) throws -> [String] {
         var decapsulator = Decapsulator()
         var views: [String] = []
@@ -122,7 +122,7 @@ import WireFormat
         #expect(try Self.view(try PacketReader(path: path)) == theirs)
     }
 
-    /// Of a frame that was cut anywhere, or whose lengths promise more than there is, everything that is there is shown.
+    /// If a frame is truncated, or its lengths exceed its size, all remaining bytes are still shown.
     @Test func shortFrames() {
         let frame = DecapsulatorTests.ethernet + [8, 0] + Self.version4
         for count in 42..<frame.count {
@@ -137,7 +137,7 @@ import WireFormat
         #expect(short == [.init(kind: .datagram, payload: Self.payload.dropLast(3), problem: .invalidLength(.ipv6, 16))])
     }
 
-    /// Frames of other protocols are no damaged IP.
+    /// Frames of other protocols must not be reported as damaged IP.
     @Test func otherProtocols() {
         #expect(DecapsulatorTests.run([[7, 0, 0, 0, 1, 2, 3]], linkType: .loopback) == [.init(kind: .other)])
         #expect(DecapsulatorTests.run([DecapsulatorTests.ethernet + [0, 3, 0x42, 0x42, 3]], linkType: .ethernet) == [.init(kind: .other)])

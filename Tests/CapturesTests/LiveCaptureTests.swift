@@ -40,7 +40,8 @@ struct LiveCaptureTests {
         return try LiveCapture(interface: "lo", options: options, stop: StopSignals())
     }
 
-    /// Packets come as they are sent; before waiting the capture says so; a signal ends it, and does not end the program.
+    /// Packets arrive as they are sent, and the capture reports when it is idle. A signal ends the capture but not the
+    /// process.
     @Test func packetsIdleAndSignal() throws {
         let loop = try Loop()
         let capture = try Self.capture("udp port \(loop.port)")
@@ -69,7 +70,7 @@ struct LiveCaptureTests {
         #expect(try capture.next() == nil)
     }
 
-    /// Fragments are taken by the filter of the cluster's traffic, whatever their port.
+    /// The default filter accepts IP fragments regardless of their port.
     @Test func fragments() throws {
         let loop = try Loop()
         let capture = try Self.capture("host 127.0.0.1 and ip[6:2] & 0x3fff != 0 or udp port \(loop.port)")
@@ -93,7 +94,7 @@ struct LiveCaptureTests {
         #expect(packet.originalLength == 542)
     }
 
-    /// Captures that run side by side give their packets in the order of time, and tell where each is from.
+    /// Concurrent captures yield their packets in time order, each with its interface.
     @Test func severalInterfaces() throws {
         let loop = try Loop()
         var options = LiveCapture.Options()

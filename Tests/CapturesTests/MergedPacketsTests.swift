@@ -35,7 +35,7 @@ import WireFormat
         #expect(try merged(sources) == [[1, 1], [2, 3], [2, 5], [1, 6], [1, 2], [2, 6], [1, 7]])
     }
 
-    /// The same as sorting stably, of many files with seeded times.
+    /// Merging many files with seeded times is equivalent to a stable sort.
     @Test func manyFiles() throws {
         var generator = SplitMix(state: 0x4D45)
         let times = (0..<40).map { _ in (0..<generator.next(below: 50)).map { _ in UInt32(generator.next(below: 100)) }.sorted() }
@@ -56,7 +56,7 @@ import WireFormat
         #expect(packets.count == 2 * expected.count)
     }
 
-    /// One damaged file does not end the others, and its damage is told when they have ended.
+    /// A damaged file does not stop the others; its error is reported after they have ended.
     @Test func damageOfOneFile() throws {
         var file = CaptureFileBuilder()
         file.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1)

@@ -41,7 +41,7 @@ import WireFormat
     @Test(arguments: [ByteOrder.little, .big], [1000, 1])
     func everyPcap(byteOrder: ByteOrder, nanosecondsPerUnit: Int64) throws {
         var file = CaptureFileBuilder(byteOrder: byteOrder)
-        // What stands above the link type is the length of the frames' check sequences.
+        // The bits above the link type give the length of the frame check sequence.
         file.pcapHeader(magic: nanosecondsPerUnit == 1 ? 0xA1B2_3C4D : 0xA1B2_C3D4, linkType: 0x2400_0001)
         file.pcapPacket(1_700_000_000, 999_999, [1, 2, 3], original: 99)
         file.pcapPacket(UInt32.max, 1, [])
@@ -68,7 +68,7 @@ import WireFormat
         #expect(try read(file.bytes).packets.map { "\($0.linkType)" } == [name])
     }
 
-    /// Packets of every size up to the largest, which a window of bytes must hold.
+    /// Packets of every size up to the maximum, all of which must fit the read buffer.
     @Test func sizesThatGrow() throws {
         var file = CaptureFileBuilder()
         file.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1)
@@ -87,7 +87,7 @@ import WireFormat
         )
     }
 
-    /// What a pipe has is handed on, and before waiting for more the reader says so.
+    /// The reader yields the packets that are in a pipe, and reports that it is idle before it blocks.
     @Test func pipes() throws {
         var ends: [Int32] = [0, 0]
         try #require(pipe(&ends) == 0)
@@ -152,7 +152,7 @@ import WireFormat
         }
     }
 
-    /// Damaged files of the library: packets as far as they go, and one line.
+    /// Damaged copies of the library's captures yield their intact packets and a one-line error.
     @Test(arguments: ["cman/08-barrier-k.pcap", "corosync/3.1.7-udp-form.pcap", "openais/wt-f5586a7-idle.pcap"])
     func damagedRecordings(name: String) throws {
         let whole = TemporaryFolder.contents(of: TestSupport.path(of: name))

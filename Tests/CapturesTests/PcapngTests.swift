@@ -11,7 +11,7 @@ import WireFormat
         return try ReadPacket.all(inFile: folder.file("x.pcapng"))
     }
 
-    /// Why a file whose only packet is in its last block is not read to the end.
+    /// The reason why a file whose only packet is in its last block cannot be read completely.
     func reason(_ build: (inout CaptureFileBuilder) -> Void) throws -> String? {
         var file = CaptureFileBuilder()
         file.section(.little)
@@ -28,7 +28,7 @@ import WireFormat
         #expect(error == nil)
     }
 
-    /// Blocks without options are read in a quicker way, which has to end at the same faults.
+    /// Blocks without options take a fast path, which must report the same errors.
     @Test(arguments: [ByteOrder.little, .big])
     func plainBlocksBeyondWhatIsHeldAndDamageAmongThem(order: ByteOrder) throws {
         var file = CaptureFileBuilder()
@@ -57,12 +57,12 @@ import WireFormat
 
     @Test func gzipped() throws {
         let (bytes, expected) = CaptureFileBuilder.everyBlock()
-        // A file of two members, and something behind them that is none.
+        // A gzip file with two members and trailing garbage.
         let file = CaptureFileBuilder.gzip(Array(bytes[..<1000])) + CaptureFileBuilder.gzip(Array(bytes[1000...])) + [0, 0, 0]
         #expect(try read(file).packets == expected)
     }
 
-    /// The interface of a later section that is described as one before is the same.
+    /// An interface in a later section with the same description as an earlier one is the same interface.
     @Test func interfacesAreToldOnce() throws {
         folder.write(CaptureFileBuilder.everyBlock().bytes, to: "x.pcapng")
         let reader = try PacketReader(path: folder.file("x.pcapng"))
@@ -155,7 +155,8 @@ import WireFormat
         )
     }
 
-    /// Cut anywhere and changed anywhere, a file gives packets and one error, and no more than it holds.
+    /// A file that is truncated or mutated anywhere yields some packets and one error, and never more data than it
+    /// holds.
     @Test func hostileFiles() throws {
         // Without the block of 300,000 bytes, which would only take time.
         var file = CaptureFileBuilder()

@@ -5,7 +5,7 @@ import WireFormat
 @Suite struct PcapngWriterTests {
     let folder = TemporaryFolder()
 
-    /// Packets of several interfaces and link types come back as they were, with the names of the interfaces.
+    /// Packets of several interfaces and link types round-trip, with their interface names.
     @Test func writtenAndRead() throws {
         let (bytes, expected) = CaptureFileBuilder.everyBlock()
         folder.write(bytes, to: "x.pcapng")

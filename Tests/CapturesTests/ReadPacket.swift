@@ -1,7 +1,7 @@
 import Captures
 import Testing
 
-/// What a packet was read as.
+/// A packet as the reader returned it.
 struct ReadPacket: Equatable {
     var time: Int64
     var linkType: LinkType
@@ -17,7 +17,8 @@ struct ReadPacket: Equatable {
         self.original = original ?? bytes.count
     }
 
-    /// All packets of a file, which have to be the same however many are taken with `receiveHeld`, and the error that ends it.
+    /// All packets of a file, and the error that ends it. The result must not depend on how many are read with
+    /// `receiveHeld`.
     static func all(inFile path: String) throws -> (packets: [ReadPacket], error: CaptureError?) {
         let single = all(of: try PacketReader(path: path))
         for held in [1, 1000] {
@@ -28,8 +29,8 @@ struct ReadPacket: Equatable {
         return single
     }
 
-    /// All packets of a source, whose frames are numbered from 1, and the error that ends it. Behind each that `next` gives, up to `held` are
-    /// taken with `receiveHeld`.
+    /// All packets of a source, numbered from 1, and the error that ends it. After each call of `next`, up to `held`
+    /// more are read with `receiveHeld`.
     static func all(of source: any PacketSource, held: Int = 0) -> (packets: [ReadPacket], error: CaptureError?) {
         var result: [ReadPacket] = []
         var disorder: CaptureError?

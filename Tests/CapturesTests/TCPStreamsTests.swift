@@ -24,7 +24,7 @@ import WireFormat
         return frame
     }
 
-    /// What a reader that takes everything at once sees.
+    /// A reader that consumes all stream data immediately.
     struct Reader {
         var decapsulator = Decapsulator()
         var streams: TCPStreams
@@ -91,7 +91,7 @@ import WireFormat
         let body = Array(Self.segment(Self.bytes, sequence: 5)[20...])
         let first = DecapsulatorTests.ipv4(Array(body[..<96]), offset: 0, more: true, next: 6)
         let last = DecapsulatorTests.ipv4(Array(body[96...]), offset: 96, next: 6)
-        // A UDP datagram of the same identification is another one.
+        // A UDP datagram with the same identification is a different datagram.
         let other = DecapsulatorTests.ipv4(Array(body[96...]), offset: 96, next: 17)
         let seen = DecapsulatorTests.run([first, other, last])
         #expect(seen.map(\.kind) == [.fragment, .fragment, .segment])
@@ -108,7 +108,7 @@ import WireFormat
         #expect(DecapsulatorTests.run([short]).first?.problem == .truncatedHeader(.tcp))
     }
 
-    /// Every order of four segments, with one twice, across the wrap of the sequence number.
+    /// Every order of four segments, with one duplicate, across the sequence number wraparound.
     @Test func anyOrder() {
         let start: UInt32 = 0xFFFF_FFA0
         let pieces = [(0, 50), (50, 100), (100, 180), (180, 250)].map { part in
@@ -128,7 +128,7 @@ import WireFormat
         }
     }
 
-    /// Random pieces that overlap in any way give the stream, and nothing twice.
+    /// Randomly overlapping segments yield the stream without duplicates.
     @Test func overlaps() {
         var generator = SplitMix(state: 0x0E71)
         for _ in 0..<200 {
@@ -154,7 +154,7 @@ import WireFormat
         #expect(reader.received == [1, 2, 3])
     }
 
-    /// What the receiver has acknowledged and the recording lacks is given up after a while, what nobody acknowledged later.
+    /// A gap in the capture is skipped after a while if the receiver has acknowledged it, and later if it has not.
     @Test func gapsAreGivenUp() {
         var reader = Reader()
         reader.take(Self.segment([1, 2], sequence: 10))
@@ -199,7 +199,7 @@ import WireFormat
         reader.take(Self.segment([2], sequence: 101))
         reader.take(Self.segment(sequence: 5_000_000, flags: .synchronise))
         reader.take(Self.segment([3], sequence: 5_000_001))
-        // Another connection whose opening the recording lacks.
+        // A new connection whose handshake is not in the capture.
         reader.take(Self.segment([4], sequence: 2_000_000))
         #expect(reader.received == [1, 2, 3, 4])
         #expect(reader.arrivals.map(\.beginning) == [.connection, nil, nil, nil, .connection, nil, .middle])
@@ -216,7 +216,7 @@ import WireFormat
         reader.take(Self.segment([1], sequence: 1))
         #expect(reader.missing.count == 1)
 
-        // A reader that takes nothing.
+        // A reader that consumes nothing.
         reader = Reader()
         for index in 0..<40 { reader.take(Self.segment(large, sequence: UInt32(index) * 60_000), consuming: false) }
         #expect(reader.arrivals.last?.isRefused == true)
@@ -233,7 +233,7 @@ import WireFormat
         #expect(reader.arrivals.map(\.abandonedStreams).reduce(0, +) == 44)
     }
 
-    /// Any sequence of segments of a few connections neither crashes nor makes the tables grow.
+    /// No sequence of segments on a few connections causes a crash or unbounded tables.
     @Test func hostileSegments() {
         var generator = SplitMix(state: 0x7C9)
         var reader = Reader()

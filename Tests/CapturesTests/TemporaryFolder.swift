@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-/// A path in a folder of its own that is removed at the end.
+/// A temporary directory that is removed on release.
 final class TemporaryFolder {
     let path: String
 

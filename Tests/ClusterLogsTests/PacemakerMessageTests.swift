@@ -1,7 +1,7 @@
 import ClusterLogs
 import Testing
 
-/// The wordings of Pacemaker 1.1.12, 1.1.19, 2.0, 2.1 and 3.0, and the kernel's verdicts.
+/// The messages of Pacemaker 1.1.12, 1.1.19, 2.0, 2.1 and 3.0, and of the kernel.
 struct PacemakerMessageTests {
     private func expect(_ kind: LogEvent.Kind?, _ messages: String..., tag: String = "crmd[1]:  notice:") throws {
         for message in messages {

@@ -3,7 +3,7 @@ import EngineKit
 import TestSupport
 import Testing
 
-/// Logs as people pass them on give the events of the clean file.
+/// Logs that were mangled by pasting yield the same events as the clean file.
 struct PastedLogTests {
     private static func clean(_ format: Format) -> [String] {
         logText(of: 1, format).split(separator: "\n").map(String.init)

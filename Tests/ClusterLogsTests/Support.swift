@@ -24,7 +24,7 @@ extension ClusterLog {
     var nodes: [String: UInt32?] { Dictionary(uniqueKeysWithValues: hosts.map { ($0.name, $0.node) }) }
 }
 
-/// The ways in which a message of corosync gets into a file.
+/// The log formats in which a corosync message can appear.
 enum Format: CaseIterable {
     case standardError, logFile, syslog, rsyslog, rfc5424, journalPrecise, journalISO, journalFull, journalUnix, json, prettyJSON
 
@@ -62,7 +62,7 @@ enum Format: CaseIterable {
     }
 }
 
-/// What `node` logs when it starts alone at `time`, and then sees a ring of nodes 1 to `count` every minute.
+/// The log of `node`, which starts alone at `time` and then sees a ring of nodes 1 to `count` every minute.
 func history(of node: Int, among count: Int, from time: Int64 = start, rings: Int = 3) -> [(time: Int64, message: String)] {
     var lines: [(time: Int64, message: String)] = [
         (time, "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up"),
@@ -81,7 +81,7 @@ func logText(of node: Int, among count: Int = 2, _ format: Format = .syslog, zon
 }
 
 extension TemporaryFolder {
-    /// Writes a file and the directories above it.
+    /// Writes a file, creating its parent directories.
     func put(_ name: String, _ text: String) throws {
         try FileManager.default.createDirectory(
             at: URL(fileURLWithPath: "\(path)/\(name)").deletingLastPathComponent(),

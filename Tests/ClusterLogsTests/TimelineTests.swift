@@ -50,7 +50,7 @@ struct TimelineTests {
         #expect(log.hasRemark("local times of host1 are 1 min 15.0 s ahead of the other logs"))
     }
 
-    /// An offset of 3 s may be none, and one of 7 minutes is more likely another fault.
+    /// An offset of 3 s may be noise, and one of 7 minutes is more likely a separate fault.
     @Test(arguments: [(3, 3), (75, 0), (3675, 0), (420, 420)])
     func theSidesOfASplitAreAlignedByTheirLoss(ahead: Int64, left: Int64) throws {
         func side(_ node: Int, at time: Int64) -> String {
@@ -222,7 +222,7 @@ struct TimelineTests {
         #expect(log.events.last?.kind == .membership(representative: 8, sequence: 12, joined: [8], left: []))
     }
 
-    /// Node 2 logs no ring that node 1 has, and its clock is five hours behind, or also some minutes.
+    /// Node 2 shares no ring with node 1, and its clock is five hours behind, in one case plus a few minutes.
     @Test(arguments: ["[MAIN  ] Node was shut down by a signal", "Connection to the CPG API failed: Library error (2)"], [0, 400])
     func theEndOfANodeShowsItsZone(_ end: String, _ drift: Int64) throws {
         let time = start + 600 * second

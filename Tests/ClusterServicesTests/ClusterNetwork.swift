@@ -8,7 +8,7 @@ import WireFormat
 /// A small network of corosync 3.
 typealias ClusterNetwork = DialectNetwork<Corosync3>
 
-/// Whole processors, each with a copy of every multicast for every other, and what they reported.
+/// Complete processors and their events. Every multicast is copied to every other processor.
 final class DialectNetwork<Dialect: TotemDialect> {
     /// A message as a processor delivered it.
     struct Delivery: Hashable, CustomStringConvertible {
@@ -24,13 +24,13 @@ final class DialectNetwork<Dialect: TotemDialect> {
     private let configure: (inout ProcessorConfiguration) -> Void
     private var storedSequences: [UInt32: UInt64] = [:]
 
-    /// Whether processors that start pass on tokens before their services see what came with them.
+    /// Whether newly started processors forward the token before they deliver messages to their services.
     var postponesDelivery = false
-    /// Is told of every event as it happens.
+    /// Called for every event as it occurs.
     var observer: ((UInt32, ProcessorEvent, borrowing ProcessorEffects) -> Void)?
-    /// What every processor reported, oldest first.
+    /// Each processor's events, oldest first.
     private(set) var events: [UInt32: [ProcessorEvent]] = [:]
-    /// The messages among it.
+    /// The messages among those events.
     private(set) var deliveries: [UInt32: [Delivery]] = [:]
 
     init(nodes: [UInt32], seed: UInt64, configure: @escaping (inout ProcessorConfiguration) -> Void = { _ in }) {
@@ -76,7 +76,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
         }
     }
 
-    /// What processor `id` is told when it starts.
+    /// The configuration with which processor `id` starts.
     func configuration(of id: UInt32) -> ProcessorConfiguration {
         var configuration = ProcessorConfiguration(nodeID: id, nodes: nodes)
         configuration.totem.timers = TotemTimers(token: .milliseconds(1000))
@@ -88,7 +88,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
 
     func crash(_ id: UInt32) { cluster.crash(host(id)) }
 
-    /// Lets a processor do something.
+    /// Runs `body` on a processor.
     func perform(_ id: UInt32, _ body: (inout ClusterProcessor, Instant, inout ProcessorEffects) -> Void) {
         cluster.command(host(id)) { engine, now, effects in body(&engine.processor, now, &effects) }
     }
@@ -97,7 +97,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
         perform(id) { $0.join(group: group, pid: pid, at: $1, into: &$2) }
     }
 
-    /// Sends `payload` from `id`; says why not when it cannot be.
+    /// Sends `payload` from `id`, and returns the reason if that fails.
     @discardableResult
     func send(_ payload: [UInt8], to group: String, from id: UInt32, pid: UInt32 = 100) -> TotemSendError? {
         var failure: TotemSendError?
@@ -120,15 +120,15 @@ final class DialectNetwork<Dialect: TotemDialect> {
 
     // MARK: Links
 
-    /// Makes all links lose a part of what they carry, 0...1.
+    /// Sets the loss rate of all links, 0...1.
     func setLoss(_ loss: Double) {
         cluster.network.setProfile(LinkProfile(loss: loss, delay: .microseconds(20), jitter: .microseconds(10)))
     }
 
-    /// Lets nothing pass between `ids` and the others.
+    /// Partitions `ids` from the other processors.
     func isolate(_ ids: [UInt32]) { cluster.network.isolate(Set(ids.map(host))) }
 
-    /// Lets everything pass everywhere, without loss.
+    /// Heals all partitions and stops packet loss.
     func heal() {
         cluster.network.heal()
         setLoss(0)
@@ -138,7 +138,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
 
     var now: Instant { cluster.now }
 
-    /// Runs until `condition` holds or `limit` has passed; says whether it holds.
+    /// Runs until `condition` holds or `limit` has passed, and returns whether it holds.
     @discardableResult
     func run(_ limit: Interval, until condition: (DialectNetwork) -> Bool = { _ in false }) -> Bool {
         cluster.run(atMost: limit) { condition(self) }
@@ -146,7 +146,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
 
     // MARK: Observations
 
-    /// How often a token left while messages waited for the services.
+    /// How often a token was forwarded while messages were awaiting delivery.
     var tokensBeforeDelivery: Int { cluster.hosts.reduce(0) { $0 + ($1.engine?.tokensBeforeDelivery ?? 0) } }
 
     /// Whether exactly `ids` form one ring with synchronised services.
@@ -166,10 +166,9 @@ final class DialectNetwork<Dialect: TotemDialect> {
         }
     }
 
-    /// What was refused anywhere.
+    /// The refusals of all processors.
     var refusals: [ProcessorRefusal] { events.keys.sorted().flatMap { refusals(at: $0) } }
 
-    /// What `id` refused.
     func refusals(at id: UInt32) -> [ProcessorRefusal] {
         (events[id] ?? []).compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }
     }

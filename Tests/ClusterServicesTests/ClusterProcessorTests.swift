@@ -72,7 +72,7 @@ import TotemNode
         #expect(network.send([UInt8](repeating: 0, count: (16 << 20) + 1), to: "g", from: 1) == .tooLarge((16 << 20) + 1))
     }
 
-    /// Whoever runs a processor may let it pass on tokens first; what is delivered, and in which order, stays the same.
+    /// The caller may have a processor forward tokens first; that changes neither the deliveries nor their order.
     @Test(arguments: [false, true]) func tokensGoOnBeforeDelivery(_ postpones: Bool) {
         let network = ClusterNetwork(nodes: [1, 2, 3], seed: 3)
         network.postponesDelivery = postpones
@@ -100,7 +100,7 @@ import TotemNode
         let start = network.now
         network.perform(3) { $0.leave(at: $1, into: &$2) }
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) && $0[3]?.state == .left })
-        // Without waiting for the loss of the token.
+        // Without waiting for the token timeout.
         #expect(network.now - start < .milliseconds(1000))
         let left = network.changes(of: "g", at: 1).flatMap(\.left)
         #expect(left == [.init(process: CPGProcess(node: 3, pid: 100), reason: .processDown)])
@@ -113,7 +113,7 @@ import TotemNode
         network.join("g", 1)
         network.join("g", 2)
         network.run(.seconds(1))
-        // Many times what the token takes along in one visit.
+        // Far more than can be sent in one token visit.
         for number in 0..<100 { network.send("\(number) " + String(repeating: "x", count: 3000), to: "g", from: 1) }
         network.perform(1) { $0.leave(at: $1, into: &$2) }
         #expect(network.send("too late", to: "g", from: 1) == .notRunning)
@@ -142,7 +142,7 @@ import TotemNode
             #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) }, "seed \(seed)")
             network.join("g", 1)
             network.start(3, 4)
-            // Somewhere in the synchronisation of the larger ring one of its members dies.
+            // One member dies at some point while the larger ring synchronises.
             #expect(network.run(.seconds(30)) { $0[1]?.members.count ?? 0 > 2 }, "seed \(seed)")
             network.run(.microseconds(Int64(seed) * 150))
             network.crash(4)

@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// cman on Totem among several members of ours.
+/// cman on Totem among several Ringbridge members.
 @Suite struct CmanOnTotem {
     private static func configurations(
         _ nodes: [UInt32],
@@ -67,7 +67,8 @@ import WireFormat
             #expect(ensemble.stacks[1]?.cmanQuorum?.quorum == 3)
             ensemble.enter(Self.ring(12), members: [1, 2, 3])
             #expect(ensemble.stacks[1]?.cmanQuorum?.isQuorate == true)
-            // With cman2 what members say on the new ring brings the old number back (docs/protocol/cman-on-totem.md#quorum).
+            // With cman2, the members' announcements on the new ring restore the old value
+            // (docs/protocol/cman-on-totem.md#quorum).
             let isLowered = release == .cman3 && reason == 3
             #expect(ensemble.stacks[1]?.cmanQuorum?.quorum == (isLowered ? 2 : 3))
             #expect(ensemble.stacks[1]?.cmanQuorum?.expectedVotes == (isLowered ? 3 : 5))
@@ -106,7 +107,7 @@ import WireFormat
         for change in changes {
             let ensemble = Self.cluster([1, 2, 3]) { if $1 == 3 { change(&$0) } }
             #expect(ensemble.stacks[1]?.cmanMembers == [1, 2])
-            // Whose file is newer is judged when this node has read its own again.
+            // The versions are compared after this node has reread its own file.
             let events = ensemble.events[1] ?? []
             #expect(events.contains { if case .refused(.mismatch(_, from: 3)) = $0 { true } else { false } } || Self.newest(events) == 2)
         }
@@ -116,7 +117,7 @@ import WireFormat
         events.compactMap { if case .cman(.newerConfiguration(let version, _)) = $0 { version } else { nil } }.max()
     }
 
-    /// As real daemons beside each other do (docs/internals/interop.md#cman-on-totem).
+    /// Matches the behaviour of the real daemons (docs/internals/interop.md#cman-on-totem).
     @Test(arguments: [CmanOnTotemConfiguration.Release.cman2, .cman3])
     func aNodeWithANewerFileWaitsForTheOthers(_ release: CmanOnTotemConfiguration.Release) {
         var ensemble = Self.cluster([1, 2, 3], release) { if $1 == 3 { $0.configVersion = 2 } }
@@ -132,9 +133,9 @@ import WireFormat
         reread(1)
         #expect(ensemble.stacks[1]?.cmanMembers == [1, 2])
         #expect(ensemble.stacks[1]?.cmanWantedVersion == 2)
-        // cman3 goes on as long as nothing else changes.
+        // cman3 stays quorate as long as nothing else changes.
         #expect(ensemble.stacks[1]?.cmanQuorum?.isQuorate == (release == .cman3))
-        // cman3 takes nodes with an older file in.
+        // cman3 admits nodes with an older file.
         #expect(ensemble.stacks[3]?.cmanMembers == (release == .cman3 ? [1, 2, 3] : [3]))
         reread(2)
         #expect(ensemble.stacks[1]?.cmanWantedVersion == nil)
@@ -145,7 +146,7 @@ import WireFormat
     }
 
     @Test func theNewestFileThatAnyoneHasIsWaitedFor() {
-        // What node 1 hears last is not the newest.
+        // The last version that node 1 receives is not the newest.
         var ensemble = Self.cluster([1, 2, 3]) { $0.configVersion = $1 == 1 ? 1 : $1 == 2 ? 7 : 6 }
         ensemble.perform(1) { stack, effects in
             _ = stack.reread(CmanOnTotemFile(version: 6, votes: [1: 1, 2: 1, 3: 1]), announcing: false, into: &effects)
@@ -175,7 +176,7 @@ import WireFormat
         }
         for node in [1, 2, 3] as [UInt32] {
             #expect(ensemble.stacks[node]?.cmanQuorum?.totalVotes == 4)
-            // cman2 does not calculate quorum when it is only told to read its file.
+            // cman2 does not recalculate quorum on a mere request to reread its file.
             #expect(ensemble.stacks[node]?.cmanQuorum?.quorum == (release == .cman3 ? 3 : 2))
         }
     }
@@ -192,7 +193,7 @@ import WireFormat
         ensemble.perform(1) { stack, _ in answers.append(stack.isListening(2, port: 11)) }
         ensemble.perform(1) { stack, _ in answers.append(stack.isListening(9, port: 11)) }
         #expect(answers == [.asked, .no, .yes, .notMember])
-        // A node that was away is asked again.
+        // A node that has rejoined is queried again.
         ensemble.enter(Self.ring(12), members: [1])
         ensemble.enter(Self.ring(12, of: 2), members: [2])
         ensemble.perform(1) { stack, _ in answers.append(stack.isListening(2, port: 11)) }

@@ -70,7 +70,7 @@ import WireFormat
         #expect(player.cmanQuorum?.quorum == 2)
     }
 
-    /// After a split several nodes wait to be taken in, and every part has a member with the lowest id, which answers.
+    /// After a partition, several nodes wait to be admitted, and the lowest id of each partition answers them.
     @Test func anIDThatIsGrantedTwiceCountsOnceForWhoAskedForIt() {
         let configuration = FirstCmanConfiguration(clusterName: "alpha", nodeName: "node1", nodeID: 1, votes: 1, expectedVotes: 5)
         var cman = FirstCmanService(address: Self.address(1), configuration: configuration)

@@ -6,7 +6,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Recorded messages with some bytes changed: the services refuse or take them, and go on working.
+/// Mutated messages from captures: the services refuse or accept them, and keep working.
 @Suite struct HostileMessages {
     private static func samples(
         _ captures: [String] = ["corosync/3.1.7-udpu-cpg", "corosync/3.1.7-udpu-stop", "corosync/3.1.7-udpu-confver"]
@@ -56,7 +56,7 @@ import WireFormat
                 effects.removeAll()
             }
         }
-        // What is sound is still taken.
+        // Valid messages are still accepted.
         let next = TotemRingID(representative: 1, sequence: 17)
         stack.receive(
             TotemMembership(isTransitional: false, ring: next, members: [1], joined: [], left: []),
@@ -74,7 +74,7 @@ import WireFormat
         #expect(stack.isSynchronised, "seed \(seed)")
     }
 
-    /// Generations with captures that have every kind of message that their services take.
+    /// Generations whose captures contain every kind of message that their services handle.
     private static let older: [(TotemGeneration, [String])] = [
         (.openais080, ["openais/wt-f5586a7-form3", "openais/wt-f5586a7-cpg-small", "openais/cman2-02a34df25-dirty-qdisk"]),
         (.openais080, ["openais/cman2-02a34df25-ports", "openais/cman2-02a34df25-barrier", "openais/wt-f5586a7-services"]),
@@ -116,7 +116,7 @@ import WireFormat
                 effects.removeAll()
             }
         }
-        // The services can be synchronised as before.
+        // The services can still synchronise.
         enter(16)
         for _ in 0..<60 {
             for message in stack.takeMessages() { stack.take(message, from: 1, into: &effects) }
@@ -165,7 +165,7 @@ import WireFormat
             let message = CPGPartialMulticast(groupName: name, pid: 5, node: 2, part: part, count: bytes.count, total: total)
             Self.deliver(try message.bytes(payload: bytes), group: group, from: 2, &stack, &effects)
         }
-        // The last piece without a first one, more than was announced, less, and a whole message.
+        // A last fragment without a first one, more data than announced, less data, and a complete message.
         try piece(.last, [1], total: 1)
         try piece(.first, [1, 2], total: 3)
         try piece(.last, [3, 4], total: 3)
@@ -233,7 +233,7 @@ import WireFormat
         for sender in [1, 2] as [UInt32] {
             Self.deliver(try CPGProcessJoin(groupName: name, pid: 5).bytes(), group: group, from: sender, &stack, &effects)
         }
-        // Any process of a node that has one in the group may send, whether it is in the group itself or not.
+        // If a node has a process in the group, any process on that node may send to it.
         for pid in 0..<100 as Range<UInt32> { try begin(2, pid: pid) }
         try enter(17, [1], from: [1, 2])
         effects.removeAll()

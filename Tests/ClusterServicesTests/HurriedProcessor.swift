@@ -3,12 +3,12 @@ import EngineKit
 import TotemNode
 import WireFormat
 
-/// A processor that can pass on tokens before its services see what came with them (`receiveBeforeDelivery`).
+/// A processor that can forward the token before it delivers messages to its services (`receiveBeforeDelivery`).
 struct HurriedProcessor: NodeEngine {
     var processor: ClusterProcessor
-    /// Whether it does.
+    /// Whether it forwards the token first.
     var postponesDelivery: Bool
-    /// How often a token left while messages waited for the services.
+    /// How often a token was forwarded while messages were awaiting delivery.
     private(set) var tokensBeforeDelivery = 0
 
     init(processor: ClusterProcessor, postponesDelivery: Bool) {

@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Members of openais 0.80 and corosync 1 in one ring, as they are while a cluster is upgraded.
+/// Members of openais 0.80 and corosync 1 in one ring, as during a rolling upgrade.
 @Suite struct MixedRings {
     private static func ring(_ sequence: UInt64, of representative: UInt32) -> TotemRingID {
         var address = TotemIPAddress()
@@ -34,7 +34,7 @@ import WireFormat
             #expect(ensemble.stacks[node]?.isSynchronised == true, "node \(node)")
             let kinds = ensemble.said[before...].filter { $0.sender == node }.compactMap(\.message.kind)
             #expect(kinds.filter { $0 == .syncBarrier }.count == 6)
-            // Only those that said so are waited for in the second synchronisation.
+            // Sync v2 waits only for the members that announced support for it.
             let isCorosync = generations[Int(node) - 1] == .corosync1
             #expect(kinds.filter { $0 == .syncv2ServiceBuild }.count == (isCorosync ? 1 : 0))
         }
@@ -42,7 +42,7 @@ import WireFormat
 
     @Test func withoutABarrierNobodyIsSynchronised() {
         var ensemble = Self.ensemble([.openais080, .openais080, .openais080])
-        // Node 3 is in the ring and says nothing.
+        // Node 3 is in the ring but sends nothing.
         for node in [1, 2] as [UInt32] {
             ensemble.perform(node) { stack, effects in
                 let membership = TotemMembership.change(to: Self.ring(8, of: 1), [1, 2, 3], from: [node], transitional: [node])
@@ -52,7 +52,7 @@ import WireFormat
         ensemble.settle([1, 2])
         #expect(ensemble.stacks[1]?.isSynchronised == false)
         #expect(ensemble.said.suffix(2).allSatisfy { $0.message.kind == .syncBarrier })
-        // It goes, and the next ring is synchronised.
+        // Node 3 leaves, and the next ring synchronises.
         ensemble.enter(Self.ring(12, of: 1), members: [1, 2])
         #expect(ensemble.stacks[1]?.isSynchronised == true)
     }
@@ -70,7 +70,7 @@ import WireFormat
         #expect(stacks.stacks[3]?.processes(in: name).map(\.node) == [3])
         stacks.enter(Self.ring(16, of: 1), members: [1, 2, 3])
         for node in [1, 2, 3] as [UInt32] { #expect(stacks.stacks[node]?.processes(in: name).map(\.node) == [1, 2, 3], "node \(node)") }
-        // Node 3 saw nodes 1 and 2 go although they never went; it is told that they come back.
+        // Node 3 saw nodes 1 and 2 leave although they kept running, so it is notified that they have rejoined.
         let reasons = (stacks.events[3] ?? []).suffix(6).compactMap { event -> [CPGReason]? in
             if case .group(let membership) = event { membership.joined.map(\.reason) + membership.left.map(\.reason) } else { nil }
         }

@@ -25,7 +25,7 @@ import TotemWire
         network.run(.seconds(1))
         #expect(network.changes(of: "g", at: 1).last?.left == [.init(process: CPGProcess(node: 3, pid: 100), reason: .nodeDown)])
         if hasQuorum { #expect(network[1]?.quorum?.totalVotes == 2) }
-        // It comes back, and learns of the others.
+        // Node 3 rejoins, and learns of the other members.
         network.start(3)
         #expect(network.run(.seconds(60)) { $0.isCluster(1, 2, 3) })
         network.run(.seconds(1))
@@ -54,7 +54,7 @@ import TotemWire
         network.run(.seconds(1))
         let data = (network.events[2] ?? []).filter { if case .cman(.data(1, 50, 2, 11, _)) = $0 { true } else { false } }
         #expect(data.count == 1)
-        // What leaves says so, and the others count without it as soon as they have read it.
+        // A node announces that it leaves, and the others stop counting it as soon as they receive that message.
         network.perform(3) { $0.leave(at: $1, into: &$2) }
         #expect(network.run(.seconds(60)) { $0[1]?.cmanMembers == [1, 2] && $0[3]?.state == .left })
         #expect(network[1]?.cmanQuorum?.isQuorate == true)

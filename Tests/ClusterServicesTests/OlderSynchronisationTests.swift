@@ -5,8 +5,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Our services say what recorded daemons of openais 0.80, corosync 1 and corosync 2 said: the same messages in the same order, with the
-/// same fields. Captures that lack some of a daemon's packets are left out.
+/// Our services send the same messages, in the same order and with the same fields, as the captured daemons of openais
+/// 0.80, corosync 1 and corosync 2. Captures that lack some of a daemon's packets are omitted.
 @Suite struct OlderSynchronisation {
     /// A daemon of a capture.
     struct Role: Sendable, CustomTestStringConvertible {
@@ -21,7 +21,7 @@ import WireFormat
 
         var testDescription: String { "node \(node) of \(capture)" }
 
-        /// The capture's name with its folder.
+        /// The capture's name, including its directory.
         var name: String { capture.hasPrefix("wt") || capture.hasPrefix("cman") ? "openais/\(capture).pcap" : "corosync/\(capture).pcap" }
 
         func play() throws -> RecordedNode {
@@ -30,7 +30,7 @@ import WireFormat
             configuration.compatibility = compatibility
             configuration.configurationVersion = configurationVersion
             if !hasQuorum { configuration.quorum = nil }
-            // What a daemon says of its host is known from what it said.
+            // The daemon's host information is taken from its own message.
             let join = try Self.nodeJoin(of: node, in: recording)
             if let join {
                 configuration.totem.addresses[node] = IPAddress(String(decoding: join.name.content, as: UTF8.self)).map { [$0] }
@@ -56,7 +56,7 @@ import WireFormat
 
     private func compare(_ role: Role, atLeast count: Int) throws {
         let player = try role.play()
-        // What cman says is compared by itself.
+        // cman's messages are compared separately.
         let sent = player.sent.filter { $0.group != .cman }.map(\.withoutGarbage)
         let recorded = player.recorded.filter { $0.group != .cman }.map(\.withoutGarbage)
         #expect(recorded.count >= count)

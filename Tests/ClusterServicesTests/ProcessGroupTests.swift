@@ -161,7 +161,7 @@ import WireFormat
     }
 
     @Test func largeMessagesSurviveTheEndOfASynchronisationUnderLoss() {
-        // A packet that comes late brings the last barrier and what was said after it at once.
+        // A late packet delivers the last barrier together with the messages that follow it.
         for seed in 60..<64 as Range<UInt64> {
             let network = cluster(seed: seed)
             for id in 1...3 as ClosedRange<UInt32> { network.join("g", id) }
@@ -181,7 +181,7 @@ import WireFormat
         }
     }
 
-    /// The clients lie in a set, whose order is another one in every process.
+    /// The clients are stored in a set, whose order differs between processes.
     @Test func aStoppingNodeLeavesItsGroupsInTheOrderOfTheirNames() {
         var stack = ServiceStack(configuration: ProcessorConfiguration(nodeID: 1, nodes: [1]))
         let names = ["delta", "alpha", "hotel", "bravo", "golf", "charlie", "foxtrot", "echo"]

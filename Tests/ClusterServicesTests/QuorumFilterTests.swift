@@ -6,7 +6,7 @@ import TotemWire
 import WireFormat
 
 @Suite struct QuorumFilterTests {
-    /// A client behind a filter, and what it was told.
+    /// A client behind a filter, and the events that it received.
     private final class Client {
         private var filter: QuorumFilter
         private(set) var lines: [String] = []
@@ -129,7 +129,7 @@ import WireFormat
         partition(Corosync1.self, seed: seed)
     }
 
-    /// Two of five go on where they are the majority of the three that were left.
+    /// Two of five nodes continue, because they are a majority of the three that remained.
     @Test(arguments: 1...5 as ClosedRange<UInt64>) func ykdFollowsTheLastPrimaryRing(_ seed: UInt64) {
         let network = DialectNetwork<OpenAIS080>(nodes: [1, 2, 3, 4, 5], seed: seed) { $0.usesYKD = true }
         network.start(1, 2, 3, 4, 5)

@@ -7,7 +7,7 @@ import WireFormat
 
 /// Configurations that change while processors run.
 @Suite struct Reconfigurations {
-    /// A network in which processors 1 to 3 know each other, and 4 knows all.
+    /// A network in which processors 1 to 3 list each other, and processor 4 lists all four.
     private static func network<Dialect: TotemDialect>(of _: Dialect.Type) -> DialectNetwork<Dialect> {
         DialectNetwork<Dialect>(nodes: [1, 2, 3, 4], seed: 5) { configuration in
             if configuration.totem.nodeID < 4 { set([1, 2, 3], in: &configuration) }
@@ -55,7 +55,7 @@ import WireFormat
         network.start(3)
         #expect(!network.run(.seconds(20)) { !$0.isCluster(1, 2) })
         #expect(network.refusals(at: 1).contains { if case .ring(.unknownNode(3, _)) = $0 { true } else { false } })
-        // Whoever still names it is understood.
+        // Messages that still name the removed node are accepted.
         Self.reread([1, 2, 3], at: 1, in: network)
         Self.reread([1, 2, 3], at: 2, in: network)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2, 3) })

@@ -4,7 +4,7 @@ import Testing
 import TotemNode
 import TotemWire
 
-/// What the clients of the recorded daemons wrote down.
+/// The logs of the captured daemons' clients.
 private struct ClientLog {
     var node: UInt32
     var name: String
@@ -40,7 +40,7 @@ private func fnv1a(_ bytes: [UInt8]) -> UInt32 {
 }
 
 extension RecordedNode {
-    /// What a client of this node with process id `pid` writes down about `group`.
+    /// The log that a local client with process id `pid` would write about `group`.
     fileprivate func log(of pid: UInt32, in group: String) -> [String] {
         var lines: [String] = []
         var isMember = false
@@ -71,7 +71,8 @@ extension RecordedNode {
     }
 }
 
-/// Our services report what the recorded daemons told their clients: members, reasons, messages, order.
+/// Our services report the same members, reasons and messages, in the same order, as the captured daemons reported to
+/// their clients.
 @Suite struct RecordedClients {
     @Test(arguments: [
         "3.1.7-udpu-cpg", "3.1.7-udp-cpg", "3.1.7-udpu-large", "3.1.7-udpu-stop", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udp-kill",
@@ -87,7 +88,7 @@ extension RecordedNode {
         let recording = try #require(TotemRecording.all.first { $0.name == "corosync/\(name).pcap" })
         var compared = 0
         for log in try ClientLog.logs(of: name) {
-            // What a node that is alone says to itself is on no wire before corosync 3.
+            // Before corosync 3, the messages of a singleton ring do not reach the wire.
             if name.hasSuffix("partition"), log.node == 3, recording.generation < .corosync3 { continue }
             var player = RecordedNode(
                 node: log.node,
@@ -118,7 +119,8 @@ extension RecordedNode {
             try player.play("openais/\(name).pcap", first: nodes)
             let ours = player.openaisLog(of: log.pid, in: log.group)
             compared += ours.count
-            // The larger captures lack some of the packets that the daemons had; what is there is told in the same order.
+            // The larger captures lack some packets that the daemons received; the remaining ones must be reported in
+            // the same order.
             guard name != "wt-f5586a7-cpg-small" else {
                 #expect(ours == log.lines, "client on node \(index + 1)")
                 continue
@@ -136,7 +138,7 @@ extension RecordedNode {
     }
 }
 
-/// What the first CPG client on a node of openais wrote down.
+/// The log of the first CPG client on an openais node.
 private struct OpenaisClientLog {
     var group = ""
     var pid: UInt32 = 0
@@ -163,7 +165,7 @@ private struct OpenaisClientLog {
         if lines.isEmpty { return nil }
     }
 
-    /// The reason of a member is whatever the daemon's memory held.
+    /// A member's reason is uninitialised memory.
     private static func changes(_ words: [String]) -> String {
         var list = ""
         return words[3...].map { word in
@@ -174,7 +176,7 @@ private struct OpenaisClientLog {
 }
 
 extension RecordedNode {
-    /// What a client of this node of openais with process id `pid` writes down about `group`.
+    /// The log that a local openais client with process id `pid` would write about `group`.
     fileprivate func openaisLog(of pid: UInt32, in group: String) -> [String] {
         func hexadecimal(_ number: UInt32) -> String {
             let text = String(number, radix: 16)
@@ -186,7 +188,7 @@ extension RecordedNode {
         var isMember = false
         for (event, payload) in events {
             switch event {
-            // The test client counts the NUL behind the name too.
+            // The test client includes the terminating NUL in the name.
             case .group(let membership) where membership.group == "\(group)\0":
                 if membership.joined.contains(where: { $0.process == client }) { isMember = true }
                 guard isMember else { continue }

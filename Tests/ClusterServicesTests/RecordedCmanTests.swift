@@ -4,7 +4,7 @@ import Testing
 import TotemNode
 import TotemWire
 
-/// cman on Totem says and reports what the recorded daemons of RHEL 5 and RHEL 6 said and told their clients.
+/// cman on Totem sends the same messages and reports the same events as the captured daemons of RHEL 5 and RHEL 6.
 @Suite struct RecordedCman {
     /// A daemon of a capture.
     struct Role: Sendable, CustomTestStringConvertible {
@@ -17,13 +17,13 @@ import TotemWire
         var twoNode = false
         /// Barriers for all members that a program had registered before the others waited at them.
         var barriers: [String] = []
-        /// Whether a program said that this node has state.
+        /// Whether an application has marked this node as having state.
         var isDirty = false
         /// Votes of the quorum device that runs on this node.
         var deviceVotes: UInt32 = 0
         /// Ports that were opened before the capture, or with a packet that it lacks.
         var ports: [UInt8] = []
-        /// Whether the daemon exits in the capture; what it would say afterwards is said by ours.
+        /// Whether the daemon exits during the capture. Our engine continues to send after that point.
         var exits = false
 
         var testDescription: String { "node \(node) of \(capture)" }
@@ -51,7 +51,7 @@ import TotemWire
             return player
         }
 
-        /// When the daemon joined, as it says itself.
+        /// The join time that the daemon announces.
         private func joinTime(in recording: TotemRecording) throws -> UInt64 {
             for record in try recording.messages() where record.sender == node && record.group == Array("CMAN".utf8) {
                 if case .cman(let message)? = try record.read()?.body, case .transition(let transition) = message.body {
@@ -74,7 +74,7 @@ import TotemWire
         + all.map { Role(capture: "cman2-02a34df25-messages", node: $0, first: all, ports: $0 == 1 ? [100] : []) }
         + roles(["cman2-02a34df25-leave", "cman2-02a34df25-leave-remove", "cman3-da8bc8bc-leave"], [1, 3], first: all)
         + roles(["cman2-02a34df25-death", "cman3-da8bc8bc-kill"], [1, 2], first: all)
-        // Node 1 expects 2 votes there, for something that happened before.
+        // Node 1 expects 2 votes in that capture, because of an earlier event.
         + roles(["cman3-da8bc8bc-death"], [2], first: all)
         + roles(["cman3-da8bc8bc-barrier", "cman3-da8bc8bc-votes"], all, first: all)
         + [1, 2].map { Role(capture: "cman2-02a34df25-two-node", node: $0, votes: [1: 1, 2: 1], expectedVotes: 1, twoNode: true) }
@@ -104,7 +104,7 @@ import TotemWire
         }
     }
 
-    /// What a client that listened to `port` wrote down: sender, its port, length and hash of each message.
+    /// The log of a client that listened on `port`: the sender, source port, length and hash of each message.
     private static func log(of node: UInt32, port: UInt8, in capture: String) throws -> [String] {
         var client: [String] = []
         var isListening = false
@@ -141,7 +141,7 @@ import TotemWire
         }
         let log = try Self.log(of: node, port: 100, in: capture)
         #expect(log.count > 30)
-        // The capture lacks a few of the packets that the daemons had.
+        // The capture lacks a few packets that the daemons received.
         #expect(told.count > log.count * 9 / 10)
         var rest = log[...]
         for line in told {

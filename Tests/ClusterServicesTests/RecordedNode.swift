@@ -14,15 +14,15 @@ struct RecordedNode {
     private var effects = ProcessorEffects()
     private var members: [UInt32] = []
     private var ring: RingID?
-    /// Whether the daemon was alone for so long that it took itself for a cluster; the first cman only.
+    /// Whether the daemon was alone long enough to form its own cluster; the first cman only.
     var isFounder = false
     /// Sequence number of the daemon's first ring, where the capture begins later.
     var firstSequence: UInt64 = 4
-    /// What our services said.
+    /// The messages that our services sent.
     private(set) var sent: [SaidMessage] = []
-    /// What the daemon said, of the same kinds.
+    /// The messages of the same kinds that the daemon sent.
     private(set) var recorded: [SaidMessage] = []
-    /// What our services reported, with the payload of messages.
+    /// Our services' events, with the payloads of messages.
     private(set) var events: [(event: ProcessorEvent, payload: [UInt8])] = []
 
     init(node: UInt32, of generation: TotemGeneration = .corosync3, configuration: ProcessorConfiguration) {
@@ -36,11 +36,11 @@ struct RecordedNode {
     var isSynchronised: Bool { stack.isSynchronised }
     var cmanQuorum: CmanOnTotemQuorum? { stack.cmanQuorum }
     var cmanMembers: [UInt32] { stack.cmanMembers }
-    /// The services as they are after the play.
+    /// The services' state after the replay.
     var services: ServiceStack { stack }
 
-    /// Plays the capture `name`. When it begins in a ring of `first`, that ring is synchronised before. `prepare` does what was done on the
-    /// node before the capture.
+    /// Replays the capture `name`. If it begins inside a ring of `first`, that ring is synchronised beforehand.
+    /// `prepare` repeats the node's actions from before the capture.
     mutating func play(
         _ name: String,
         first: [UInt32]?,
@@ -76,7 +76,7 @@ struct RecordedNode {
     /// Enters `ring` as the daemon did.
     private mutating func enter(_ ring: RecordedRing) {
         let origin = ring.origins[node]
-        // A daemon that has just started comes from no ring.
+        // A daemon that has just started has no previous ring.
         let transitional = ring.members.filter { members.contains($0) && ($0 == node || ring.origins[$0] == origin) }
         let before = members
         members = ring.members
@@ -87,12 +87,12 @@ struct RecordedNode {
         collect()
     }
 
-    /// Rings of one node are on no wire up to corosync 2: what a daemon says in them reaches nobody else.
+    /// Up to corosync 2, the messages of a singleton ring do not reach the wire.
     private mutating func enterUnrecordedRing(before next: RecordedRing) {
         guard generation < .corosync3, generation > .totem2005, let origin = next.origins[node], origin != ring, origin.sequence > 0 else {
             return
         }
-        // Nor what it says before it has a ring.
+        // Neither do the messages that a daemon sends before its first ring.
         let count = ring == nil ? 0 : sent.count
         enter(RecordedRing(id: origin, representativeAddress: address(of: origin), members: [node]))
         for _ in 0..<40 {
@@ -124,15 +124,15 @@ struct RecordedNode {
             }
         }
         collect()
-        // Without loss every member has its turn within the rotation after the last barrier, before anyone's words are delivered. Until
-        // corosync 1 a service may need several tokens to say what it has to say.
+        // Without loss, every member sends within the rotation after the last barrier, before any of those messages is
+        // delivered. Up to corosync 1, a service may need several token visits to send all its messages.
         for _ in 0..<(generation <= .corosync1 ? 5 : 1) {
             stack.tokenSent()
             collect()
         }
     }
 
-    /// Does what a program or an administrator did on this node, as its message tells.
+    /// Repeats the local action of an application or administrator that caused this message.
     private mutating func carryOut(_ order: CmanOnTotemMessage, _ bytes: [UInt8]) {
         let target = UInt32(clamping: order.header.tgtid)
         switch order.body {
@@ -172,8 +172,8 @@ struct RecordedNode {
         effects.removeAll()
     }
 
-    /// Brings the services to where they are in `ring`, synchronised and quorate, with one vote for each member, all of whom were alone
-    /// before.
+    /// Puts the services into `ring`, synchronised and quorate. Each member has one vote and comes from a singleton
+    /// ring.
     private mutating func startInside(_ ring: RecordedRing) {
         var ensemble = ServiceEnsemble(
             ring.members.map { member in
@@ -191,7 +191,7 @@ struct RecordedNode {
             ensemble.enter(RecordedRing(id: alone, representativeAddress: address(of: alone)).totemRing, members: [member])
         }
         if generation == .totem2005, let founder = ring.members.first {
-            // One by one: the first cman takes in one node at a time.
+            // The first cman admits only one node at a time.
             ensemble.perform(founder) { $0.advance(to: .zero + .seconds(2), into: &$1) }
             for count in 2..<max(2, ring.members.count) {
                 let id = TotemRingID(representative: founder, sequence: firstSequence + UInt64(4 * count))
@@ -206,7 +206,7 @@ struct RecordedNode {
 }
 
 extension SaidMessage {
-    /// Whether services say it by themselves, not for a client.
+    /// Whether a service sends this message on its own behalf, not for a client.
     var isOfServices: Bool {
         switch kind {
         case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine, .cmapMulticast, .cpgDownList,
@@ -219,14 +219,14 @@ extension SaidMessage {
 }
 
 extension RecordedRing {
-    /// The ring as a processor names it.
+    /// The ring id in the processor's form.
     var totemRing: TotemRingID {
         TotemRingID(representative: id.representative, sequence: id.sequence, representativeAddress: representativeAddress)
     }
 }
 
 extension ProcessorEvent {
-    /// Where the payload of a message lies.
+    /// The position of a message's payload.
     var payload: ByteRange? {
         switch self {
         case .message(_, _, let payload), .cman(.data(_, _, _, _, let payload)): payload

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 import TotemNode
 
-/// Our services say what the recorded daemons said, byte for byte.
+/// Our services send the same messages as the captured daemons, byte for byte.
 @Suite struct RecordedSynchronisation {
     /// A daemon of a capture.
     struct Role: Sendable, CustomTestStringConvertible {
@@ -42,7 +42,7 @@ import TotemNode
         roles(["3.1.7-udpu-stop", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udp-kill", "3.1.7-udpu6-kill"], [1, 2])
         + roles(["3.1.7-udp-partition", "3.1.7-udpu-pause", "3.1.7-udp-pause"], [1, 2, 3])
         + roles(["3.1.7-udp-recovery"], [2, 3])
-        // With a foreign processor that never sends what it should; node 1 has a process from before the capture.
+        // With a third-party processor that omits required messages. Node 1 has a process from before the capture.
         + roles(["3.1.7-udpu-foreign-none", "3.1.7-udpu-foreign-build", "3.1.7-udpu-foreign-sync"], [2], first: [1, 2])
         + [Role(capture: "3.1.7-udpu-confver", node: 2, first: [1, 2], configurationVersion: 3)]
 

@@ -2,24 +2,23 @@ import ClusterServices
 import TotemWire
 import WireFormat
 
-/// What a member said, by Totem group and bytes.
+/// A message that a member sent: its Totem group and bytes.
 struct SaidMessage: Equatable, CustomStringConvertible {
     var group: ServiceGroup
     var bytes: [UInt8]
     var generation = TotemGeneration.corosync3
     var byteOrder = ByteOrder.little
 
-    /// Which message it is.
     var kind: ServiceMessageKind? {
         bytes.withUnsafeBytes { try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: byteOrder).kind }
     }
 
-    /// The message as it is read.
+    /// The parsed message.
     var message: ServiceMessage? {
         bytes.withUnsafeBytes { try? ServiceMessage(reading: $0, in: group, of: generation, byteOrder: byteOrder) }
     }
 
-    /// The message without what the daemons leave unset or as it was: padding, what lies behind texts and behind used entries of lists.
+    /// The message without its uninitialised bytes: padding, bytes after strings, and unused list entries.
     var withoutGarbage: SaidMessage {
         var copy = self
         guard var message, let kind else { return self }
@@ -46,7 +45,7 @@ struct SaidMessage: Equatable, CustomStringConvertible {
         "\(kind.map { "\($0.name)" } ?? "?") \(bytes.prefix(72).map { String($0, radix: 16) }.joined(separator: " "))"
     }
 
-    /// Puts zeros where a daemon puts nothing.
+    /// Zeroes the bytes that a daemon leaves uninitialised.
     private struct Cleaner: FieldSink {
         var bytes: [UInt8]
         let kind: ServiceMessageKind
@@ -63,8 +62,9 @@ struct SaidMessage: Equatable, CustomStringConvertible {
             }
         }
 
-        /// Fields that the daemons send without setting them: the result in a joinlist (docs/protocol/cpg.md#joinlist), what a checkpoint
-        /// that is none would be (docs/protocol/openais-services.md#ckpt), the version of the configuration in votequorum of corosync 1.
+        /// Fields that the daemons send uninitialised: the result in a joinlist (docs/protocol/cpg.md#joinlist), the
+        /// fields of the pseudo-checkpoint (docs/protocol/openais-services.md#ckpt), and the configuration version in
+        /// corosync 1's votequorum.
         private func isUnset(_ name: String) -> Bool {
             switch kind {
             case .cpgJoinList: name == "error"

@@ -4,14 +4,14 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The service stacks of the members of a ring, with a total order between them and no ring: whatever a member says is delivered to all
-/// in the order in which it was said.
+/// The service stacks of a ring's members, without the ring protocol: every message is delivered to all members in the
+/// order of sending.
 struct ServiceEnsemble {
     private(set) var stacks: [UInt32: ServiceStack] = [:]
     private var rings: [UInt32: [UInt32]] = [:]
-    /// What every member reported.
+    /// Each member's events.
     private(set) var events: [UInt32: [ProcessorEvent]] = [:]
-    /// What every member said, the services' own messages before those of clients.
+    /// The messages that the members sent, with the services' own before those of clients.
     private(set) var said: [(sender: UInt32, message: SaidMessage)] = []
 
     init(_ configurations: [ProcessorConfiguration], of generation: TotemGeneration) {
@@ -27,7 +27,7 @@ struct ServiceEnsemble {
         }
     }
 
-    /// Lets a member do something.
+    /// Runs `body` on a member.
     mutating func perform(_ node: UInt32, _ body: (inout ServiceStack, inout ProcessorEffects) -> Void) {
         guard var stack = stacks.removeValue(forKey: node) else { return }
         var effects = ProcessorEffects()
@@ -36,7 +36,7 @@ struct ServiceEnsemble {
         for case .event(let event) in effects.effects { events[node, default: []].append(event) }
     }
 
-    /// A new ring of `members`; everybody who is left out has gone.
+    /// Forms a new ring of `members`; all other nodes have left.
     mutating func enter(_ ring: TotemRingID, members: [UInt32]) {
         for node in members {
             let before = rings[node] ?? []
@@ -51,7 +51,7 @@ struct ServiceEnsemble {
         settle(members)
     }
 
-    /// Delivers what is said until nobody has anything left to say.
+    /// Delivers messages until no member has any left to send.
     mutating func settle(_ members: [UInt32]) {
         var idle = 0
         while idle < 8 {
@@ -75,7 +75,7 @@ struct ServiceEnsemble {
 }
 
 extension ServiceStack {
-    /// What is to be multicast now.
+    /// Removes and returns the messages that are ready to be multicast.
     mutating func takeMessages() -> [SaidMessage] {
         var messages: [SaidMessage] = []
         let generation = generation
@@ -101,7 +101,8 @@ extension ServiceStack {
 }
 
 extension TotemMembership {
-    /// The two configurations by which a member comes from a ring of `before` to `ring` of `members`, `transitional` of whom come along.
+    /// The transitional and regular configurations that take a member from a ring of `before` to `ring` of `members`.
+    /// `transitional` are the members that come from the same ring.
     static func change(to ring: TotemRingID, _ members: [UInt32], from before: [UInt32], transitional: [UInt32]) -> [TotemMembership] {
         return [
             TotemMembership(

@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What clients do while the services synchronise, which they do for as long as a member is silent.
+/// Client requests during synchronisation, which lasts as long as a member is silent.
 @Suite struct SynchronisingClients {
     private static let group = CPGName("g".utf8) ?? CPGName()
 
@@ -15,7 +15,7 @@ import WireFormat
         return TotemRingID(representative: 1, sequence: sequence, representativeAddress: address)
     }
 
-    /// Nodes 1 and 2, with processes 11 and 12 of node 1 in a group, in a ring with node 3, which says nothing.
+    /// Nodes 1 and 2 in a ring with the silent node 3. Processes 11 and 12 of node 1 are in a group.
     private static func ensemble(_ generation: TotemGeneration) -> ServiceEnsemble {
         var ensemble = ServiceEnsemble([1, 2].map { ProcessorConfiguration(nodeID: $0, nodes: [1, 2, 3]) }, of: generation)
         ensemble.enter(ring(4), members: [1, 2])

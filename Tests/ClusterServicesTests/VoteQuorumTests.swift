@@ -17,7 +17,7 @@ import TotemNode
         #expect(network.run(.seconds(30)) { $0.isCluster(1) })
         #expect(network[1]?.quorum?.isQuorate == false)
         #expect(network[1]?.quorum?.quorum == 2)
-        // A node that comes back restores quorum for both.
+        // A node that rejoins restores quorum for both.
         network.start(2)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) })
         #expect(network[1]?.quorum?.isQuorate == true)
@@ -80,7 +80,7 @@ import TotemNode
         network.start(1, 2)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) })
         var accepted: [Bool] = []
-        // Fewer than are present, so many that quorum would be lost, and a sound number.
+        // Fewer votes than are present, so many that quorum would be lost, and a valid number.
         for votes in [1, 9, 2] as [UInt32] {
             network.perform(1) { accepted.append($0.reconfigure(expectedVotes: votes, at: $1, into: &$2)) }
         }
@@ -134,7 +134,7 @@ import TotemNode
         for (dead, rest) in [(5, 4), (4, 3), (3, 2)] as [(UInt32, UInt32)] {
             network.crash(dead)
             #expect(network.run(.seconds(30)) { $0[1]?.isSynchronised == true && $0[1]?.members.count == Int(rest) })
-            // Nothing falls before the window has passed.
+            // The expected votes do not decrease before the window has passed.
             #expect(network[1]?.quorum?.expectedVotes == rest + 1)
             network.run(.seconds(6))
             for id in 1...rest {
@@ -176,7 +176,8 @@ import TotemNode
         for id in [1, 2, 3, 4] as [UInt32] { #expect(network[id]?.quorum?.isQuorate == true) }
     }
 
-    /// Two of four start, and the others may be running elsewhere: there is no last quorate cluster that they could be the better half of.
+    /// Two of four nodes start, and the others may be running elsewhere. There is no previous quorate membership, so
+    /// the tie breaker does not apply.
     @Test(arguments: [.lowest, .highest] as [VoteQuorumOptions.TieBreaker])
     func aHalfThatNeverHadQuorumGetsNone(_ rule: VoteQuorumOptions.TieBreaker) {
         let network = ClusterNetwork(nodes: [1, 2, 3, 4], seed: 25) { $0.quorum?.options.tieBreaker = rule }
@@ -203,7 +204,7 @@ import TotemNode
         network.start(1, 2, 3)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2, 3) })
         #expect(stored(network, 1) == [3])
-        // What was stored counts from the start, and is a bound below which an administrator's word does not go.
+        // The stored value applies from the start, and an administrator cannot set a lower one.
         let later = ClusterNetwork(nodes: [1, 2, 3], seed: 24) {
             $0.quorum?.options.tracksExpectedVotes = true
             $0.quorum?.storedExpectedVotes = 5

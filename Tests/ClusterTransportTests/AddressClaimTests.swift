@@ -15,7 +15,7 @@ import WireFormat
         #expect(log.map(\.1) == [.probe, .probe, .probe, .take, .announce, .announce, .announce])
     }
 
-    /// Of two hosts that begin together one comes first.
+    /// Of two hosts that start at the same time, one must probe first.
     @Test func probesAreSpacedAtRandom() {
         func times(_ seed: UInt64) -> [Instant] {
             var claim = AddressClaim(at: .zero, random: RandomSource(seed: seed))
@@ -30,7 +30,7 @@ import WireFormat
         for seed in 1...20 as ClosedRange<UInt64> { #expect(times(seed).last ?? .zero <= Instant(nanoseconds: 1_000_000_000)) }
     }
 
-    /// A bond has another Ethernet address since its other port is active.
+    /// A bond's MAC address has changed because its other port became active.
     @Test func anAddressThatIsHeldIsOnlyAnnounced() {
         var claim = AddressClaim(announcingAt: .zero)
         #expect(claim.advance(to: .zero) == [.announce])
@@ -44,7 +44,7 @@ import WireFormat
         bytes.withUnsafeBytes { frames.claimant(in: $0) }
     }
 
-    /// Bytes after RFC 5227 section 2.1.1 and RFC 826, written by hand.
+    /// The expected bytes follow RFC 5227 section 2.1.1 and RFC 826.
     @Test func framesForIPv4() throws {
         let frames = AddressFrames(address: IPAddress(ipv4: 0x0A00_0003), hardware: Self.own)
         let head: [UInt8] = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 1, 8, 6, 0, 1, 8, 0, 6, 4, 0, 1, 2, 0, 0, 0, 0, 1]
@@ -53,11 +53,11 @@ import WireFormat
 
         let theirs = AddressFrames(address: IPAddress(ipv4: 0x0A00_0003), hardware: Self.other)
         #expect(Self.claimant(frames, try theirs.announcement()) == Self.other)
-        // Who only asks claims nothing, but is in the way of one who asks, too.
+        // A probe does not claim the address, but conflicts with another host's probe for it.
         #expect(try theirs.probe().withUnsafeBytes { frames.prober(in: $0) } == Self.other)
         #expect(try theirs.announcement().withUnsafeBytes { frames.prober(in: $0) } == nil)
         #expect(try frames.probe().withUnsafeBytes { frames.prober(in: $0) } == nil)
-        // A probe of somebody else claims nothing, and neither does what we sent ourselves.
+        // Neither another host's probe nor our own packet is a claim.
         #expect(Self.claimant(frames, try theirs.probe()) == nil)
         #expect(Self.claimant(frames, try frames.announcement()) == nil)
         let foreign = AddressFrames(address: IPAddress(ipv4: 0x0A00_0004), hardware: Self.other)

@@ -50,7 +50,7 @@ import WireFormat
         let recorder = recorder { $0.memory = 320_000 }
         fill(recorder, 0..<1000)
         recorder.record("request", at: start)
-        // What comes meanwhile changes nothing in it.
+        // Packets that arrive in the meantime do not change the file.
         fill(recorder, 1000..<3000)
         let path = try file(of: recorder)
         let found = try numbers(in: path)
@@ -81,7 +81,7 @@ import WireFormat
         try #require(!recorder.isWriting)
     }
 
-    /// Each packet is added once, also across the parts of the memory, and only while the file is open.
+    /// Each packet is appended once, even across buffer segments, and only while the file is open.
     @Test func anOpenFileGrows() throws {
         let recorder = recorder { $0.memory = 320_000 }
         fill(recorder, 0..<10)

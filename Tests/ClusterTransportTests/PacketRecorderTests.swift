@@ -10,9 +10,9 @@ import WireFormat
 
 @testable import ClusterTransport
 
-/// The file system of a capture file may stand still, as a pipe does that nobody reads.
+/// The file system of a capture file can stall, like a pipe without a reader.
 @Suite struct PacketRecorderTests {
-    /// A capture file that stands still until `drain` is called.
+    /// A capture file that blocks writes until `drain` is called.
     private final class StandingFile {
         let folder: TemporaryFolder
         let path: String
@@ -28,7 +28,7 @@ import WireFormat
 
         deinit { close(reading) }
 
-        /// Every datagram that comes until there are `expected` or more, and none for a moment.
+        /// Reads datagrams until at least `expected` have arrived and no more follow for a moment.
         func drain(atLeast expected: Int) throws -> [[UInt8]] {
             var all: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 65_536)
@@ -79,7 +79,7 @@ import WireFormat
     @Test func aFrozenFileSystemStopsNobody() throws {
         let file = try StandingFile()
         let recorder = try PacketRecorder(path: file.path, direction: .all, logger: Logger(label: "test"))
-        // Nobody reads before the loop has ended: a recorder that waited would never get there.
+        // Nothing is read until the loop has ended, so a recorder that blocked would hang here.
         for number in 0..<1000 { payload(number).withUnsafeBytes { recorder.received($0, from: source, at: target) } }
         #expect(try file.drain(atLeast: 1000) == (0..<1000).map(payload))
     }

@@ -24,9 +24,9 @@ import WireFormat
         #expect(LoopbackDatagrams.receive(first) == ["\(second.local) ack"])
     }
 
-    /// A kernel that has not noted it answers with the time of the question, as if the datagram had not waited.
+    /// Without a receive timestamp, the kernel returns the time of the query, as if the datagram had not waited.
     @Test func theFirstDatagramHasItsArrival() throws {
-        // The host begins to stamp packets a moment after its first socket has asked for it.
+        // The kernel starts to timestamp packets only shortly after the first socket requests it.
         var sockets: [DatagramSocket] = []
         for _ in 0..<100 {
             let socket = try DatagramSocket(bindingTo: Endpoint(LoopbackDatagrams.loopback(1), 0), role: .node)
@@ -77,7 +77,7 @@ import WireFormat
         #expect(LoopbackDatagrams.receive(receiver) == (0..<200).map { "\(sender.local) \($0)" })
     }
 
-    /// More targets than one call of the system takes, and something new behind them, which must not lie in the same place.
+    /// More targets than fit in one system call, followed by a new datagram, which must not reuse the same buffer.
     @Test func aDatagramIsRepeatedToEveryTarget() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(7)).interface
         let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(7), 0), on: interface, hops: 1)
@@ -93,14 +93,14 @@ import WireFormat
         for receiver in receivers { #expect(LoopbackDatagrams.receive(receiver) == wanted) }
     }
 
-    /// As the fragments of a message: with and without a receiver that takes them together.
+    /// Sent like the fragments of a message, with and without a receiver that coalesces them.
     @Test(arguments: [false, true])
     func datagramsOfOneLengthGoTogether(_ areReceivedTogether: Bool) throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(11)).interface
         let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(11), 0), on: interface, hops: 1)
         let receiver = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(12), 0), on: interface, hops: 1)
         if areReceivedTogether { receiver.receiveTogether() }
-        // 45 whole ones and a rest.
+        // 45 full datagrams and a remainder.
         let bytes = (0..<45_700).map { UInt8(truncatingIfNeeded: $0 / 1000) }
         var batch = SendBatch()
         let stored = try #require(bytes.withUnsafeBytes { batch.add($0, segment: 1000, to: receiver.local, through: sender) })
@@ -121,14 +121,14 @@ import WireFormat
         #expect(areReceivedTogether ? reads < 10 : reads == 92)
     }
 
-    /// Whatever passes through the kernel together, every datagram arrives as it was added.
+    /// However the kernel batches datagrams, each arrives exactly as it was added.
     @Test func joinedDatagramsArriveAsTheyWereAdded() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(14)).interface
         let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(14), 0), on: interface, hops: 1)
         let receivers = try (15...16).map {
             try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback($0), 0), on: interface, hops: 1)
         }
-        // Of one length, shorter, longer and empty ones, and more of one length than the kernel takes together.
+        // Equal, shorter, longer and empty datagrams, and more of one length than the kernel accepts in one batch.
         let lengths = [1380, 1380, 1380, 200, 1380, 1400, 1400, 0, 0, 5, 5] + Array(repeating: 300, count: 70)
         var batch = SendBatch(joinsEqual: true)
         var sent: [[[UInt8]]] = [[], []]
@@ -149,7 +149,7 @@ import WireFormat
         }
     }
 
-    /// Each is too large for the interface, whoever cuts them.
+    /// Each datagram is too large for the interface, regardless of where it is segmented.
     @Test func datagramsTooLargeForTheInterfaceAreCounted() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(13)).interface
         let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(13), 0), on: interface, hops: 1)

@@ -10,19 +10,20 @@ import WireFormat
 @testable import ClusterTransport
 
 @Suite struct TotemSocketsTests {
-    /// Each test has its own.
+    /// Each test has its own site.
     private let site: LoopbackSite
 
     init() throws { site = try LoopbackSite() }
 
-    /// What node 2 of a ring of 1, 2, 3 and 4 sends over udpu, in order: the last number of the target's address, and the payload.
+    /// The udpu packets that node 2 sends in a ring of nodes 1 to 4, in order: the last byte of the target's address,
+    /// and the payload.
     private func sent(_ body: (TotemSockets) -> Void) throws -> [String] {
         let folder = try TemporaryFolder()
         let path = "\(folder.path)/sent.pcap"
         var peers: [UInt32: Endpoint] = [:]
         for id in 1...4 as ClosedRange<UInt32> { peers[id] = Endpoint(site.address(Int(id)), site.totemPort) }
         let local = try #require(peers[2])
-        // The recording is complete when its recorder has gone.
+        // The capture is complete once its recorder has been released.
         do {
             let sockets = try TotemSockets(
                 .corosync3,
@@ -64,7 +65,7 @@ import WireFormat
         #expect(order == ["3 first", "3 second", "4 first", "4 second", "1 first", "1 second", "3 token"])
     }
 
-    /// Packets of one length pass through the kernel together, and come apart at the other end.
+    /// Packets of equal length pass through the kernel as one batch, and are separated again at the receiver.
     @Test(arguments: [false, true]) func whatIsSentArrivesInOrder(viaGroup: Bool) throws {
         var peers: [UInt32: Endpoint] = [:]
         for id in 1...2 as ClosedRange<UInt32> { peers[id] = Endpoint(site.address(Int(id)), site.totemPort) }
@@ -83,7 +84,7 @@ import WireFormat
                 recorder: nil
             )
         }
-        // More than one batch holds, so that some leave to make room.
+        // More than one batch holds, which forces an early flush.
         let sizes = (0..<300).map { $0 % 10 == 9 ? 100 : 1400 }
         for (number, size) in sizes.enumerated() {
             let packet = [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: size)

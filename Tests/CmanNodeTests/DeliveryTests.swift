@@ -17,7 +17,7 @@ import WireFormat
     }
 
     @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func messagesArriveOnceAndInOrderThoughPacketsAreLost(_ seed: UInt64) throws {
-        // With the defaults four losses in a row are a death; here they are not what is looked at.
+        // With the defaults, four consecutive losses get a node declared dead, which is not the subject of this test.
         let network = try cluster(4, seed: seed) { _, configuration in
             configuration.timers.maxRetries = 30
             configuration.timers.deadNode = .seconds(1000)
@@ -50,7 +50,7 @@ import WireFormat
         #expect(data(network) == 5)
     }
 
-    /// A header that comes late would count for a later message with the original.
+    /// The original would count a late acknowledgement in a header for a later message.
     @Test func whatAnACKHasAcknowledgedIsNotAcknowledgedAgain() throws {
         let network = try cluster(2)
         _ = try network.send("question", from: 0)
@@ -63,7 +63,7 @@ import WireFormat
         #expect(answer.packet.header.acknowledgement == 0)
     }
 
-    /// A proxy of a bridge that crashed knows the last messages of its earlier life, and acknowledged them then.
+    /// After a bridge crash, a proxy knows the last messages that its previous incarnation had already acknowledged.
     @Test func whatAnEarlierLifeAcknowledgedIsNotAcknowledgedAgain() throws {
         let network = TestNetwork(2)
         network.join(0)
@@ -71,7 +71,7 @@ import WireFormat
         let native = network.nodes[0].id
         network.with(1) { node, _, _ in node.restoreLastReliableSequences([native: 4711]) }
         network.join(1)
-        // From JOINCONF on it knows the native, which has sent it nothing reliable yet.
+        // From JOINCONF on, the proxy knows the native member, which has not yet sent it a reliable message.
         try #require(network.run(until: { $0.nodes[1].state == .transition }, atMost: .seconds(60)))
         #expect(network.nodes[1].lastReliableSequence(of: native) == 4711)
         network.with(1) { node, now, effects in node.kill(node: native, at: now, into: &effects) }
@@ -99,9 +99,9 @@ import WireFormat
         network.run(.milliseconds(2500))
         #expect(network.received[1] == [Array("held".utf8)])
         #expect(!network.log.contains { $0.node == 1 && $0.packet.header.acknowledgement != 0 })
-        // A held message is not done with: after a restart it has to come again.
+        // A held message is not yet acknowledged, so it must be retransmitted after a restart.
         #expect(network.nodes[1].lastReliableSequence(of: network.nodes[0].id) != network.outstandingSequence(of: 0))
-        // Neither does a message to the sender acknowledge it in passing.
+        // Nor does a message to the sender piggyback an acknowledgement.
         _ = try network.send("other", from: 1, to: network.nodes[0].id)
         network.run(.milliseconds(100))
         #expect(!network.events[0].contains { if case .sent(tag) = $0 { true } else { false } })
@@ -128,8 +128,8 @@ import WireFormat
         #expect(network.nodes[0].members.filter { $0.state == .member }.count == 2)
     }
 
-    /// The question whether a silent node lives finds no room, because a held message blocks the way; it is asked again when there is
-    /// room, and its acknowledgement keeps the node alive.
+    /// The probe of a silent node cannot be sent while a held message blocks the queue. It is sent once there is room,
+    /// and its acknowledgement keeps the node alive.
     @Test func aQuestionThatFindsNoRoomIsAskedAgain() throws {
         let network = try cluster(2) { index, configuration in
             configuration.timers.queueLimit = 1
@@ -148,7 +148,7 @@ import WireFormat
                 if entry.node == 0, case .hello = entry.packet.body { !entry.packet.header.flags.contains(.noAck) } else { false }
             }.count
         }
-        // The first question is due when the last HELLO is 21 - 10 s old.
+        // The first probe is due when the last HELLO is 21 - 10 s old.
         network.run(.milliseconds(11_500))
         network.events[0].removeAll()
         _ = try network.send("held", from: 0)
@@ -254,7 +254,7 @@ import WireFormat
         #expect(answers[0].lastID == 8)
     }
 
-    /// What captures 13c and 13d show to end a cluster of daemons.
+    /// The packets that bring down a cluster of daemons in captures 13c and 13d.
     @Test func strangersAreRefused() throws {
         let network = try cluster(3)
         let stranger = Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)
@@ -273,7 +273,7 @@ import WireFormat
             packet.header.flags = .multicast
             packet.body = body
             for target in 0..<3 { network.inject(try packet.bytes(), from: stranger, to: target) }
-            // The same in the name of a member, from an address that is not its own.
+            // The same packets with a member's id, but from a different address.
             packet.header.sourceID = Int32(network.nodes[0].id)
             for target in 1..<3 { network.inject(try packet.bytes(), from: stranger, to: target) }
         }
@@ -300,7 +300,7 @@ import WireFormat
         #expect(!network.log.contains { if case .kill = $0.packet.body { true } else { false } })
     }
 
-    /// Anything at all, from members and strangers: nothing crashes, and who is still a member works.
+    /// Random packets from members and non-members cause no crash, and the remaining members keep working.
     @Test(arguments: [1, 2, 3] as [UInt64]) func randomPacketsNeverCrash(_ seed: UInt64) throws {
         let network = try cluster(3, seed: seed)
         var random = RandomSource(seed: seed)

@@ -4,7 +4,8 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// Well-formed membership messages that no implementation sends: the cluster stays whole, and what programs are told stays true.
+/// Well-formed membership messages that no implementation sends. The cluster stays intact, and applications still get
+/// correct events.
 @Suite struct HostileMembership {
     private func cluster() throws -> TestNetwork {
         let network = TestNetwork(3)
@@ -65,8 +66,8 @@ import WireFormat
         #expect(told.contains(victim))
     }
 
-    /// What members said while they joined, worked and died, changed at random, from members and strangers. Whoever is still a member
-    /// in the end is a member in working order.
+    /// Random mutations of the packets of joins, normal operation and failures, sent by members and non-members. Every
+    /// node that is still a member at the end must work.
     @Test(arguments: [1, 2, 3, 22, 37, 64, 76, 80, 86, 87, 102, 104, 111, 123, 124, 130, 146] as [UInt64]) func changedPacketsDoNoHarm(
         _ seed: UInt64
     ) throws {
@@ -80,7 +81,7 @@ import WireFormat
         var random = RandomSource(seed: seed)
         for _ in 0..<4000 {
             var datagram = samples[Int(random.next() % UInt64(samples.count))]
-            // Numbers of messages that could be under way, so that copies and acknowledgements meet something.
+            // Use sequence numbers that could be in flight, to exercise duplicate detection and acknowledgements.
             for place in [2, 4] { datagram[place] = UInt8(random.next() % 64) }
             for _ in 0..<(random.next() % 4) {
                 let place = 12 + Int(random.next() % UInt64(datagram.count - 12))

@@ -4,12 +4,12 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// Who is not let in: every reason of docs/protocol/cman-membership.md#refusals, in its order, each by a JOINREQ that is right in
-/// everything else.
+/// Every reason for refusal in docs/protocol/cman-membership.md#refusals, in order, each with a JOINREQ that is
+/// otherwise valid.
 @Suite struct JoinRefusals {
     private static let stranger = Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)
 
-    /// A change to a request that is right, and what the cluster has to be told for it to be wrong.
+    /// A change to a valid request, and the cluster configuration that makes the result invalid.
     struct Reason: Sendable, CustomTestStringConvertible {
         var testDescription: String
         var change: @Sendable (inout CmanJoinRequest) -> Void
@@ -98,7 +98,7 @@ import WireFormat
         #expect((network.nodes[0].state, network.nodes[0].members) == before)
     }
 
-    /// The request that all of them are made from is let in.
+    /// The unmodified request is accepted.
     @Test func nothingElseIsWrong() throws {
         let network = try cluster { _ in }
         #expect(answers(network, try datagram(nil), from: Self.stranger) == [CmanJoinAnswer.ok.rawValue])
@@ -115,7 +115,8 @@ import WireFormat
         #expect(network.events[0].contains { if case .refused(.malformed) = $0 { true } else { false } })
     }
 
-    /// Who comes while a cluster of originals is in transition waits, and is let in afterwards. Ours say nothing by which it could come.
+    /// A node that asks to join during a transition of the original implementations waits, and is admitted afterwards.
+    /// Our members send nothing during a transition that would prompt a request.
     @Test(arguments: [CmanConfiguration.Profile.kernel, .daemon])
     func whoComesInATransitionWaits(_ profile: CmanConfiguration.Profile) throws {
         let network = TestNetwork(4) { index, configuration in
@@ -126,7 +127,7 @@ import WireFormat
             network.join(index)
             try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(90)), "\(network.description)")
         }
-        // So the transition lasts.
+        // Keeps the transition from completing.
         var isHeldUp = true
         network.isLost = { _, _, packet in
             if isHeldUp, case .viewAck = packet.body { true } else { false }

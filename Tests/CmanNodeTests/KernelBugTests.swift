@@ -3,7 +3,7 @@ import CmanWire
 import EngineKit
 import Testing
 
-/// Bugs of the kernel module that need no bridge, and what our node does about them.
+/// Bugs of the kernel module that occur without a bridge, and how our node handles them.
 @Suite struct KernelBugTests {
     private func text(_ size: Int) -> String { String(repeating: "x", count: size) }
 
@@ -70,8 +70,8 @@ import Testing
         #expect(outcomes.contains(true))
     }
 
-    /// A bridge that is killed while a proxy joins, and stays away, does to the master what any joining node does that dies at that moment
-    /// (docs/protocol/cman-membership.md#b6).
+    /// A bridge that is killed while a proxy joins, and stays down, hangs the master just like any joining node that
+    /// dies at that moment (docs/protocol/cman-membership.md#b6).
     @Test func aJoiningKernelThatDiesAfterItsConfirmationHangsTheMaster() throws {
         let network = TestNetwork(4, profile: .kernel)
         for index in 0..<3 { network.join(index) }

@@ -6,9 +6,10 @@ import WireFormat
 
 /// Ids, names and lists at the ends of their ranges.
 @Suite struct Limits {
-    /// 4096 is the highest id that can be configured. Who has none gets the next one all the same: the original counts on
+    /// 4096 is the highest id that can be configured, but a node without one still gets the next id, as in the original
     /// (docs/protocol/cman-membership.md#joining).
-    /// The ACK of a big-endian node has its flags in that node's order, and the number 0 (cnxman.c:2660@cman-kernel).
+    /// The ACK of a big-endian node has its flags in that node's byte order, and sequence number 0
+    /// (cnxman.c:2660@cman-kernel).
     @Test func anAcknowledgementInTheOtherByteOrderIsNoMessage() throws {
         var peers = try ScriptedPeers(nameLength: 8, count: 4)
         try #require(try peers.confirm())
@@ -22,7 +23,7 @@ import WireFormat
         let reply = try peers.say(.ack(CmanAck()), from: 2, flags: flags, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
         #expect(reply.isEmpty, "nobody acknowledges an acknowledgement")
         #expect(peers.node.outstandingSequence == nil)
-        // The copy of the request is known as one.
+        // The retransmitted request is recognised as a duplicate.
         let copies = try peers.say(.listenReq(request), from: 2, sequence: peers.sequences[2], port: CmanPort.protocol)
         #expect(copies.map(\.body.name.description) == ["ack"])
     }
@@ -44,7 +45,7 @@ import WireFormat
         #expect(network.received.map(\.count) == [0, 0, 1, 0])
     }
 
-    /// The longest name of a cluster; with one byte more nobody is let in (capture 11e).
+    /// The longest cluster name; with one more byte, every join is refused (capture 11e).
     @Test(arguments: [(15, CmanState.member), (16, .rejected)]) func clusterNames(_ length: Int, _ state: CmanState) {
         let network = TestNetwork(2) { _, configuration in configuration.clusterName = String(repeating: "c", count: length) }
         network.join(0)
@@ -65,7 +66,8 @@ import WireFormat
         #expect(network.log.contains { if case .masterView(let list) = $0.packet.body { list.sequenceFlags == 1 } else { false } })
     }
 
-    /// A master tells of a joiner with more addresses than fit into any packet of a view. It stays possible to master a transition.
+    /// A master announces a joining node with more addresses than fit in any packet of a view. Our node must still be
+    /// able to act as master.
     @Test func aJoinerWithTooManyAddresses() throws {
         var peers = try ScriptedPeers(nameLength: 8, count: 4)
         try #require(try peers.confirm())

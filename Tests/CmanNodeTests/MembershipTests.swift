@@ -42,7 +42,7 @@ import WireFormat
         }
         network.join(0)
         #expect(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
-        // One after the other, as an administrator does; all at once is `allAtOnce`.
+        // One node at a time, as an administrator would; `allAtOnce` tests simultaneous joins.
         for index in 1..<count {
             network.join(index)
             #expect(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)), "\(network.description)")
@@ -83,7 +83,7 @@ import WireFormat
         #expect(network.nodes.prefix(3).allSatisfy { $0.quorum.totalVotes == 5 && $0.quorum.quorum == 3 })
         #expect(change(network, 2, .expectedVotes, 3))
         #expect(network.nodes.prefix(3).allSatisfy { $0.quorum.expectedVotes == 3 && $0.quorum.quorum == 3 })
-        // A quorum above the votes that are there.
+        // A quorum that exceeds the votes present.
         #expect(!change(network, 2, .expectedVotes, 40))
         #expect(change(network, 0, .configVersion, 7))
         network.join(3)
@@ -102,8 +102,8 @@ import WireFormat
         #expect(network.nodes[0].quorum.totalVotes == 2)
     }
 
-    /// Votes of a device that one node sees: counted there at once, everywhere after a transition that it masters, and no longer than a
-    /// member may be silent.
+    /// A quorum device's votes count immediately on its own node, and on all nodes after a transition of which that
+    /// node is master. They expire after the dead-node timeout.
     @Test func aQuorumDeviceHasVotes() throws {
         let network = TestNetwork(3)
         try #require(network.formCluster(), "\(network.description)")
@@ -207,7 +207,7 @@ import WireFormat
             network.join(index)
             #expect(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)))
         }
-        // node1 masters the departure of node3 and dies after its MASTERVIEW.
+        // node1 is master of node3's departure, and dies after its MASTERVIEW.
         network.log.removeAll()
         network.with(2) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         #expect(network.run(until: started, atMost: .seconds(30)) || network.nodes[1].state == .master)
@@ -222,7 +222,7 @@ import WireFormat
             if index > 0 { configuration.timers.joinWait = .seconds(100) }
         }
         try #require(network.formCluster(), "\(network.description)")
-        // Two leave at the same moment: their masters meet.
+        // Two nodes leave at the same moment, so two masters compete.
         network.with(3) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         network.with(4) { node, now, effects in
             node.kill(node: node.members[0].id == node.id ? node.members[1].id : node.members[0].id, at: now, into: &effects)

@@ -4,10 +4,10 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// What programs ask of a cluster in which ours live with originals: reconfigurations, barriers, listeners, leaving and killing, from ours
-/// and from them.
+/// Application requests in a cluster that mixes our nodes with the originals: reconfigurations, barriers, listeners,
+/// leaves and kills, issued by either kind.
 @Suite struct MixedServices {
-    /// Four members, ours and others by turns. The ids are 1 to 4.
+    /// Four members with the ids 1 to 4, alternating between ours and `others`.
     private func cluster(_ others: CmanConfiguration.Profile) throws -> TestNetwork {
         let network = TestNetwork(4) { index, configuration in
             configuration.profile = index % 2 == 0 ? .ringbridge : others
@@ -37,7 +37,7 @@ import WireFormat
         change(.expectedVotes, 2)
         #expect(network.nodes.allSatisfy { $0.quorum.expectedVotes == 2 && $0.quorum.quorum == 4 }, "\(network.description)")
         change(.configVersion, 5)
-        // The version decides who comes back, whoever is asked; the votes still agree in the vote about the view.
+        // The version decides which node may rejoin, whichever member it asks. The view vote still succeeds.
         for version in [UInt32(1), 5] {
             network.with(3) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
             network.run(.seconds(12))
@@ -51,7 +51,7 @@ import WireFormat
         #expect(network.run(until: { $0.agree([0, 1, 2, 3]) }, atMost: .seconds(10)), "\(network.description)")
     }
 
-    /// Quorum goes down for who leaves as removed, whoever masters that, and does not otherwise.
+    /// Quorum decreases only if a node leaves as removed, whichever node is master.
     @Test(arguments: CmanConfiguration.Profile.allCases, [2, 3])
     func whoIsRemovedIsNotExpected(_ others: CmanConfiguration.Profile, _ leaver: Int) throws {
         for isRemoved in [false, true] {
@@ -64,7 +64,7 @@ import WireFormat
         }
     }
 
-    /// Who is killed leaves; the others agree without it, soon.
+    /// The killed node leaves, and the others quickly agree on a membership without it.
     @Test(arguments: CmanConfiguration.Profile.allCases, [(0, 3), (1, 2), (0, 2), (1, 3)])
     func whoIsKilledLeaves(_ others: CmanConfiguration.Profile, _ pair: (killer: Int, victim: Int)) throws {
         let network = try cluster(others)
@@ -74,7 +74,7 @@ import WireFormat
         #expect(network.nodes[pair.victim].state == .left)
     }
 
-    /// A barrier that waits for all; one that a node does not come to; and one at which nodes meet again after that.
+    /// A barrier for all members, one that a node never reaches, and another one after that failure.
     @Test(arguments: CmanConfiguration.Profile.allCases) func barriers(_ others: CmanConfiguration.Profile) throws {
         let network = try cluster(others)
         let enter = { (name: String, nodes: [Int], count: Int) in
@@ -90,7 +90,7 @@ import WireFormat
                 events.compactMap { if case .barrier(name, let result) = $0 { result } else { nil } }
             }
         }
-        // An original that is not there yet when others wait has to have made the barrier known, as its programs do.
+        // An original node that arrives late must already have registered the barrier, as its applications do.
         for index in 0..<4 {
             network.with(index) { node, _, _ in for name in ["all", "late"] { node.registerBarrier(name: name, count: 4) } }
         }
@@ -121,7 +121,7 @@ import WireFormat
         }
     }
 
-    /// Who asks a node that dies before it answers learns that it is gone, and can go on sending.
+    /// If the queried node dies before it replies, the requester is notified and can continue to send.
     @Test(arguments: CmanConfiguration.Profile.allCases) func aNodeVanishesBeforeItAnswers(_ others: CmanConfiguration.Profile) throws {
         let network = try cluster(others)
         network.stop(3)
@@ -134,7 +134,7 @@ import WireFormat
         #expect(network.run(until: { $0.events[0].contains { if case .sent(tag) = $0 { true } else { false } } }, atMost: .seconds(10)))
     }
 
-    /// Barriers and messages of service groups, which a node that is in none hears too: acknowledged, and nothing else.
+    /// A node that is in no service group also receives their barriers and messages, and only acknowledges them.
     @Test func trafficOfServiceGroupsPasses() throws {
         let network = try cluster(.kernel)
         let events = network.events.map(\.count)
@@ -154,7 +154,8 @@ import WireFormat
         #expect(network.agree([0, 1, 2, 3]))
     }
 
-    /// CONFACK is lost as often as a master asks for it: the node is let in with the last one, or soon after it was given up.
+    /// CONFACK is lost repeatedly: the node is admitted with the master's last attempt, or soon after the master has
+    /// given up.
     @Test(arguments: CmanConfiguration.Profile.allCases, [1, 2, 3])
     func lostConfirmations(_ others: CmanConfiguration.Profile, _ count: Int) throws {
         let network = TestNetwork(3) { index, configuration in

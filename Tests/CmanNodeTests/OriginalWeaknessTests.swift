@@ -4,8 +4,9 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// What hurts the original implementations (the numbers of docs/protocol/cman-membership.md#unsafe-input, the probes of
-/// docs/protocol/cman-membership.md#strangers, captures 13c and 13d): refused and reported, and no state changes.
+/// Input that harms the original implementations is refused and reported, and changes no state. The numbers are those
+/// of docs/protocol/cman-membership.md#unsafe-input, and the probes those of docs/protocol/cman-membership.md#strangers
+/// (captures 13c and 13d).
 @Suite struct OriginalWeaknesses {
     private static let stranger = Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)
 
@@ -41,7 +42,7 @@ import WireFormat
         return try packet.bytes()
     }
 
-    /// What a member is in the eyes of everybody else.
+    /// A member's externally visible state.
     private struct Standing: Equatable {
         var state: CmanState
         var generation: UInt32
@@ -56,8 +57,8 @@ import WireFormat
         }
     }
 
-    /// Hands `datagram` to the first node: nothing changes, now and later, and it is reported as `isExpected` wants. Returns what the
-    /// node sent at once.
+    /// Passes `datagram` to the first node, and checks that no state changes, now or later, and that the report
+    /// satisfies `isExpected`. Returns the node's immediate replies.
     @discardableResult
     private func probe(
         _ network: TestNetwork,
@@ -92,7 +93,7 @@ import WireFormat
         #expect(probe(network, Array(whole.prefix(length)), from: network.addresses[1], reported: isMalformed).isEmpty)
     }
 
-    /// 2: acknowledgements and copies count only from a member's own address.
+    /// 2: acknowledgements and duplicates count only from a member's own address.
     @Test func anAcknowledgementFromAForeignAddress() throws {
         let network = try cluster()
         network.isLost = { from, _, packet in if case .ack = packet.body { from != 0 } else { false } }
@@ -115,7 +116,7 @@ import WireFormat
         #expect(probe(network, copy, reported: isWrongAddress).isEmpty)
     }
 
-    /// 3, and D4 of capture 13d: a death that a stranger reports, of another node and of the receiver.
+    /// 3, and D4 of capture 13d: a non-member reports the death of another node, or of the receiver.
     @Test(arguments: [0, 2]) func aNodeDownFromAStranger(_ victim: Int) throws {
         let network = try cluster()
         var down = CmanNodeDown()
@@ -124,7 +125,7 @@ import WireFormat
         probe(network, try bytes(.nodeDown(down)), reported: isStranger)
     }
 
-    /// The setting that restores the original.
+    /// The setting that restores the original behaviour.
     @Test func aNodeDownFromAStrangerIsObeyedWhereTheConfigurationSaysSo() throws {
         let network = try cluster { _, configuration in configuration.obeysStrangers = true }
         var down = CmanNodeDown()
@@ -154,14 +155,15 @@ import WireFormat
         reconfig.value = 1
         network.inject(try bytes(.reconfig(reconfig)), from: Self.stranger, to: 0)
         #expect(network.nodes[0].quorum.expectedVotes == 1)
-        // Votes of nobody, which crash the original.
+        // Votes for an unknown node, which crash the original.
         reconfig.parameter = CmanParameter.nodeVotes.rawValue
         let before = Standing(network.nodes[0])
         network.inject(try bytes(.reconfig(reconfig), sequence: 50_001), from: Self.stranger, to: 0)
         #expect(Standing(network.nodes[0]) == before)
     }
 
-    /// 5: lists of nodes whose lengths and counts lead out of the packet. The master is a member, so it is acknowledged all the same.
+    /// 5: node lists whose lengths and counts point past the end of the packet. The sender is a member, so the packet
+    /// is still acknowledged.
     @Test(arguments: [[255], [4, 97], [1, 97, 2, 255, 255], [1, 97, 2, 1, 0, 2, 0]] as [[UInt8]])
     func aListOfNodesThatLeadsOutOfThePacket(_ entry: [UInt8]) throws {
         let network = try cluster()
@@ -172,7 +174,7 @@ import WireFormat
         }
     }
 
-    /// 6: names as long as they may be.
+    /// 6: names of the maximum length.
     @Test func namesOf254Bytes() throws {
         let network = TestNetwork(4) { index, configuration in
             configuration.nodeName = "\(index)" + String(repeating: "n", count: 253)
@@ -192,14 +194,15 @@ import WireFormat
         return request
     }
 
-    /// 7: the name has no end in the packet.
+    /// 7: the name is not terminated within the packet.
     @Test func aJoinRequestWhoseNameDoesNotEnd() throws {
         let network = try cluster()
         let datagram = try bytes(.joinReq(request("mallory")), flags: .noAck)
         probe(network, Array(datagram.dropLast()), reported: isMalformed)
     }
 
-    /// 8: a request in the name of a node that is joining already (docs/protocol/cman-membership.md#b14). The cluster gets rid of it.
+    /// 8: a request with the name of a node that is already joining (docs/protocol/cman-membership.md#b14). The cluster
+    /// drops it.
     @Test func aJoinRequestOfANodeThatIsJoining() throws {
         let network = try cluster()
         let datagram = try bytes(.joinReq(request("mallory")), flags: .noAck)
@@ -210,7 +213,8 @@ import WireFormat
         #expect(network.agree([0, 1, 2]), "\(network.description)")
     }
 
-    /// Probe A23: a request that lists another address than it comes from. Members would drop all that its sender says.
+    /// Probe A23: a request that does not list its source address. Members would drop all further packets from its
+    /// sender.
     @Test func aJoinRequestFromNoneOfItsAddresses() throws {
         let network = try cluster()
         let other = Endpoint(IPAddress(ipv4: 0x0A00_0033), 6809)
@@ -222,7 +226,7 @@ import WireFormat
 
     struct Unanswered: Error {}
 
-    /// 9: the opinion of somebody whom nobody asked, under the largest id there is.
+    /// 9: an unsolicited VIEWACK with the largest possible id.
     @Test func anOpinionOfNobody() throws {
         let network = try cluster()
         var opinion = CmanViewAck()
@@ -236,7 +240,7 @@ import WireFormat
         #expect(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(30)), "\(network.description)")
     }
 
-    /// 10: STARTTRANS and NOMINATE whose addresses and name lead out of the packet.
+    /// 10: STARTTRANS and NOMINATE whose addresses and name extend past the end of the packet.
     @Test(arguments: [1, 300, 65_535] as [UInt16]) func aTransitionWithAddressesThatAreNotThere(_ count: UInt16) throws {
         let network = try cluster()
         var start = CmanTransitionStart()
@@ -271,7 +275,7 @@ import WireFormat
         #expect(network.events[0].contains { if case .refused(.unexpected) = $0 { true } else { false } })
     }
 
-    /// 11: a level that does not exist. The question is answered, or its sender would wait for ever.
+    /// 11: a level that does not exist. The request must be answered, or its sender would wait forever.
     @Test func aServiceGroupOfALevelThatDoesNotExist() throws {
         let network = try cluster()
         var message = CmanServiceManagerMessage()
@@ -287,8 +291,8 @@ import WireFormat
         #expect(network.nodes.map(Standing.init) == before)
     }
 
-    /// 12: data that leads out of the packet, and 13 and the rest: a member of no group has no part in what groups do. All of it is
-    /// acknowledged, for its sender must not take this node for dead.
+    /// 12: data that extends past the end of the packet. 13 and the rest: a member that is in no group ignores group
+    /// operations. Every message is acknowledged, so that its sender does not declare this node dead.
     @Test(arguments: 3...12 as ClosedRange<UInt8>) func messagesOfServiceGroups(_ type: UInt8) throws {
         let network = try cluster()
         var message = CmanServiceManagerMessage()
@@ -305,7 +309,7 @@ import WireFormat
         #expect(answers.map(\.body.name.description) == ["ack"])
     }
 
-    /// 16: a packet with source id 0 before the command to join.
+    /// 16: a packet with source id 0 before the join command.
     @Test func aPacketBeforeTheCommandToJoin() throws {
         let network = TestNetwork(1)
         network.inject(try bytes(.hello(CmanHello()), flags: .noAck), from: Self.stranger, to: 0)
@@ -314,7 +318,7 @@ import WireFormat
         #expect(network.log.isEmpty)
     }
 
-    /// 17, and probe A14 (JOINREJ, TRANSITION): no version acts upon them. Their sender is told that they came.
+    /// 17, and probe A14 (JOINREJ, TRANSITION): no version acts on these commands, but they are acknowledged.
     @Test(arguments: [(0, 9), (0, 200), (1, 11), (1, 14), (1, 99)] as [(UInt8, UInt8)])
     func commandsThatNobodyKnows(_ port: UInt8, _ command: UInt8) throws {
         let network = try cluster()
@@ -331,7 +335,7 @@ import WireFormat
         #expect(probe(network, datagram, from: network.addresses[1], reported: isForeign).isEmpty)
     }
 
-    /// 19, and probes A4 and A5: another address, and another port of the right one.
+    /// 19, and probes A4 and A5: a different address, and the right address with a different port.
     @Test(arguments: [stranger, Endpoint(IPAddress(ipv4: 0x0A00_0002), 7000)]) func aMemberSpeaksFromAnotherAddress(_ source: Endpoint)
         throws
     {
@@ -339,7 +343,7 @@ import WireFormat
         #expect(probe(network, try bytes(.kill, from: network.nodes[1].id), from: source, reported: isWrongAddress).isEmpty)
     }
 
-    /// Probe A10: what is for another node is not acknowledged.
+    /// Probe A10: a message for another node is not acknowledged.
     @Test func aMessageForAnotherNode() throws {
         let network = try cluster()
         let datagram = try bytes(.kill, from: network.nodes[1].id, to: network.nodes[2].id, flags: [])
@@ -349,7 +353,7 @@ import WireFormat
         #expect(Standing(network.nodes[0]) == before)
     }
 
-    /// Probes A8, A11 and A12: an answer to a stranger would never be acknowledged, and hold up everything else
+    /// Probes A8, A11 and A12: a reply to a non-member would never be acknowledged, and would block all other messages
     /// (docs/protocol/cman-membership.md#b12).
     @Test func aStrangerAsksForAListener() throws {
         let network = try cluster()
@@ -360,7 +364,7 @@ import WireFormat
         #expect(network.outstandingSequence(of: 0) == nil)
     }
 
-    /// 20: who is left alone has nobody to tell.
+    /// 20: the last member has no node to send LEAVE to.
     @Test func whoIsAloneLeavesWithoutAWord() throws {
         let network = try cluster()
         for index in [1, 2] {

@@ -4,7 +4,7 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// Clusters of unlike nodes, and clusters in which packets are lost.
+/// Clusters of mixed implementations, and clusters with packet loss.
 @Suite struct Robustness {
     @Test(arguments: [1, 2, 3, 4] as [UInt64]) func nodesOfAllKindsLiveTogether(_ seed: UInt64) throws {
         let profiles: [CmanConfiguration.Profile] = [.kernel, .ringbridge, .daemon, .ringbridge, .kernel]
@@ -16,7 +16,7 @@ import WireFormat
         for index in 0..<5 { _ = try network.send("from \(index)", from: index) }
         network.run(.seconds(10))
         #expect(network.received.map(\.count) == [4, 4, 4, 4, 4], "seed \(seed)")
-        // A native member leaves, a proxy comes in its place, as in an upgrade.
+        // A native member leaves and a proxy replaces it, as in an upgrade.
         network.with(4) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         #expect(network.run(until: { $0.agree([0, 1, 2, 3]) }, atMost: .seconds(60)), "seed \(seed): \(network.description)")
         network.stop(2)
@@ -32,7 +32,7 @@ import WireFormat
         #expect(network.formCluster(), "seed \(seed): \(network.description)")
     }
 
-    /// Whatever happened while packets were lost: afterwards nobody hangs, and those who are members agree.
+    /// After a period of packet loss, no node hangs, and the remaining members agree.
     @Test(arguments: Array(1...16) as [UInt64]) func faultsEndInAgreement(_ seed: UInt64) throws {
         let network = TestNetwork(6, seed: seed)
         try #require(network.formCluster(), "seed \(seed): \(network.description)")
@@ -70,7 +70,7 @@ import WireFormat
         #expect(network.run(until: { $0.agree([0, 2]) && $0.nodes[1].state == .left }, atMost: .seconds(10)), "\(network.description)")
     }
 
-    /// Good manners: no HELLO between STARTTRANS(NEWNODE) and the end of its barrier, and never one without an id.
+    /// A node sends no HELLO between STARTTRANS(NEWNODE) and the end of its barrier, and never before it has an id.
     @Test func nobodyGreetsWhileANodeJoins() throws {
         let network = TestNetwork(5, seed: 3) { _, configuration in configuration.timers.hello = .milliseconds(20) }
         try #require(network.formCluster(), "\(network.description)")

@@ -3,7 +3,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// A node under test, and what the other members of its cluster say to it.
+/// A node under test, with scripted messages from the other members.
 struct ScriptedPeers {
     static let own = Endpoint(IPAddress(ipv4: 0x0A00_0064), 6809)
 
@@ -46,7 +46,8 @@ struct ScriptedPeers {
 
     static func address(_ id: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A00_0000 + id), 6809) }
 
-    /// Hands a message of node `id` to the node under test and returns what it sends. `sequence` counts on unless it is given.
+    /// Passes a message from node `id` to the node under test, and returns its replies. `sequence` defaults to the next
+    /// number.
     @discardableResult
     mutating func say(
         _ body: CmanBody,
@@ -82,7 +83,7 @@ struct ScriptedPeers {
         }
     }
 
-    /// The list in packets of at most `limit` bytes, as the original cuts it.
+    /// The list in packets of at most `limit` bytes, split as in the original.
     func parts(limit: Int = 1480) -> [CmanNodeList] {
         var lists: [CmanNodeList] = [CmanNodeList()]
         var length = 2
@@ -99,7 +100,7 @@ struct ScriptedPeers {
         return lists
     }
 
-    /// Lets the node in, with the parts of JOINCONF in the given order. Returns whether it confirmed.
+    /// Admits the node, with the parts of JOINCONF in the given order. Returns whether it confirmed.
     @discardableResult
     mutating func confirm(_ order: [Int]? = nil) throws -> Bool {
         let parts = parts()
@@ -141,7 +142,7 @@ struct ScriptedPeers {
         }
     }
 
-    /// Everybody acknowledges what is outstanding, until nothing is. Returns what the node sent meanwhile.
+    /// All peers acknowledge until no message is outstanding. Returns the packets that the node sent meanwhile.
     mutating func acknowledgeAll() throws -> [CmanPacket] {
         var sent: [CmanPacket] = []
         while let sequence = node.outstandingSequence {
@@ -155,7 +156,7 @@ struct ScriptedPeers {
     /// The other members.
     var living: [UInt32] { node.members.filter { $0.state == .member && $0.id != node.id }.map(\.id) }
 
-    /// Lets time pass until the next timer, and returns what the node sends.
+    /// Advances to the next timer, and returns the packets that the node sends.
     mutating func wait() -> [CmanPacket] {
         guard let deadline = node.nextDeadline else { return [] }
         now = max(now, deadline)

@@ -4,10 +4,11 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// Lists of nodes in several packets (docs/protocol/cman-messages.md#lists-of-nodes): entries are never cut, bit 0 marks the first packet
-/// and bit 1 the last, only the last MASTERVIEW expects a reply. One node under test; the 31 others are written by hand.
+/// Node lists that span several packets (docs/protocol/cman-messages.md#lists-of-nodes): entries are never split, bit 0
+/// marks the first packet and bit 1 the last, and only the last MASTERVIEW expects a reply. One node is under test; the
+/// 31 others are scripted.
 @Suite struct SplitViews {
-    /// 32 nodes fill 2 packets with names of 40 bytes, 4 with those of capture 14, and one packet each four at the longest.
+    /// 32 nodes fill 2 packets with names of 40 bytes, 4 with the names of capture 14, and 7 with the longest names.
     @Test(arguments: [(40, 2), (109, 4), (254, 7)]) func aJoinerTakesAListInParts(_ nameLength: Int, _ count: Int) throws {
         var bench = try ScriptedPeers(nameLength: nameLength)
         #expect(bench.parts().count == count)
@@ -18,14 +19,14 @@ import WireFormat
         #expect(bench.node.id == 100)
     }
 
-    /// Parts that overtake each other and come twice are put in order.
+    /// Reordered and duplicated parts are reassembled.
     @Test(arguments: [[3, 2, 1, 0], [1, 0, 3, 2], [0, 0, 1, 1, 2, 3], [3, 0, 1, 2]]) func aJoinerPutsPartsInOrder(_ order: [Int]) throws {
         var bench = try ScriptedPeers(nameLength: 109)
         #expect(try bench.confirm(order))
         #expect(bench.node.members.count == 33)
     }
 
-    /// A joiner that misses a part is no member; the master sends all again after 5 s, and then it is.
+    /// A joining node that misses a part is admitted only when the master retransmits the list after 5 s.
     @Test(arguments: 0..<4) func aJoinerThatMissesAPartWaits(_ missing: Int) throws {
         var bench = try ScriptedPeers(nameLength: 109)
         let others = (0..<4).filter { $0 != missing }
@@ -36,7 +37,7 @@ import WireFormat
         #expect(bench.node.members.count == 33)
     }
 
-    /// Its process has taken the place of one that was killed while it was let in: the JOINCONF is for that one.
+    /// The process has replaced one that was killed in mid-join, and the JOINCONF is meant for that predecessor.
     @Test func whoHasJustBootedDoesNotConfirmAnothersJoin() throws {
         var bench = try ScriptedPeers(nameLength: 8, count: 4)
         var configuration = bench.node.configuration
@@ -56,7 +57,7 @@ import WireFormat
         try bench.say(.joinAck(answer), from: 2, flags: .noAck)
         #expect(try !bench.confirm())
         #expect(bench.node.state == .joinWait)
-        // From here on it is meant.
+        // From here on, the messages are for this process.
         answer.type = CmanJoinAnswer.ok.rawValue
         try bench.say(.joinAck(answer), from: 2, flags: .noAck)
         #expect(try bench.confirm())
@@ -77,7 +78,8 @@ import WireFormat
         packets.compactMap { if case .viewAck(let answer) = $0.body { answer.opinion } else { nil } }
     }
 
-    /// The master's view, in which this node is listed too. Each part is acknowledged; copies are acknowledged again and not counted.
+    /// The master's view, which includes this node. Each part is acknowledged; duplicates are acknowledged again but
+    /// not counted.
     private func view(_ bench: ScriptedPeers, nameLength: Int) -> [CmanNodeList] {
         var own = CmanNodeEntry()
         own.name = Array("own".padding(to: nameLength).utf8)
@@ -104,13 +106,13 @@ import WireFormat
             let answers = try bench.say(.masterView(part), from: 1, flags: isLast ? [.multicast, .replyExpected] : .multicast)
             #expect(answers.contains { if case .ack = $0.body { true } else { false } })
             #expect(opinions(answers) == (isLast ? [1] : []))
-            // The copy of a part whose acknowledgement was lost.
+            // The retransmission of a part whose acknowledgement was lost.
             let copies = try bench.say(.masterView(part), from: 1, sequence: bench.sequences[1])
             #expect(copies.map(\.body.name.description) == ["ack"])
         }
     }
 
-    /// What differs in any part makes the answer no, and the next view, from its first part on, is judged anew.
+    /// A difference in any part makes the node disagree. The comparison restarts with the first part of the next view.
     @Test(arguments: 0..<4) func aDifferenceInAnyPartCounts(_ wrong: Int) throws {
         var bench = try ScriptedPeers(nameLength: 109)
         try bench.confirm()
@@ -128,7 +130,7 @@ import WireFormat
         #expect(opinions(answers) == [1])
     }
 
-    /// A stranger's list between the parts of the master's changes nothing.
+    /// A non-member's list between the parts of the master's list has no effect.
     @Test func aStrangersPartDoesNotCount() throws {
         var bench = try ScriptedPeers(nameLength: 109)
         try bench.confirm()
@@ -148,7 +150,7 @@ import WireFormat
         #expect(opinions(answers) == [1])
     }
 
-    /// Who was let in by a member takes its id from a member.
+    /// A node that a member has admitted accepts its id only from a member.
     @Test func aStrangerGivesNoID() throws {
         var bench = try ScriptedPeers(nameLength: 8)
         try bench.confirm()
@@ -162,7 +164,8 @@ import WireFormat
         #expect(bench.node.id == 100)
     }
 
-    /// As master of 32: each part fits what a receiver reads and no part could have held the next entry; the last one alone expects a reply.
+    /// As master of 32 nodes: each part fits the receive buffer, no part has room for the next entry, and only the last
+    /// expects a reply.
     @Test(arguments: [40, 109, 254]) func aMasterCutsItsView(_ nameLength: Int) throws {
         var bench = try ScriptedPeers(nameLength: nameLength)
         try bench.confirm()
@@ -171,7 +174,7 @@ import WireFormat
         var sent = try bench.say(.leave(CmanLeave()), from: leaver, flags: .noAck)
         var view: [CmanPacket] = []
         let members = (1...30).map { UInt32($0) }
-        // Everybody acknowledges whatever is out, and answers STARTTRANS.
+        // All peers acknowledge outstanding messages and answer STARTTRANS.
         for _ in 0..<20 where view.last.map({ $0.body.lastFlag }) != true {
             var next: [CmanPacket] = []
             for packet in sent {
@@ -204,14 +207,14 @@ import WireFormat
         for (index, list) in lists.enumerated().dropFirst() {
             #expect(sizes[index - 1] + (list.entries.first?.length ?? 0) >= CmanNode.unsafePayloads.lowerBound)
         }
-        // Everybody who was ever a member, with the two dead ones.
+        // Every node that was ever a member, including the two dead ones.
         #expect(Set(lists.flatMap(\.entries).map(\.nodeID)) == Set((1...32).map { UInt32($0) } + [100]))
         #expect(Set(lists.flatMap(\.entries).filter { $0.state == 3 }.map(\.nodeID)) == [31, 32])
     }
 }
 
 extension CmanBody {
-    /// It is a MASTERVIEW, and the last part.
+    /// Whether this is the last part of a MASTERVIEW.
     fileprivate var lastFlag: Bool {
         if case .masterView(let list) = self { list.sequenceFlags & CmanNodeList.lastFlag != 0 } else { false }
     }

@@ -4,13 +4,13 @@ import EngineKit
 import VirtualNetworking
 import WireFormat
 
-/// Legacy nodes on one group, what they sent, and what they reported.
+/// Legacy nodes on one group address, with their packets and events.
 final class TestNetwork {
     private static let group = Endpoint(IPAddress(ipv4: 0x0A00_00FF), 6809)
 
     private let cluster: EngineCluster<CmanNode>
     let addresses: [Endpoint]
-    /// What each node reported.
+    /// Each node's events.
     var events: [[CmanEvent]]
     /// Payloads of the messages that each node received.
     private(set) var received: [[[UInt8]]]
@@ -71,7 +71,7 @@ final class TestNetwork {
 
     var nodes: [CmanNode] { cluster.hosts.compactMap(\.engine) }
 
-    /// Does something with a node and carries out what it wants.
+    /// Runs a closure on a node and applies its effects.
     @discardableResult
     func with<Result, Failure: Error>(
         _ index: Int,
@@ -81,21 +81,19 @@ final class TestNetwork {
         return result
     }
 
-    /// Hands a datagram to a node as if it had come from `source`.
+    /// Delivers a datagram to a node as if it had come from `source`.
     func inject(_ bytes: [UInt8], from source: Endpoint, to target: Int) {
         cluster.deliver(bytes, from: source, to: target, viaGroup: true)
     }
 
-    /// Puts `node` in the place of one that ends without a word.
+    /// Replaces a node with `node`, without a clean shutdown.
     func replace(_ index: Int, with node: CmanNode) { cluster.start(node, on: index) }
 
-    /// Stops a node without a word, so that it can go on later.
+    /// Suspends a node, so that it can resume later.
     func stop(_ index: Int) { cluster.suspend(index) }
 
-    /// Lets a stopped node go on.
     func resume(_ index: Int) { cluster.resume(index) }
 
-    /// Runs for a while.
     func run(_ span: Interval) { cluster.run(for: span) }
 
     /// Runs until `condition` holds; false when it does not within `span`.
@@ -128,7 +126,7 @@ final class TestNetwork {
         }
     }
 
-    /// Whether these nodes, and no others, are members in the eyes of each of them, with equal generation and quorum.
+    /// Whether each of these nodes lists exactly these nodes as members, with the same generation and quorum.
     func agree(_ indices: [Int]) -> Bool {
         let nodes = nodes
         guard let first = indices.first else { return true }

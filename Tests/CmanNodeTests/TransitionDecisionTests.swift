@@ -4,10 +4,10 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// What a master decides: the vote about views, restarts, and who is to be master (docs/protocol/cman-membership.md#view-vote, #restarts
-/// and #election).
+/// A master's decisions: the view vote, restarts and the election (docs/protocol/cman-membership.md#view-vote,
+/// #restarts and #election).
 @Suite struct TransitionDecisions {
-    /// A member with id 100 among `count` others, of whom the last is dead.
+    /// A member with id 100 among `count` others, the last of which is dead.
     private func member(among count: Int) throws -> ScriptedPeers {
         var peers = try ScriptedPeers(nameLength: 8, count: count)
         try #require(try peers.confirm())
@@ -16,7 +16,7 @@ import WireFormat
         return peers
     }
 
-    /// `leaver` says LEAVE; everybody acknowledges, and answers STARTTRANS. Returns what the node has sent.
+    /// `leaver` sends LEAVE, and all peers acknowledge and answer STARTTRANS. Returns the packets that the node sent.
     private func lead(_ peers: inout ScriptedPeers, leaver: UInt32) throws -> [CmanPacket] {
         var sent = try peers.say(.leave(CmanLeave()), from: leaver, flags: .noAck)
         sent += try peers.acknowledgeAll()
@@ -54,8 +54,8 @@ import WireFormat
         #expect(peers.node.state == .left)
     }
 
-    /// The master dies while it lets a node in, and with it the node. Who takes over does not count the node, which the others forget
-    /// (docs/protocol/cman-membership.md#b6).
+    /// The master dies together with the node that it is admitting. The new master must not count that node, which the
+    /// other members drop (docs/protocol/cman-membership.md#b6).
     @Test func aJoinerWhoseMasterDiesIsNoMember() throws {
         let network = TestNetwork(4)
         for index in 0..<3 {
@@ -71,7 +71,7 @@ import WireFormat
         )
         try #require(begins)
         let master = try #require(network.log.last { if case .startTrans = $0.packet.body { true } else { false } }?.node)
-        // So long that all have STARTTRANS, and none has ENDTRANS yet.
+        // Long enough for all to receive STARTTRANS, but not ENDTRANS.
         network.run(.microseconds(200))
         network.stop(master)
         network.stop(3)
@@ -90,7 +90,7 @@ import WireFormat
         #expect(counted.isEmpty)
     }
 
-    /// Whose STARTTRANS is acknowledged and not answered begins again ten times, and then leaves.
+    /// A master whose STARTTRANS is acknowledged but not answered restarts ten times, and then leaves.
     @Test func aMasterGivesUpAfterTenRestarts() throws {
         var peers = try member(among: 4)
         var sent = try peers.say(.leave(CmanLeave()), from: 3, flags: .noAck)
@@ -106,7 +106,7 @@ import WireFormat
         #expect(restarts == 10)
     }
 
-    /// Two masters, neither of them the lowest member: that one is nominated, and this node follows.
+    /// Neither of two masters has the lowest id, so the member that has is nominated, and this node becomes its client.
     @Test func theLowestMemberIsNominated() throws {
         var peers = try member(among: 5)
         var sent = try peers.say(.leave(CmanLeave()), from: 4, flags: .noAck)

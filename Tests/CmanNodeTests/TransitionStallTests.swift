@@ -6,10 +6,10 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// STARTACK with REPLYEXP is acknowledged by nothing but its own copy, a second later (docs/protocol/cman.md#the-startack-delay). No
-/// transition between our node and another one waits for that, whoever masters it.
+/// A STARTACK with REPLYEXP is acknowledged only when it is retransmitted, a second later
+/// (docs/protocol/cman.md#the-startack-delay). Transitions with our node avoid that delay, whichever node is master.
 @Suite struct TransitionStalls {
-    /// From STARTTRANS to ENDTRANS of the transition that lets the last node in.
+    /// The time from STARTTRANS to ENDTRANS in the transition that admits the last node.
     private func span(_ packets: [(time: Instant, packet: CmanPacket)]) throws -> Interval {
         let start = try #require(packets.last { if case .startTrans = $0.packet.body { true } else { false } })
         let end = try #require(packets.last { if case .endTrans = $0.packet.body { true } else { false } })
@@ -40,13 +40,13 @@ import WireFormat
         return try span(network.log.map { (time: $0.time, packet: $0.packet) })
     }
 
-    /// The engine as the kernel module among its like waits as the recorded daemons did.
+    /// A cluster of engines with the kernel profile has the same delay as the captured daemons.
     @Test func theKernelModuleWaitsForASecond() throws {
         let span = try join([.kernel, .kernel, .kernel])
         #expect(span > .milliseconds(1000) && span < .milliseconds(1010))
     }
 
-    /// In a transition of two members that lets a third one in, one of the two is master and one is client, and one of them is ours.
+    /// Two members admit a third. One of the two is ours, either as master or as client.
     @Test(
         arguments: [CmanConfiguration.Profile.kernel, .daemon],
         [true, false]

@@ -22,7 +22,8 @@ private func rewritten(_ packet: CmanPacket, _ bytes: [UInt8]) throws -> [UInt8]
         let part = Array(frame.bytes[..<length])
         switch Result(catching: { () throws(WireError) in try read(part) }) {
         case .success(let packet):
-            // What is left may be a message of its own (a shorter payload, a list with fewer entries), but never other bytes.
+            // A truncated packet may still be a valid message (a shorter payload or list), but must never yield
+            // different bytes.
             #expect(length >= CmanHeader.size)
             #expect(try rewritten(packet, part) == part)
         case .failure(let error):
@@ -138,7 +139,7 @@ private func rewritten(_ packet: CmanPacket, _ bytes: [UInt8]) throws -> [UInt8]
     for kind in CmanMessageKind.allCases { #expect(CmanBody(kind).kind == kind) }
 }
 
-/// Bytes that come from nowhere are read or refused; whatever is read is written back the same.
+/// Random bytes are either rejected or round-trip unchanged.
 @Test func randomBytesNeverCrash() throws {
     let seed: UInt64 = 20_260_101
     var state = seed

@@ -2,7 +2,7 @@ import CmanWire
 import Testing
 import WireFormat
 
-/// Records of the kernel DLM, constructed. The offsets are those of the structures of that time, compiled
+/// Constructed records of the kernel DLM. The offsets come from compiling the original structures
 /// (docs/protocol/cman-services.md#kernel-dlm).
 enum DLMExamples {
     /// Bytes with `values` at their offsets.
@@ -187,14 +187,15 @@ enum DLMExamples {
         #expect(message.result == -11)
     }
 
-    /// Every cut of a record is an error with its place, or a record with less behind it; never a crash.
+    /// Every truncation of a record yields an error with its offset, or a record with a shorter tail, and never a
+    /// crash.
     @Test(arguments: DLMExamples.all.indices) func cuts(_ index: Int) throws {
         let example = DLMExamples.all[index]
         for count in 0..<example.bytes.count {
             let part = Array(example.bytes[..<count])
             switch part.withUnsafeBytes({ DLMFraming(startOf: $0) }) {
             case .record(let generation, let length): #expect(generation == example.generation && length == example.bytes.count)
-            // Without a version a record is only certain when its end is there.
+            // Without a version, a record can be recognised only when it is complete.
             case .incomplete: #expect(count < DLMFraming.longestHeader || example.generation == .unversioned)
             case .none: Issue.record("no record after \(count) bytes")
             }

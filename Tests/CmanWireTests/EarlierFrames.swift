@@ -2,8 +2,9 @@ import CmanWire
 import Testing
 import WireFormat
 
-/// Frames of the generations before cman-5, constructed from docs/protocol/cman-messages.md#earlier-generations; nobody has recorded any.
-/// The offsets were found a second time by compiling the structures of that time.
+/// Frames of the generations before cman-5, which have never been captured, constructed from
+/// docs/protocol/cman-messages.md#earlier-generations. The offsets were cross-checked by compiling the original
+/// structures.
 struct EarlierFrame: Sendable, CustomTestStringConvertible {
     var generation: CmanGeneration
     var frame: ExampleFrame

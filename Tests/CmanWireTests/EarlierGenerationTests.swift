@@ -37,7 +37,7 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
         }
     }
 
-    /// No frame says anything against the generation that it was made for.
+    /// No frame contradicts the generation that it was constructed for.
     @Test(arguments: EarlierFrame.all) func evidenceAgrees(_ frame: EarlierFrame) {
         #expect(evidence(frame).generations.contains(CmanGenerations(frame.generation)))
     }
@@ -96,7 +96,7 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
         }
     }
 
-    /// Bytes that come from nowhere are read or refused in every generation; whatever is read is written back the same.
+    /// In every generation, random bytes are either rejected or round-trip unchanged.
     @Test(arguments: CmanGeneration.allCases) func randomBytesNeverCrash(_ generation: CmanGeneration) throws {
         let seed: UInt64 = 20_040_624
         var state = seed
@@ -116,7 +116,8 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
     }
 }
 
-/// Messages of programs on known ports, constructed from their structures (docs/protocol/cman-services.md#groupd and #clvmd).
+/// Application messages on well-known ports, constructed from their structures (docs/protocol/cman-services.md#groupd
+/// and #clvmd).
 @Suite struct ProgramMessageTests {
     static let groupd = ExampleFrame(
         "groupd",

@@ -1,6 +1,6 @@
 import Testing
 
-/// The frames of docs/protocol/cman-messages.md#example-frames, constructed from the layouts there, with the name that listings give them.
+/// The frames of docs/protocol/cman-messages.md#example-frames, each with the name that the decoder prints.
 struct ExampleFrame: Sendable, CustomTestStringConvertible {
     var name: String
     var bytes: [UInt8]
@@ -73,7 +73,7 @@ struct ExampleFrame: Sendable, CustomTestStringConvertible {
             02 02 02 00 00 00 00 00 01 00 00 00 00 00 00 00
             """
         ),
-        // Not among the frames there: the remaining messages, put together by hand from their layouts.
+        // The remaining messages, which that page omits, constructed from their layouts.
         ExampleFrame("listenreq", "00 00 02 00 00 00 61 0c 40 00 20 00 02 00 00 00 01 00 00 00 | 02 0b 00 aa 34 12"),
         ExampleFrame("portclosed", "00 00 03 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 | 04 0b"),
         ExampleFrame("reconfig", "01 01 04 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 | 08 01 bb cc 05 00 00 00"),
@@ -90,7 +90,7 @@ struct ExampleFrame: Sendable, CustomTestStringConvertible {
             "sm-jstop-req",
             "02 02 34 00 00 00 61 0c 00 00 00 00 02 00 00 00 01 00 00 00 | 03 00 02 00 01 00 00 01 00 00 00 00 01 00 04 00 00 00 00 03"
         ),
-        // A reply is built on the stack: what is ee and dd here is whatever was there.
+        // A reply is built on the stack; ee and dd stand for uninitialised bytes.
         ExampleFrame(
             "sm-jstop-rep",
             "02 02 36 00 34 00 61 0c 00 00 00 00 03 00 00 00 02 00 00 00 | 04 01 02 00 ee ee ee ee dd dd dd dd ee ee dd dd"

@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// Every packet of every capture of the daemons: it is read, except for those that the recording's own probes broke on purpose, and
-/// written back byte for byte.
+/// Every packet in the daemons' captures is parsed and round-trips byte for byte, except for deliberately malformed
+/// probes.
 @Suite struct RecordedPackets {
     @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "kernel/"))
     func areReadAndWrittenByteForByte(_ name: String) throws {
@@ -32,7 +32,7 @@ import WireFormat
         }
     }
 
-    /// How many messages of each kind, as counted by the tool that recorded them (captures/cman/README.md).
+    /// The message counts match those of the tool that recorded the captures (captures/cman/README.md).
     @Test(arguments: try recordedCounts()) func areAsManyAsWereCounted(_ counts: RecordedCounts) throws {
         var found: [String: Int] = [:]
         for datagram in try TestSupport.datagrams(of: "cman/\(counts.capture)") where datagram.payload.count >= CmanHeader.size {
@@ -63,7 +63,8 @@ import WireFormat
                 let words = item.split(separator: " ")
                 guard words.count >= 2, let count = words.last.flatMap({ Int($0) }) else { continue }
                 let name = words.dropLast().joined(separator: " ").lowercased()
-                // Fragments are counted with the datagram they complete; what is too short is no message.
+                // Fragments are counted with the datagram that they complete. Packets that are too short are not
+                // messages.
                 guard !name.hasPrefix("("), name != "short" else { continue }
                 messages[name == "userdata" ? "data" : name] = count
             }

@@ -21,11 +21,11 @@ struct AlteredCapture {
 
     /// Ethernet, IPv4 and UDP.
     private static let headersLength = 42
-    /// Of totempg's `fragmented`, `msg_count` and `msg_len` in an mcast.
+    /// The offsets of totempg's `fragmented`, `msg_count` and `msg_len` in an mcast.
     private static let fragmentedOffset = 49
     private static let countOffset = 51
     private static let lengthsOffset = 53
-    /// Of `header.size` in a message of a service.
+    /// The offset of `header.size` in a service message.
     private static let sizeOffset = 8
     private static let serviceGroup: [UInt8] = [1, 0, 1, 0, UInt8(ascii: "a")]
 
@@ -74,7 +74,7 @@ struct AlteredCapture {
         }
     }
 
-    /// Sends two kinds of messages in each other's places.
+    /// Swaps two kinds of messages.
     func exchanging(_ one: ServiceID, _ other: ServiceID) -> AlteredCapture {
         var examples: [UInt32: [UInt8]] = [:]
         _ = changing(one, other) { examples[$0.word(at: 0)] = $0 }

@@ -4,7 +4,7 @@
 enum Samples {
     static func build(_ name: String) throws -> Build { try Build(name: name, location: Build.ours) }
 
-    /// The results of cells whose runs end as `outcome` says, and the tasks that were run.
+    /// The results of cells whose runs end with `outcome`, and the tasks that were run.
     static func run(
         _ cases: [CompatCase] = [.kill],
         builds: [String] = ["a", "b"],

@@ -121,7 +121,7 @@ import WireFormat
         let conf = Self.corosyncConf.replacing("transport: udpu", with: "transport: udpu\n  secauth: off")
         let settings = try Self.read(yaml: yaml, corosyncConf: conf)
         #expect(settings.corosyncConf.generation == .corosync2)
-        // Plain packets of corosync 2 are in envelopes too.
+        // Even unencrypted packets of corosync 2 have an envelope.
         #expect(settings.totemSecurity?.scheme.needsKey == false)
     }
 

@@ -119,12 +119,13 @@ import WireFormat
         #expect(nameless?.place.line == 5)
     }
 
-    /// `onTotem` with a second network; `one` and `other` are attributes of the nodes' names there, and `cman` stands in `<cman>`.
+    /// `onTotem` with a second network. `one` and `other` are attributes of the nodes' alternate names, and `cman` goes
+    /// inside `<cman>`.
     private func onTwoNetworks(_ one: String = "", _ other: String = "", cman: String = "") throws -> ClusterConf {
         let text = Self.onTotem.replacing("expected_votes=\"3\"/>", with: "expected_votes=\"3\">\(cman)</cman>")
             .replacing("nodeid=\"1\"/>", with: "nodeid=\"1\"><altname name=\"127.0.1.1\"\(one)/></clusternode>")
             .replacing("votes=\"2\"/>", with: "votes=\"2\"><altname name=\"127.0.1.2\"\(other)/></clusternode>")
-        // The legacy protocol knows nothing of it.
+        // The legacy protocol ignores the second network.
         #expect(try ClusterConf(text: text, file: "c").nodes.allSatisfy { $0.alternate == nil })
         return try ClusterConf(text: text, file: "c", isOnTotem: true)
     }
@@ -138,7 +139,7 @@ import WireFormat
         let rhel6 = try conf.corosyncConf(of: .corosync1)
         let next = IPAddress("239.192.211.137")
         #expect(rhel6.networks == [TotemNetwork(port: 5405, group: group), TotemNetwork(port: 5405, group: next)])
-        // What <totem> says counts: 3 is cman's own.
+        // `<totem>` overrides cman's default of 3.
         #expect(rhel6.redundantRing.mode == .passive && rhel6.redundantRing.problemCountThreshold == 20)
         #expect(throws: ConfigurationError.self) { try conf.corosyncConf(of: .totem2005) }
     }
@@ -166,7 +167,7 @@ import WireFormat
         #expect(throws: ConfigurationError.self) { try same.corosyncConf(of: .corosync1) }
     }
 
-    /// What is wrong, the line that must be named, and a part of the message.
+    /// Each fault, the line that the error must name, and part of the message.
     static let faults: [(old: String, new: String, line: Int, part: String)] = [
         ("name=\"alpha\"", "name=\"a_name_that_is_too_long\"", 2, "1 to 15 bytes"),
         ("config_version=\"12\"", "config_version=\"twelve\"", 2, "config_version"),

@@ -45,7 +45,7 @@ import WireFormat
     }
 
     @Test func derivesAnIPv6GroupForAnIPv6Ring() throws {
-        // What corosync 3.1.7 sends to: the cluster's number, here 0x0C61, as the last group.
+        // corosync 3.1.7 sends to the address whose last group is the cluster id, here 0x0C61.
         let text = try Self.recorded("3.1.7-udpu6").replacing("transport: udpu", with: "transport: udp").replacing("cotest", with: "alpha")
         #expect(try CorosyncConf(text: text, file: "c").multicast == IPAddress("ff15::c61"))
     }
@@ -69,7 +69,7 @@ import WireFormat
         #expect(
             active.networks.allSatisfy { $0.group == nil } && active.nodes.map(\.addresses.last) == ["10.77.3.1", "10.77.3.2", "10.77.3.3"]
         )
-        // The daemon's own log says so of three nodes.
+        // These are the values that the daemon logs for three nodes.
         #expect(active.timers.token == .milliseconds(1650) && active.redundantRing.tokenExpired == .milliseconds(392))
         #expect(active.security.scheme(of: .corosync2) == .corosync2Plain)
         let passive = try CorosyncConf(text: try Self.recorded("flatiron1.4-udp-rrppassive"), file: "c", generation: .corosync1)
@@ -90,7 +90,7 @@ import WireFormat
     ])
     func readsHowRecordedRingsAreProtected(_ name: String, _ generation: TotemGeneration, _ scheme: SecurityScheme) throws {
         var text = try Self.recorded(name)
-        // openais had only one transport and did not ask for it.
+        // openais has only one transport, and no option for it.
         if generation == .openais080 { text = text.replacing("transport: udp", with: "") }
         #expect(try CorosyncConf(text: text, file: "c", generation: generation).security.scheme(of: generation) == scheme)
     }

@@ -9,7 +9,8 @@ import WireFormat
 
 @testable import Configuration
 
-/// Configurations as people have them: what the daemons take is taken with its meaning, and what they refuse is refused.
+/// Configurations from the field: files that the daemons accept are read with the same meaning, and those they refuse
+/// are refused.
 @Suite struct FieldConfigurationTests {
     private static func nodes(_ count: Int, _ more: String = "") -> String {
         "nodelist {\n" + (1...count).map { "node {\nring0_addr: 10.0.1.\($0)\nname: node\($0)\nnodeid: \($0)\n\(more)}\n" }.joined() + "}\n"
@@ -90,7 +91,7 @@ import WireFormat
     @Test func twoNodesOnTotemNeedNoExpectedVotes() throws {
         let text = Self.cluster("<cman two_node=\"1\"/>")
         #expect(try ClusterConf(text: text, file: "c", isOnTotem: true).twoNode)
-        // The cman_tool of RHEL 4 insists on them.
+        // RHEL 4's cman_tool requires them.
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "c") }
     }
 
@@ -105,7 +106,7 @@ import WireFormat
             #expect(broadcast.transport == .udp && broadcast.multicast == TotemNetwork.broadcast && broadcast.port == 5405)
         }
         #expect(try ring("<cman broadcast=\"yes\"/>", .openais080).multicast == TotemNetwork.broadcast)
-        // cman of RHEL 5 does not know it, and sends multicasts.
+        // RHEL 5's cman ignores the attribute, and uses multicast.
         let older = try ring("<cman transport=\"udpu\"/>", .openais080)
         #expect(older.transport == .udp && older.warnings.count == 1)
         for cman in ["<cman transport=\"rdma\"/>", "<cman transport=\"udpu\" broadcast=\"yes\"/>"] {
@@ -135,7 +136,7 @@ import WireFormat
 
     // MARK: corosync.conf
 
-    /// corosync 3.1.7 merges sections of one name; of equal keys the last one counts.
+    /// corosync 3.1.7 merges sections with the same name, and the last of several equal keys wins.
     @Test func sectionsWithOneNameAreOne() throws {
         let more =
             Self.nodes(3)
@@ -169,7 +170,7 @@ import WireFormat
         #expect(refusal("version: 2\ntransport: udp")?.contains("neither mcastaddr nor cluster_name") == true)
     }
 
-    /// `pcs cluster setup` on RHEL 7 wrote two interfaces, and `ring0_addr` only. corosync 3 goes by the nodelist.
+    /// `pcs cluster setup` on RHEL 7 wrote two interfaces but only `ring0_addr`. corosync 3 uses the nodelist.
     @Test func corosync3KnowsNoRingnumber() throws {
         let interfaces = "interface {\nringnumber: 0\nbindnetaddr: 10.0.1.0\n}\ninterface {\nringnumber: 1\nbindnetaddr: 10.0.2.0\n}"
         let conf = try Self.conf("transport: udpu\n\(interfaces)")
@@ -238,7 +239,7 @@ import WireFormat
         let other = ("node2", try #require(IPAddress("10.0.0.2")), place)
         let error = #expect(throws: ConfigurationError.self) { try LoopbackNames.check([own, other]) }
         #expect(error?.problem.hasPrefix("node1 resolves to 127.0.1.1") == true)
-        // A demonstration is on loopback as a whole, and who writes the number means it.
+        // Loopback is allowed if all nodes use it, as in the demo, or if the address is given literally.
         try LoopbackNames.check([own, ("node2", try #require(IPAddress("127.0.1.2")), place)])
         try LoopbackNames.check([("127.0.0.1", try #require(IPAddress("127.0.0.1")), place), other])
     }

@@ -8,7 +8,7 @@ import WireFormat
 
 @testable import Configuration
 
-/// What `ringbridge node` reads of rings over knet.
+/// The knet settings that `ringbridge node` reads.
 @Suite struct KnetConfigurationTests {
     private static func totem(_ text: String, name: String? = "co2") throws -> NodeConfiguration.Totem {
         let folder = try TemporaryFolder()
@@ -29,7 +29,7 @@ import WireFormat
         #expect(knet.mtu == nil)
         #expect(totem.security == nil)
         #expect(totem.networks.map(\.port) == [5405])
-        // It is what a file without a transport means.
+        // knet is the default transport.
         #expect(try Self.totem(text.replacing("transport: knet", with: "")).knet != nil)
     }
 

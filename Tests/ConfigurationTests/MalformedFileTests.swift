@@ -7,7 +7,7 @@ import TotemWire
 
 @testable import Configuration
 
-/// A broken file is reported as what it was meant to be, with the likely cause.
+/// A malformed file is reported as the kind of file that it was meant to be, with the likely cause.
 @Suite struct MalformedFileTests {
     private static let sample = CorosyncConfTests.sample
 

@@ -86,7 +86,7 @@ import WireFormat
         return totem
     }
 
-    /// The file of the daemon does not tell its version, on which the envelope of its packets depends.
+    /// The daemon's file does not state its version, which determines the envelope of its packets.
     @Test(
         arguments: [
             ("corosync-2.0", .corosync20), ("corosync-2.2", .corosync22), ("corosync-2", .corosync23),
@@ -127,7 +127,7 @@ import WireFormat
         #expect(twice?.problem.contains("rrpMode") == true)
     }
 
-    /// The daemons want 128 bytes; what others may write is not trusted.
+    /// The daemons require 128 bytes. A key that others can write is not trusted.
     @Test(arguments: [(128, 0o400, nil), (128, 0o444, nil), (127, 0o400, "127 bytes"), (128, 0o622, "others may change the key")])
     func readsTheKeyOfARing(size: Int, mode: Int, problem: String?) throws {
         let folder = try TemporaryFolder()

@@ -8,7 +8,7 @@ import TotemWire
 
 @testable import Configuration
 
-/// What the quorum section of corosync.conf, and the same in YAML, has votequorum do.
+/// How the quorum section of corosync.conf, and its YAML equivalent, configure votequorum.
 @Suite struct QuorumOptionsTests {
     private func conf(_ quorum: String, nodes: Int = 4, generation: TotemGeneration = .corosync3) throws -> CorosyncConf {
         let list = (1...nodes).map { "node {\nnodeid: \($0)\nring0_addr: 10.0.0.\($0)\n}\n" }.joined()
@@ -32,7 +32,7 @@ import TotemWire
         #expect(throws: ConfigurationError.self) { try conf("expected_votes: 510") }
     }
 
-    /// The hold time follows from the retransmit time, and 0 stands for what would be there without the line.
+    /// The hold time is derived from the retransmit time, and 0 selects the default.
     @Test func timersFollowFromEachOther() throws {
         func timers(_ lines: String) throws -> TotemTimers {
             let totem = "version: 2\ntransport: udpu\ntoken: 3000\n\(lines)"
@@ -88,7 +88,7 @@ import TotemWire
         #expect(try conf("auto_tie_breaker: 1\(node)").quorumOptions.tieBreaker == rule)
     }
 
-    /// What the daemons turn off by themselves is off, with a warning that says so.
+    /// Options that the daemons disable automatically are disabled, with a warning.
     @Test func settlesWhatDoesNotGoTogether() throws {
         let two = try conf("two_node: 1\nauto_tie_breaker: 1", nodes: 2)
         #expect(!two.quorumOptions.twoNode && two.quorumOptions.waitForAll == true && two.quorumOptions.tieBreaker == .lowest)
@@ -98,7 +98,7 @@ import TotemWire
         #expect(try conf("auto_tie_breaker: 1\nwait_for_all: 1", nodes: 3).quorumOptions.tieBreaker == .lowest)
         let alone = try conf("auto_tie_breaker_node: 1")
         #expect(alone.quorumOptions.tieBreaker == nil && alone.warnings.map(\.place.line) == [3])
-        // What was seen counts, and first the nodelist.
+        // The tracked value takes precedence; initially it comes from the nodelist.
         let tracked = try conf("expected_votes: 3\nallow_downscale: 1")
         #expect(tracked.expectedVotes == 4 && tracked.warnings.count == 1)
     }
@@ -113,7 +113,7 @@ import TotemWire
         #expect(error?.problem.contains(problem) == true, "\(error.map(String.init(describing:)) ?? "")")
     }
 
-    /// corosync 1 has none of them, and tells a node's own votes in its own file.
+    /// corosync 1 has none of these options, and takes a node's votes from that node's own file.
     @Test func corosync1HasTwoNodeAndVotes() throws {
         let conf = try conf("two_node: 1\nlast_man_standing: 1", generation: .corosync1)
         #expect(conf.quorumOptions.twoNode && !conf.quorumOptions.lastManStanding && conf.warnings.map(\.place.line) == [4])

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Configuration
 
-/// What the relay takes from the files of old and upgraded nodes.
+/// The settings that the relay reads from the files of old and upgraded nodes.
 @Suite struct RelaySettingsTests {
     private static func text(_ totem: String...) -> String {
         """
@@ -33,7 +33,7 @@ import Testing
         return try RelaySettings(old: try folder.write("old", old), new: new)
     }
 
-    /// Of such a cluster the packets tell which version it runs.
+    /// In such a cluster, only the packets reveal the version.
     @Test func plainPacketsMayBeOfEitherVersion() throws {
         let settings = try Self.settings(old: Self.text("token: 3000", "crypto_cipher: none", "crypto_hash: none"))
         #expect(settings.nodes.map(\.name) == ["one", "two"])

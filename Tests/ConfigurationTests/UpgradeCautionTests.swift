@@ -6,7 +6,7 @@ import Testing
 
 @testable import Configuration
 
-/// What would split the cluster is refused, or called by its name where it goes on being taken.
+/// Settings that would split the cluster are refused or, where they are still accepted, produce a warning.
 @Suite struct UpgradeCautionTests {
     private static let quorum = "quorum {\nprovider: corosync_votequorum\nOPTION\n}\n"
 
@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test func aTieBreakerIsRefused() {
-        // With an odd number of votes corosync turns it off by itself.
+        // With an odd number of votes, corosync disables the option automatically.
         #expect(Self.refusal("auto_tie_breaker: 1")?.problem.hasPrefix("auto_tie_breaker without wait_for_all") == true)
         let safe = BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: "auto_tie_breaker: 1\nwait_for_all: 1")
         #expect(throws: Never.self) { try BridgeSettingsTests.read(corosyncConf: safe) }
@@ -70,7 +70,7 @@ import Testing
         )
     }
 
-    /// A node without an id would get one that is made from its address, and no legacy cluster has it.
+    /// A node without an id would get one derived from its address, which no legacy cluster uses.
     @Test func everyNodeHasTheIDOfTheLegacyCluster() {
         let error = #expect(throws: ConfigurationError.self) {
             try BridgeSettingsTests.read(corosyncConf: BridgeSettingsTests.corosyncConf.replacing("nodeid: 1\n", with: ""))

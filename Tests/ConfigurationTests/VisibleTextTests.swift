@@ -3,7 +3,7 @@ import Testing
 
 @testable import Configuration
 
-/// What a terminal gets to see of a file's text.
+/// How a file's text is escaped for a terminal.
 @Suite struct VisibleTextTests {
     @Test(arguments: [
         ("plain \\ text\twith ümläuts", "plain \\ text\twith ümläuts"), ("\u{1B}[31mred \\", "\\x1b[31mred \\\\"),

@@ -9,7 +9,7 @@ import YAMLReading
         #expect(entries[1].value.mapping?.map(\.value.text) == ["5 s"])
     }
 
-    /// A tree of any depth could be made of aliases, and whoever walked it would run out of stack.
+    /// Aliases can build a tree of any depth, and walking it would overflow the stack.
     @Test(arguments: [(30, true), (70, false), (100_000, false)]) func levelsOfAliasesCount(_ levels: Int, _ isRead: Bool) throws {
         var text = "- &a0 [x]\n"
         for level in 1...levels { text += "- &a\(level) [*a\(level - 1)]\n" }

@@ -2,7 +2,8 @@
 
 import PackageDescription
 
-// A program of somebody who uses the library products. scripts/test-consumer puts the repository beside it, with a version.
+// A third-party program that uses the library products. scripts/test-consumer places a versioned copy of the repository
+// beside it.
 let package = Package(
     name: "consumer",
     dependencies: [

@@ -7,7 +7,7 @@ import UpgradeModel
 
 @testable import DaemonQueries
 
-/// What is made of the recorded output of the real tools (captures/tools).
+/// Parses the recorded output of the real tools (captures/tools).
 @Suite struct DaemonQueryTests {
     static func recorded(_ name: String) -> String {
         let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../captures/tools/\(name).txt")
@@ -20,7 +20,7 @@ import UpgradeModel
         "crm_mon": recorded("crm_mon-3.0.0-healthy"), "crmadmin": "S_IDLE\n", "crm_attribute": "false\n",
     ]
 
-    /// A healthy node, but for the `outputs` and exit `statuses` of some tools, and those that hang.
+    /// A healthy node, except for the given `outputs` and exit `statuses`, and the tools that hang.
     private func observe(
         _ outputs: [String: String] = [:],
         statuses: [String: Int32] = [:],
@@ -111,7 +111,7 @@ import UpgradeModel
         #expect(kinds(observe(["crm_mon": Self.recorded("crm_mon-\(name)")])) == expected)
     }
 
-    /// node3 would leave next. `extra` stands before the end of the healthy cluster's resources.
+    /// node3 would leave next. `extra` is appended to the healthy cluster's resources.
     private func kinds(withResources extra: String, after: String = "") -> [Problem.Kind] {
         kinds(observe(["crm_mon": Self.recorded("crm_mon-3.0.0-healthy").replacing("</resources>", with: "\(extra)</resources>\(after)")]))
     }
@@ -200,7 +200,7 @@ import UpgradeModel
         #expect(kinds(observe(lockspaces: folder.path)) == [.unknown])
     }
 
-    /// A truncated answer of corosync-quorumtool never passes for a smaller ring, and no damage traps.
+    /// Truncated output of corosync-quorumtool is never mistaken for a smaller ring, and no corruption traps.
     @Test(arguments: 0..<4 as Range<UInt64>) func damagedOutput(_ seed: UInt64) {
         var random = RandomSource(seed: seed)
         let numbers = ["0", "4294967295", "18446744073709551615", "-1", "", "\u{1B}[2J"]

@@ -1,6 +1,6 @@
-/// What the replay of one life of a recorded daemon gives.
+/// The result of replaying one life of a captured daemon.
 public struct ReplayResult: Sendable, Hashable {
-    /// Who played what.
+    /// Which engine replayed which daemon.
     public struct Role: Sendable, Hashable, CustomStringConvertible {
         /// Name of the fixture without its dialect: `02-join3-k`.
         public var recording: String
@@ -11,7 +11,6 @@ public struct ReplayResult: Sendable, Hashable {
         /// The engine, or whose rules it follows; `ReplayResult.unplayed` when there is no replay.
         public var engine: String
 
-        /// A role with all its values.
         public init(recording: String, node: String, life: String, engine: String) {
             self.recording = recording
             self.node = node
@@ -22,20 +21,20 @@ public struct ReplayResult: Sendable, Hashable {
         public var description: String { "\(recording), node \(node), \(life), \(engine)" }
     }
 
-    /// The engine of a life that is not played, because people know that it cannot be.
+    /// The engine of a life that is known to be impossible to replay.
     public static let unplayed = "-"
 
-    /// Who played what.
     public var role: Role
     /// Packets that the daemon sent.
     public var sent = 0
     /// Those of them that the engine sent too.
     public var equal = 0
-    /// How often the engine did something else.
+    /// The number of differences.
     public var differences = 0
-    /// What the replay can tell: the first difference, the rules that make them, or why packets were left out.
+    /// The replay's own finding: the first difference, the rules that cause the differences, or why packets were
+    /// skipped.
     public var finding = ""
-    /// Why, where only people can tell.
+    /// A manually written explanation, for differences that the replay cannot explain.
     public var reason = ""
 
     /// A result without any packets.
@@ -46,7 +45,7 @@ public struct ReplayResult: Sendable, Hashable {
     /// Whether the engine sent all that the daemon sent, and nothing else.
     public var isWhole: Bool { sent > 0 && equal == sent && differences == 0 }
 
-    /// Whether people have to say why it is not whole: rules and missing packets explain themselves.
+    /// Whether an incomplete result still needs a written explanation. Rules and missing packets need none.
     public var lacksReason: Bool {
         guard reason.isEmpty else { return false }
         switch role.engine {
@@ -56,7 +55,7 @@ public struct ReplayResult: Sendable, Hashable {
         }
     }
 
-    /// Stands before differences that no rule explains.
+    /// The prefix of differences that no rule explains.
     static let unexplained = "unexplained: "
 
     /// How a result compares with an earlier one.
@@ -65,7 +64,7 @@ public struct ReplayResult: Sendable, Hashable {
         case none = "is the same"
         /// More packets are equal or fewer things differ, and nothing is worse.
         case better = "got better"
-        /// The same numbers, told differently.
+        /// The same numbers with a different finding.
         case otherWords = "has the same numbers for another reason"
         /// Fewer packets are equal, more are not, or more things differ.
         case worse = "got worse"

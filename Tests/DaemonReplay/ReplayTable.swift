@@ -6,7 +6,7 @@ import Foundation
 /// It has one line for each life of each daemon, or more where the engines differ, with tabs between the cells:
 /// recording, node, life, engines, sent, equal, differences, finding, reason (`ReplayResult`).
 public struct ReplayTable: Sendable {
-    /// The folder of the tables in this checkout.
+    /// The directory of the tables in this checkout.
     public static let folder = URL(fileURLWithPath: "\(#filePath)").deletingLastPathComponent().path + "/Results"
 
     /// The first line.
@@ -15,7 +15,7 @@ public struct ReplayTable: Sendable {
     /// Its path.
     public let file: String
     private var recordings: [String: [ReplayResult]] = [:]
-    /// Where each role stands, from 1.
+    /// The line number of each role, from 1.
     private var lines: [ReplayResult.Role: Int] = [:]
 
     /// The table of `dialect`; an empty one where there is no file.
@@ -65,7 +65,7 @@ public struct ReplayTable: Sendable {
     /// Where the table has `role`.
     public func place(of role: ReplayResult.Role) -> String { lines[role].map { "\(file):\($0)" } ?? file }
 
-    /// Puts `results` in place of those of their recording, except where an earlier one is better.
+    /// Replaces the results of `recording` with `results`, except where the earlier one is better.
     public mutating func renew(_ recording: String, with results: [ReplayResult]) {
         let earlier = self.results(of: recording)
         recordings[recording] = results.map { result in
@@ -73,7 +73,7 @@ public struct ReplayTable: Sendable {
         }
     }
 
-    /// The file's text. Engines of one life that give the same share a line.
+    /// The file's text. Engines with the same result for a life share a line.
     public var text: String {
         var lines = [Self.header]
         for name in names {
@@ -92,7 +92,8 @@ public struct ReplayTable: Sendable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// The check `replay` of `fixture`, by its recorded results: whether engines sent all that daemons sent.
+    /// The `replay` check of `fixture`, from its stored results: whether the engines sent everything that the daemons
+    /// sent.
     public static func outcome(_ fixture: Fixture) throws -> CheckOutcome {
         let dialect = fixture.settings.dialect
         let results = try ReplayTable(dialect: dialect).results(of: String(fixture.name.dropFirst(dialect.count + 1)))
@@ -115,7 +116,7 @@ public struct ReplayTable: Sendable {
 }
 
 extension ReplayResult {
-    /// Whether another engine gave the same in the same life.
+    /// Whether another engine has the same result for the same life.
     fileprivate func isSame(as other: ReplayResult) -> Bool {
         var other = other
         other.role.engine = role.engine

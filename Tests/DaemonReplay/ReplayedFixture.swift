@@ -13,10 +13,11 @@ public struct ReplayedFixture: Sendable {
 
     private let fixture: Fixture
     private let family: Family
-    /// Name of the capture without folder and ending; the fixture is called so too.
+    /// The capture's name without directory and extension, which is also the fixture's name.
     private let recording: String
 
-    /// Nil when no engine can play the fixture: bytes that were put together by hand are no conversation, and the engines do not speak knet.
+    /// Nil if no engine can replay the fixture: constructed packets form no conversation, and the replays do not
+    /// support knet.
     public init?(_ fixture: Fixture) {
         guard fixture.settings.provenance.kind == .recorded, !fixture.name.contains("-knet") else { return nil }
         self.fixture = fixture
@@ -30,8 +31,8 @@ public struct ReplayedFixture: Sendable {
         }
     }
 
-    /// Plays every life of every daemon with every engine. `earlier` are the results of before: they tell which lives cannot be played, and
-    /// the reasons why daemons did otherwise, which stay with what is not whole.
+    /// Replays every life of every daemon with every engine. The `earlier` results supply the lives that cannot be
+    /// replayed, and the written explanations, which are kept for incomplete results.
     public func results(after earlier: [ReplayResult]) throws -> [ReplayResult] {
         let results =
             switch family {

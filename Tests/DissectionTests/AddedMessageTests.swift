@@ -40,7 +40,7 @@ enum MessagesWithLinkReport: ServiceMessageTable {
     }
 }
 
-/// One structure and one row are all that a message needs.
+/// A new message needs only one structure and one table row.
 @Suite struct AddedMessageTests {
     private static let layouts = CarriedMessageLayouts(MessagesWithLinkReport.self)
     private static let catalogue = FieldCatalogue(layouts: layouts)
@@ -51,7 +51,7 @@ enum MessagesWithLinkReport: ServiceMessageTable {
         return start + (start.count..<size).map { UInt8(ascii: "a") + UInt8($0 % 26) }
     }
 
-    /// A recording of corosync 3 in which one message of CPG is replaced, the number of its frame, and the message that it has instead.
+    /// A capture of corosync 3 with one CPG message replaced, that frame's number, and the replacement.
     private static func recording() throws -> (source: FrameSource, frame: Int, message: [UInt8]) {
         var source = try FrameSource("corosync/3.1.7-udpu-cpg.pcap")
         var found: (frame: Int, bytes: [UInt8])?
@@ -75,7 +75,7 @@ enum MessagesWithLinkReport: ServiceMessageTable {
         #expect(decoded.summary.contains("cfg.link-report link 7 144 bytes"))
         let unknownFunction = "corosync-3 has no known function 9 of service cfg"
         #expect(decoded.problems == [] && !decoded.notes.contains(unknownFunction))
-        // It is the row alone that makes the difference.
+        // Only the table row makes the difference.
         source.layouts = .standard
         let unknown = source.decoded()[frame - 1]
         #expect(unknown.carries.map(\.message) == ["service.unknown"])

@@ -6,9 +6,9 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Recordings that are short of something, or hold more than a cluster: `Tests/Captures`.
+/// Captures that are incomplete or contain other traffic: `Tests/Captures`.
 @Suite struct AnalystCaptureTests {
-    // MARK: the kernel DLM since 2007
+    // MARK: The kernel DLM since 2007
 
     static func carried(_ name: String) throws -> [String] {
         var names: [String] = []
@@ -37,16 +37,17 @@ import WireFormat
         #expect(try SmallCaptures.lines("dlm-v30.pcap")[4].contains("       5         2a4f17 "))
     }
 
-    // MARK: other protocols
+    // MARK: Other protocols
 
-    /// Mixed bytes alone are no sign of a cluster: DNS, NTP, RTP, QUIC, DTLS, WireGuard and others have them too.
+    /// Random-looking bytes alone do not indicate a cluster: DNS, NTP, RTP, QUIC, DTLS, WireGuard and others have them
+    /// too.
     @Test func ordinaryTraffic() throws {
         var messages: [String] = []
         try SmallCaptures.dissect(["ordinary.pcap"]) { messages.append($0.message.description) }
         #expect(messages == Array(repeating: "unknown", count: 20))
     }
 
-    // MARK: what a short snap length left
+    // MARK: Truncated captures
 
     @Test func cutTokens() throws {
         let cut = { (count: Int) in "  !! recorded incompletely: \(count) of 131 bytes of the frame" }
@@ -71,7 +72,7 @@ import WireFormat
         #expect(messages == ["ping", "ping", "ping", "ping"])
     }
 
-    // MARK: what is around the cluster
+    // MARK: Surrounding traffic
 
     /// GRE, GRE with Ethernet, ERSPAN II, VXLAN, Geneve, IP in IP, MPLS: a token in each.
     @Test func tunnels() throws {
@@ -97,7 +98,7 @@ import WireFormat
         )
     }
 
-    /// Behind the used entries of a downlist lie those of earlier lists.
+    /// The unused entries of a downlist hold stale data from earlier lists.
     @Test func nodesThatHaveLeft() throws {
         #expect(try SmallCaptures.lines("downlist.pcap")[0].contains("cpg.downlist left {3}"))
         let catalogue = FieldCatalogue()
@@ -131,13 +132,13 @@ import WireFormat
         for name in names { #expect(try Self.count(of: "two-interfaces-comment.pcapng", DisplayFilter(name, catalogue: catalogue)) == 1) }
     }
 
-    /// A frame without any protocol that is known is valid JSON all the same.
+    /// A frame without any known protocol still yields valid JSON.
     @Test func unknownLinkType() throws {
         let source = try FrameSource(path: SmallCaptures.path("user0.pcap"))
         #expect(try NDJSONTests.objects(of: source)[0]["protocols"]?.array?.compactMap(\.string) == ["data"])
     }
 
-    // MARK: text that spreadsheets would compute
+    // MARK: Spreadsheet formula injection
 
     @Test func formulas() throws {
         #expect(Self.cell("=1+41") == "'=1+41")

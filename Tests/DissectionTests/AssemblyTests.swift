@@ -3,9 +3,9 @@ import TestSupport
 import Testing
 import TotemWire
 
-/// Messages that totempg split, when packets are lost, come twice, overtake each other, or a recording starts late.
+/// Reassembly of totempg fragments when packets are lost, duplicated or reordered, or the capture starts late.
 @Suite struct AssemblyTests {
-    /// What a message is, wherever it was found.
+    /// Identifies a message regardless of its frame.
     struct Identity: Hashable {
         var message: String
         var sender: UInt32
@@ -46,7 +46,7 @@ import TotemWire
     func packetsThatComeTwice(name: String) throws {
         let source = try FrameSource(name)
         let expected = Self.identities(source.decoded())
-        // Recorded twice, and sent again as a packet of its own, which IPv4 numbers.
+        // Captured twice, or retransmitted as a separate packet with its own IPv4 identification.
         for isSentAgain in [false, true] {
             var doubled = source
             doubled.frames = source.frames.flatMap { frame in
@@ -64,7 +64,7 @@ import TotemWire
         }
     }
 
-    /// Where packets are missing, messages are missing, but none is made up.
+    /// Missing packets cause missing messages, but never invented ones.
     @Test(arguments: names)
     func lostPackets(name: String) throws {
         let source = try FrameSource(name)

@@ -4,10 +4,10 @@ import TestSupport
 import Testing
 import TotemWire
 
-/// What the decoder shows of messages above totempg, where the tests of the layouts do not reach.
+/// The decoder's output for messages above totempg, beyond what the layout tests cover.
 @Suite struct CarriedDissection {
-    /// Every message of every recording is a known one, and has no bytes behind it; and the decoder finds those that are found without
-    /// it, each once.
+    /// Every message in every capture is known and has no trailing bytes. The decoder finds the same messages as an
+    /// independent reader, each once.
     @Test(arguments: TotemCapture.all)
     func nothingIsUnknownOrMissing(_ capture: TotemCapture) throws {
         var found: [String: Int] = [:]
@@ -29,8 +29,8 @@ import TotemWire
         #expect(found == expected)
     }
 
-    /// Every frame of a capture of each generation, cut as a snap length does: a prefix of the fields is shown, nothing crashes, and
-    /// where nothing is cut no problem is found.
+    /// Every frame of one capture per generation, truncated as by a snap length: a prefix of the fields is shown,
+    /// nothing crashes, and a complete frame has no problems.
     @Test(arguments: ["openais/cman2-02a34df25-ports.pcap", "openais/wt-f5586a7-services.pcap", "corosync/needle2.4-udp-stop.pcap"])
     func cutMessagesShowWhatIsThere(_ name: String) throws {
         let source = try FrameSource(name)

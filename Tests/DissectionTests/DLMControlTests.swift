@@ -33,7 +33,7 @@ import WireFormat
         #expect(!isGroup("dlm:controld2") && !isGroup("dlm") && !isGroup("gfs:controld") && !isGroup(""))
     }
 
-    /// A changed or cut message is refused or written back as it was, and its packet can be shown.
+    /// A mutated or truncated message is either rejected or round-trips, and its packet can be rendered.
     @Test(arguments: 0..<30 as Range<UInt64>) func damagedMessages(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)
         var source = try FrameSource(path: Self.path)

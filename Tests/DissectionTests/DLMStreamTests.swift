@@ -97,7 +97,8 @@ import WireFormat
         #expect(seen[4] == Seen(message: "dlm.segment", notes: ["repeats bytes of the stream"]))
     }
 
-    /// A recording that starts anywhere finds the next record; on an unusual port only a record's beginning shows that it is the DLM.
+    /// A capture that starts in mid-stream resynchronises at the next record. On a non-standard port, only the start of
+    /// a record identifies the DLM.
     @Test(arguments: [UInt16(21064), 5000]) func startsInTheMiddle(_ port: UInt16) {
         let stream = Self.request(1) + Self.request(2) + Self.request(3)
         for start in [1, 15, 16, 50, 93] {
@@ -125,7 +126,7 @@ import WireFormat
         #expect(seen.map(\.message) == ["dlm.lock-request", "dlm.lock-reply"])
     }
 
-    /// What the recording lacks is told, the half record is given up, and decoding goes on with the next one.
+    /// A gap in the capture is reported, the partial record is discarded, and decoding resumes with the next one.
     @Test func gaps() {
         let stream = (1...5).flatMap { Self.request($0) }
         let seen = Self.seen(
@@ -162,7 +163,7 @@ import WireFormat
         let noise = [UInt8](repeating: 0x41, count: 1400)
         let many = (0..<100).map { Self.frame(noise, UInt32(100 + 1400 * $0)) }
         #expect(Self.seen(many).allSatisfy { $0 == Seen(message: "other") })
-        // A record that is not what its length says, and what follows it.
+        // A record whose length is wrong, followed by two valid ones.
         var wrong = Self.request(1) + Self.reply(2) + Self.reply(3)
         wrong[94 + 6] = 70
         let seen = Self.seen([Self.frame([], 99, flags: 2), Self.frame(wrong, 100)])
@@ -172,7 +173,7 @@ import WireFormat
         )
     }
 
-    /// Any change of any byte of a conversation, and any loss or exchange of its segments, gives something that can be shown.
+    /// The output can be rendered after any mutation of a conversation, and any loss or reordering of its segments.
     @Test func hostileStreams() throws {
         var generator = SplitMix(state: 0x21064)
         let stream = (1...20).flatMap { Self.request($0) + Self.reply($0) }
@@ -195,7 +196,7 @@ import WireFormat
         }
     }
 
-    /// Names of messages and fields are those of the list.
+    /// The names of messages and fields match the catalogue.
     @Test func theListHasAll() {
         let catalogue = FieldCatalogue()
         let records: [UInt8] = Self.request(1) + Self.reply(1)

@@ -4,10 +4,11 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// Packets of every capture, cut and changed: what can be read of them is shown, with what is wrong, and nothing crashes.
+/// Truncated and mutated packets of every capture: the readable part is shown along with the problem, and nothing
+/// crashes.
 @Suite struct DamagedPacketTests {
     static let families = ["cman/", "openais/", "corosync/3", "corosync/flatiron", "corosync/needle"]
-    /// Frames of a capture that are damaged.
+    /// The number of frames to damage in each capture.
     private static let framesPerCapture = 12
     /// Link layer, IPv4 or IPv6, and UDP of a recording.
     private static let headers = 42
@@ -37,7 +38,7 @@ import WireFormat
         frame.dissect(1, with: &dissector, into: result)
         var fields: [Field] = []
         for node in result.tree.nodes[0..<result.ownNodes] {
-            // What is shown taken apart ends where the packet does.
+            // A field that is dissected further extends to the end of the packet.
             if case .field(let value) = node.kind, !node.isTakenApart {
                 fields.append(Field(name: node.name.description, range: node.range, value: "\(value)"))
             }
@@ -45,7 +46,7 @@ import WireFormat
         return (result.dialect, fields, result.problems.strings)
     }
 
-    /// What a recording cut has the same fields as the whole packet, up to the cut.
+    /// A truncated packet has the same fields as the complete one, up to the cut.
     @Test(arguments: families)
     func cutPacketsHaveThePrefix(family: String) throws {
         var generator = SplitMix(state: 0x0C07)
@@ -63,8 +64,8 @@ import WireFormat
                 #expect(!cut.problems.isEmpty, "\(name): \(count) of \(frame.bytes.count) bytes")
                 // Another dialect can have the same beginning.
                 guard cut.dialect == whole.dialect else { continue }
-                // The last one may be cut itself, and what reaches to the end of the packet is; a digest at the end of the packet stands
-                // before the message, or is not seen at all.
+                // The last field may itself be truncated, as is any that extends to the end of the packet. A trailing
+                // digest is listed before the message, or not at all.
                 let all = Set(whole.fields)
                 let ends = [count - Self.headers, count - Self.headersOfVersion6]
                 for field in cut.fields.dropLast() where !ends.contains(field.range.end) {
@@ -77,7 +78,8 @@ import WireFormat
         #expect(compared > 100)
     }
 
-    /// Changed bytes, packets out of order, packets twice: 36 a capture, one dissector for all of a family, so that it remembers nonsense.
+    /// Mutated, reordered and duplicated packets, 36 per capture. One dissector handles a whole family, so that it
+    /// accumulates bad state.
     @Test(arguments: families)
     func changedPackets(family: String) throws {
         var generator = SplitMix(state: 0xBAD5_EED0)
@@ -99,7 +101,7 @@ import WireFormat
                 frame.dissect(number, with: &dissector, into: result)
                 text.removeAll()
                 json.append(result, to: &text)
-                // The parser is slow: every eighth is judged by it.
+                // The JSON parser is slow, so it checks only every eighth packet.
                 if number % 8 == 0 { #expect(throws: Never.self, "\(name)") { _ = try JSONValue(parsing: text.bytes.dropLast()) } }
                 for node in result.tree.nodes { #expect(node.range.start >= 0 && node.range.count >= 0) }
                 text.removeAll()
@@ -111,7 +113,7 @@ import WireFormat
 }
 
 extension FrameSource.Frame {
-    /// Dissects this frame of an Ethernet.
+    /// Dissects this Ethernet frame.
     fileprivate func dissect(_ number: Int, with dissector: inout PacketDissector, into result: Dissection) {
         bytes.withUnsafeBytes { bytes in
             let packet = CapturedPacket(frame: number, time: time, linkType: .ethernet, originalLength: originalLength, bytes: bytes)

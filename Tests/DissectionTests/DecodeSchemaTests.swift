@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// docs/schema/decode-1.json: what the program prints, and what its output keeps.
+/// docs/schema/decode-1.json matches the schema that the program prints, and the output conforms to it.
 @Suite struct DecodeSchemaTests {
     private static let path = "\(TestSupport.folder)/../docs/schema/decode-1.json"
 
@@ -25,7 +25,7 @@ import Testing
         for object in objects { #expect(schema.complaints(about: object).prefix(3) == [], "\(object["frame"]?.number ?? "")") }
     }
 
-    /// The validator can say no.
+    /// The validator rejects invalid input.
     @Test func whatIsWrongIsFound() throws {
         let schema = try JSONSchema(contentsOfFile: Self.path)
         var source = try FrameSource("cman/02-join3-k.pcap")
@@ -49,7 +49,7 @@ struct JSONSchema {
     private let root: JSONValue
 
     init(contentsOfFile path: String) throws {
-        // The parser knows no space between tokens, and the file has line ends nowhere else.
+        // The parser accepts no whitespace between tokens, and the file has newlines only there.
         root = try JSONValue(parsing: Array(try String(contentsOfFile: path, encoding: .utf8).utf8).filter { $0 != 10 })
     }
 

@@ -57,7 +57,7 @@ struct FrameSource {
     }
 
     var linkType = LinkType.ethernet
-    /// Keys that are tried on what is encrypted.
+    /// The keys to try on encrypted packets.
     var keys: [SecurityKey] = []
     /// The messages above totempg that are known.
     var layouts = CarriedMessageLayouts.standard
@@ -81,12 +81,12 @@ struct FrameSource {
         }
     }
 
-    /// Puts the frames of `other` among these, in the order of their times.
+    /// Merges the frames of `other` with these, in time order.
     mutating func merge(_ other: FrameSource) {
         frames = (frames + other.frames).enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
     }
 
-    /// Dissects the frames in their order and hands each result to `body`.
+    /// Dissects the frames in order and passes each result to `body`.
     func dissect(
         keepingFrames: Bool = false,
         interest: Interest = .everything,
@@ -163,7 +163,7 @@ func fnv1a(_ bytes: some Sequence<UInt8>) -> UInt32 {
     bytes.reduce(0x811C_9DC5) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
 }
 
-/// A seeded source of numbers (SplitMix64).
+/// A seeded random number generator (SplitMix64).
 struct SplitMix {
     var state: UInt64
 

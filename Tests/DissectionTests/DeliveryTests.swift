@@ -4,7 +4,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What corosync's own clients wrote down while a capture was made.
+/// The log of one of corosync's clients during a capture.
 struct ClientLog {
     struct Delivery: Hashable {
         var group: String
@@ -19,7 +19,7 @@ struct ClientLog {
     var node: UInt32
     var process: UInt32
     var deliveries: [Delivery]
-    /// Those of them that came while its node was alone in its ring, by number.
+    /// The indices of the deliveries that occurred in a singleton ring.
     var alone: Set<Int> = []
     /// When it ended, in nanoseconds since the epoch.
     var end = Int64.max
@@ -74,7 +74,8 @@ struct ClientLog {
 
 /// The CPG messages in the packets against what libcpg's clients on the nodes received.
 @Suite struct DeliveryTests {
-    /// What the packets say that a client must have received. What came in the last moments of a client it may not have read any more.
+    /// The messages that a client must have received according to the packets. It may not have read those that arrived
+    /// just before it exited.
     static func expected(
         for client: ClientLog,
         in messages: [Delivered],
@@ -104,7 +105,7 @@ struct ClientLog {
         return result
     }
 
-    /// Every recording of corosync; what redundant rings carry is one.
+    /// Every corosync capture; the two networks of a redundant ring count as one.
     static let captures = TotemCapture.all.filter { $0.name.hasPrefix("corosync/") && !$0.name.contains(".ring1") }
 
     @Test(arguments: captures)
@@ -122,7 +123,7 @@ struct ClientLog {
         var compared = 0
         for client in ClientLog.all(in: truth, from: start) {
             let expected = Self.expected(for: client, in: messages, rings: rings, times: source.frames.map(\.time))
-            // A node that is alone need not send what it delivers (docs/protocol/totem.md#a-member-alone).
+            // A singleton ring's messages need not appear on the wire (docs/protocol/totem.md#a-member-alone).
             let sent = client.deliveries.enumerated().filter { !client.alone.contains($0.offset) }.map(\.element)
             #expect(
                 client.deliveries == expected || sent == expected,
@@ -134,7 +135,7 @@ struct ClientLog {
         #expect(isWithoutMessages == (compared == 0))
     }
 
-    /// Who passes a ring's token is its member; a ring of one passes none.
+    /// The members of a ring are the nodes that forward its token; a singleton ring forwards none.
     static func members(of frames: [DecodedFrame]) -> [RingID: Set<UInt32>] {
         var rings: [RingID: Set<UInt32>] = [:]
         for frame in frames where frame.message == "token" || frame.message == "mcast" {

@@ -1,11 +1,11 @@
 import Dissection
 import Testing
 
-/// Display filters: what tshark 4.0.17 admits with the same filter, and what the bytes say where it knows no such field.
+/// Display filters, compared with tshark 4.0.17 or, for fields that it lacks, with the raw bytes.
 @Suite struct DisplayFilterTests {
     static let catalogue = FieldCatalogue()
 
-    /// The frames of `source` that `text` admits.
+    /// The frames of `source` that match the filter `text`.
     static func frames(_ text: String, of source: FrameSource) throws -> [Int] {
         var filter = try DisplayFilter(text, catalogue: catalogue)
         var admitted: [Int] = []
@@ -38,10 +38,11 @@ import Testing
         }
     }
 
-    /// What the bytes of the datagrams say: cman's header has the port at 0, the flags at 8 and the command behind its 20 bytes.
+    /// Checked against the raw bytes: cman's header has the port at 0 and the flags at 8, and the command follows its
+    /// 20 bytes.
     @Test func fieldsOfCman() throws {
         let source = try FrameSource("cman/02-join3-k.pcap")
-        /// Numbers of the frames whose datagram behind Ethernet, IPv4 and UDP fits.
+        /// The numbers of the frames whose UDP payload satisfies `fits`.
         func numbers(_ fits: (ArraySlice<UInt8>) -> Bool) -> [Int] {
             source.frames.indices.filter { index in
                 let bytes = source.frames[index].bytes
@@ -84,7 +85,7 @@ import Testing
         #expect(try Self.frames("ring == \"1.13\" and frame.number < 4", of: source) == [1, 2, 3])
     }
 
-    /// Every way to be wrong, what is said of it, and where.
+    /// Every kind of invalid filter, with its error message and the marked text.
     static let mistakes: [(text: String, reason: String, marked: String)] = [
         ("cman.sequenc == 3", "there is no field cman.sequenc; did you mean cman.sequence", "cman.sequenc"),
         ("sequence == 3", "did you mean cman.sequence", "sequence"),

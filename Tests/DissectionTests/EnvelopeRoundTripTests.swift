@@ -6,8 +6,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What was in an envelope, and what knet carries, is written as it was read. That the envelope around it is made again byte for byte is
-/// TotemSecurity's to show, and what is in the open TotemWire's.
+/// Decrypted payloads and knet's payloads round-trip. The TotemSecurity tests cover the envelope itself, and the
+/// TotemWire tests unencrypted packets.
 @Suite struct EnvelopeRoundTripTests {
     private static func isRewritten<D: TotemDialect>(_ bytes: UnsafeRawBufferPointer, _: D.Type) throws -> Bool {
         let packet = try TotemPacket<D>(reading: bytes)

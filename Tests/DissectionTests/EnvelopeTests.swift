@@ -2,9 +2,10 @@ import Dissection
 import Testing
 import TotemSecurity
 
-/// What is said of envelopes, with keys and without.
+/// The output for envelopes, with and without keys.
 @Suite struct EnvelopeTests {
-    /// Whoever has no key reads the packets of a cluster that authenticates without encrypting, digests apart, and is told so.
+    /// Packets that are authenticated but not encrypted are readable without the key. Their digests are shown
+    /// separately, with a note.
     @Test func digestsThatNoKeyConfirmStandApart() throws {
         let capture = "corosync/needle2.4-udpu-none-sha256-form.pcap"
         var withKey: [String] = []
@@ -29,7 +30,7 @@ import TotemSecurity
         #expect(noted == 3)
     }
 
-    /// A packet that was changed on the way is not read, but its envelope is shown.
+    /// A corrupted packet is not decoded, but its envelope is shown.
     @Test func aDamagedPacketShowsItsEnvelope() throws {
         var source = try FrameSource("corosync/3.1.7-knet-aes256-sha256-form.pcap")
         source.keys = TotemCapture.keys

@@ -1,7 +1,7 @@
 import Dissection
 import Testing
 
-/// The list of names against what packets have.
+/// Compares the field catalogue with the fields in real packets.
 @Suite struct FieldCatalogueTests {
     static let catalogue = FieldCatalogue()
 
@@ -17,7 +17,7 @@ import Testing
         #expect(Set(messages).count == messages.count)
     }
 
-    /// Of every dialect and transport the captures in which clusters form, fall apart and say everything.
+    /// For every dialect and transport, the captures in which clusters form, break up and send every message.
     static let captures = [
         "cman/02-join3-k.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6.pcap", "cman/08-barrier-k.pcap", "cman/04d-nominate-k.pcap",
         "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-udp-recovery.pcap", "corosync/3.1.7-udpu-confver.pcap",
@@ -27,7 +27,7 @@ import Testing
         "openais/cman2-02a34df25-join3.pcap", "openais/cman2-02a34df25-barrier.pcap",
     ]
 
-    /// Whatever any capture has is in the list: fields with their types, structures, protocols, messages.
+    /// Everything in any capture is in the catalogue: fields with their types, structures, protocols and messages.
     @Test(arguments: captures)
     func theListHasWhatPacketsHave(name: String) throws {
         // One of every message is enough: a layout does not change from packet to packet.

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// Nothing that a packet holds may crash the decoder, and whatever it makes of it can be rendered.
+/// No packet may crash the decoder, and every result must be renderable.
 @Suite struct HostileInputTests {
     static let samples = [
         "cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/08-barrier-k.pcap", "cman/12b-ipv6.pcap",
@@ -37,7 +37,7 @@ import WireFormat
             body(dissection)
             text.removeAll()
             json.append(dissection, to: &text)
-            // The parser is slow: every tenth is judged by it.
+            // The JSON parser is slow, so it checks only every tenth packet.
             if dissection.frame % 10 == 0 { _ = try JSONValue(parsing: text.bytes.dropLast()) }
             text.removeAll()
             TreeRenderer().append(dissection, to: &text)
@@ -45,7 +45,7 @@ import WireFormat
         }
     }
 
-    /// Every packet cut by the recording at every length.
+    /// Every packet, truncated by the capture at every length.
     @Test(arguments: samples)
     func everyCut(name: String) throws {
         let whole = try Self.frames(name)
@@ -57,7 +57,7 @@ import WireFormat
             }
         }
         try Self.renderAll(cut) { dissection in
-            // What is known of a cut packet is said, and that it is cut.
+            // A truncated packet that is recognised must be reported as a problem.
             if dissection.dialect != nil { #expect(!dissection.problems.isEmpty) }
             if case .cut? = dissection.content.problem { #expect(dissection.problems.count == 1, "\(dissection.problems.strings)") }
         }

@@ -1,8 +1,8 @@
-/// A JSON text taken apart by the grammar of RFC 8259, members in their order. It knows nothing of the renderer.
+/// A JSON value parsed by the grammar of RFC 8259, with members in order. It shares no code with the renderer.
 indirect enum JSONValue: Equatable {
     case null
     case bool(Bool)
-    /// The digits as they stand there.
+    /// The digits as written.
     case number(String)
     case string(String)
     case array([JSONValue])

@@ -5,11 +5,11 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What the recordings do not have: copies over two links at once (`link_mode: active`), and compression. Both are made from recorded
-/// packets.
+/// Cases that the captures lack, constructed from captured packets: duplicates over two links (`link_mode: active`),
+/// and compression.
 @Suite struct KnetDissectionTests {
     private static let capture = "corosync/3.1.7-knet-cpg.pcap"
-    /// Where things stand in a frame of these recordings: Ethernet, IPv4 without options, UDP.
+    /// Offsets in a frame of these captures: Ethernet, IPv4 without options, UDP.
     private static let ip = 14
     private static let udp = 34
     private static let knet = 42
@@ -44,7 +44,7 @@ import WireFormat
             if frame.notes.contains(where: { $0.hasPrefix("duplicate knet ") }) { copies += 1 } else { untold += 1 }
         }
         #expect(carriedTwice == carried && carried.count > 50)
-        // Until the nodes have been heard on both links, nobody knows that two addresses are one node.
+        // Two addresses cannot be attributed to one node until it has been seen on both links.
         #expect(copies > 2_500 && untold < 20)
     }
 

@@ -4,8 +4,8 @@ import Dissection
 import Testing
 import WireFormat
 
-/// Conversations of the generations before cman-5. Nobody has recorded any: the bytes are constructed from
-/// docs/protocol/cman-messages.md#earlier-generations, and tell nothing but that the decoder agrees with that text.
+/// Conversations of the generations before cman-5, which have never been captured. The bytes are constructed from
+/// docs/protocol/cman-messages.md#earlier-generations, so they show only that the decoder agrees with that page.
 @Suite struct LegacyDialectTests {
     static let first = Endpoint(IPAddress(ipv4: 0x0A00_0001), 6809)
     static let second = Endpoint(IPAddress(ipv4: 0x0A00_0002), 6809)
@@ -50,7 +50,7 @@ import WireFormat
     static let kill2 = "01 00 61 0c 0f 00 00 00 02 00 00 00 01 00 00 00 05"
     static let data2 = "0b 08 61 0c 35 00 00 00 02 00 00 00 00 00 00 00 68 65 6c 6c 6f"
 
-    /// The version in a JOINREQ tells the generation of what follows; a header alone could still be any.
+    /// The version in a JOINREQ determines the generation of later packets; a header alone is ambiguous.
     @Test(arguments: [(3, Dialect.cman3), (4, .cman4), (5, .cman5)])
     func joinRequestsTell(_ major: Int, _ dialect: Dialect) throws {
         let frames = try Self.decoded([Self.hello, Self.joinRequest(Self.longHeader, major: major), Self.hello, Self.kill])
@@ -64,13 +64,13 @@ import WireFormat
         #expect(frames.flatMap(\.problems).isEmpty)
     }
 
-    /// A node that is refused told nothing about the cluster.
+    /// A refused node's version is no evidence about the cluster.
     @Test func refusedJoinersTellNothing() throws {
         let frames = try Self.decoded([Self.hello, Self.joinRequest(Self.longHeader, major: 4), Self.joinAckNAK, Self.hello, Self.nodeDown])
         #expect(frames.map(\.dialect) == [.cman5, .cman4, .cman4, .cman5, .cman5])
         #expect(frames[3].alternatives == [.cman3, .cman4])
         #expect(frames[4].notes == ["cman-5 told by a NODEDOWN"])
-        // What is certain no joiner changes.
+        // A joining node does not change a dialect that is already certain.
         let later = try Self.decoded([Self.nodeDown, Self.joinRequest(Self.longHeader, major: 4), Self.hello])
         #expect(later.map(\.dialect) == [.cman5, .cman4, .cman5])
     }
@@ -103,13 +103,15 @@ import WireFormat
         #expect(join[0].notes == ["taken for cman-2b: header, command and length fit"])
     }
 
-    /// Two clusters of different ages on one port keep apart; the two headers were made so that they ignore each other.
+    /// Two clusters of different generations on one port stay separate; the two headers were designed to ignore each
+    /// other.
     @Test func clustersKeepApart() throws {
         let frames = try Self.decoded([Self.hello, Self.hello2, Self.ack2a, Self.nodeDown, Self.kill2, Self.kill])
         #expect(frames.map(\.dialect) == [.cman5, .cman2b, .cman2a, .cman5, .cman2a, .cman5])
     }
 
-    /// The short header leaves too little to go by on ports that are not cman's, and nothing is made of a name that does not fit.
+    /// The short header is not enough evidence on a port other than cman's, and a name with the wrong hash is not
+    /// recognised.
     @Test func whatIsNotCman() throws {
         #expect(try Self.decoded([Self.hello2, Self.kill2, Self.data2], port: 7000).map(\.dialect) == [nil, nil, nil])
         let foreign = Self.joinRequest(Self.longHeader, major: 5).replacing("61 6c 70 68 61", with: "61 6c 70 68 62")
@@ -154,7 +156,7 @@ import WireFormat
         #expect(frames.flatMap(\.problems).isEmpty)
     }
 
-    /// Conversations of every dialect with any byte changed, cut or exchanged give something that can be shown, and nothing grows.
+    /// Mutated, truncated or reordered conversations of every dialect can be rendered, and memory stays bounded.
     @Test(arguments: [1, 2, 3, 4])
     func hostileConversations(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)

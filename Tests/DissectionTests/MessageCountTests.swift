@@ -2,9 +2,9 @@ import Dissection
 import TestSupport
 import Testing
 
-/// What the decoder calls each packet, counted, against the tables of the captures' own pages, which another program made.
+/// The decoder's message counts, compared with the tables in the captures' READMEs, which another program produced.
 @Suite struct MessageCountTests {
-    /// Names of the pages that are others here.
+    /// Message names that differ between the READMEs and the decoder.
     static let names = [
         "BARRIER-WAIT": "barrier", "BARRIER-COMPLETE": "barrier", "USERDATA": "data", "SHORT": "unknown", "(ip-fragment/other)": "fragment",
         "orf_token": "token", "memb_join": "join", "merge_detect": "merge-detect", "commit_token": "commit-token",

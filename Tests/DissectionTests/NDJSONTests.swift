@@ -18,7 +18,7 @@ import WireFormat
         "other",
     ]
 
-    /// The objects of the frames of which `isWanted` says so; all are rendered.
+    /// The objects of the frames that satisfy `isWanted`. All frames are rendered.
     static func objects(of source: FrameSource, where isWanted: (Dissection) -> Bool = { _ in true }) throws -> [JSONValue] {
         var renderer = NDJSONRenderer()
         var objects: [JSONValue] = []
@@ -74,7 +74,7 @@ import WireFormat
         #expect(startTrans["fields"]?["cman.sequence"] == .number("17"))
         #expect(startTrans["fields"]?["cman.node_name"] == .string("node3"))
         #expect(startTrans["fields"]?["cman.addresses"]?.array?.first?["ip"] == .string("10.77.1.3"))
-        // The header is all there is of a CONFACK, and it is the same in three generations.
+        // A CONFACK consists only of the header, which is the same in three generations.
         #expect(objects[11]["message"] == .string("confack"))
         #expect(objects[11]["alternatives"] == .array([.string("cman-3"), .string("cman-4")]))
     }
@@ -104,11 +104,11 @@ import WireFormat
         #expect(carried["fields"]?["cpg.group_name.value"] == .string("alpha"))
         #expect(carried["fields"]?["cpg.pid"] == .number("3169"))
         #expect(mcast["fields"]?["totempg.msg_lens"] == .array([.number("173")]))
-        // Bytes that are shown taken apart are not shown again.
+        // Bytes that are dissected further are not repeated.
         #expect(mcast["fields"]?["totem.payload"] == nil)
     }
 
-    /// A name with everything that JSON and terminals mind.
+    /// A name with every character that is special to JSON or terminals.
     @Test func textThatIsNotPlain() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         // The node name at the end of JOINREQ, frame 9: "node2" and a NUL.

@@ -4,11 +4,11 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What a client of openais, or of cman on Totem, wrote down while a capture was made (captures/openais/README.md).
+/// The log of a client of openais, or of cman on Totem, during a capture (captures/openais/README.md).
 private struct OpenaisClient {
     struct Delivery: Hashable {
         var node: UInt32
-        /// Of CPG the process, of cman the port.
+        /// The process for CPG, or the port for cman.
         var source: UInt32
         var length: Int
         var sum: UInt32
@@ -60,7 +60,7 @@ private struct OpenaisClient {
     }
 }
 
-/// The sum that the clients of these recordings made.
+/// The checksum that the clients of these captures computed.
 private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
     bytes.reduce(0) { $0 &* 31 &+ UInt32($1) }
 }
@@ -115,7 +115,7 @@ private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
         #expect(compared == count)
     }
 
-    /// A program's message of cman, and to whom it goes.
+    /// An application message of cman, and its target.
     private struct CmanMessage {
         var port: UInt8
         var target: Int32

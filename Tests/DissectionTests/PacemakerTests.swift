@@ -4,7 +4,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What Pacemaker's daemons say to each other, as Pacemaker 2.1.5 said it.
+/// Messages between Pacemaker's daemons, captured from Pacemaker 2.1.5.
 @Suite struct PacemakerTests {
     @Test func recorded() throws {
         var notes: [String] = []
@@ -92,7 +92,7 @@ import WireFormat
         #expect((10...13).contains(skipped))
     }
 
-    /// Of anything else in a group nothing is claimed.
+    /// Other messages in the same group are not interpreted.
     @Test func others() throws {
         var bytes = [UInt8](repeating: 0, count: PacemakerMessage.prefixCount + 1)
         #expect(!bytes.withUnsafeBytes { PacemakerMessage.matches($0, .little) })
@@ -100,7 +100,7 @@ import WireFormat
         #expect(bytes.withUnsafeBytes { PacemakerMessage.matches($0, .little) })
         #expect(!bytes.withUnsafeBytes { PacemakerMessage.matches($0, .big) })
         #expect(!bytes.dropLast().withUnsafeBytes { PacemakerMessage.matches($0, .little) })
-        // Compressed, another length counts.
+        // A compressed message uses a different length field.
         bytes[28] = 1
         #expect(!bytes.withUnsafeBytes { PacemakerMessage.matches($0, .little) })
     }

@@ -38,7 +38,7 @@ import Testing
         return messages
     }
 
-    /// qnetd's own tool said ACK for node 1 and NACK for node 2 after the split.
+    /// corosync-qnetd-tool reported ACK for node 1 and NACK for node 2 after the partition.
     @Test func votesInASplit() throws {
         let source = try Self.recorded("qdevice.pcap")
         source.dissect { #expect($0.problems.isEmpty && $0.notes.isEmpty && FieldCatalogueTests.catalogue.gaps(in: $0).isEmpty) }
@@ -111,7 +111,7 @@ import Testing
         #expect(frames.map(\.problems.count) == [0, 1, 0])
     }
 
-    /// However TCP cuts, repeats and swaps the stream, the same messages come out.
+    /// The same messages result however TCP segments, retransmits and reorders the stream.
     @Test(arguments: 0..<20 as Range<UInt64>)
     func anySegmentation(seed: UInt64) throws {
         var random = SplitMix(state: seed)

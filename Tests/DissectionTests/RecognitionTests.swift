@@ -5,7 +5,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Which packets are whose.
+/// Protocol detection.
 @Suite struct RecognitionTests {
     @Test(arguments: Supported.all)
     func nothingOfTheCapturesIsUnknownOrWrong(name: String) throws {
@@ -24,7 +24,8 @@ import WireFormat
         }
     }
 
-    /// The conversation is recognised from whatever packet a recording starts with, but for programs' messages on an unusual port.
+    /// The conversation is recognised whichever packet the capture starts with, except for application messages on a
+    /// non-standard port.
     @Test(arguments: ["cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6-k.pcap"])
     func aRecordingMayStartAnywhere(name: String) throws {
         let whole = try FrameSource(name)
@@ -41,7 +42,7 @@ import WireFormat
         }
     }
 
-    /// Datagrams that end too early say where, and nothing is made up from what is missing.
+    /// A truncated datagram is reported with the offset, and no missing field is invented.
     @Test func truncatedDatagrams() throws {
         let file = TemporaryFile()
         let writer = try CaptureWriter(path: file.path)
@@ -70,7 +71,7 @@ import WireFormat
         #expect(frames[6].carries.map(\.message) == ["cpg.procjoin"])
     }
 
-    /// What an operator reads, for packets whose story captures/cman/README.md tells.
+    /// The summaries that an operator reads, for packets that captures/cman/README.md describes.
     @Test func summaries() throws {
         let join = try FrameSource("cman/02-join3-k.pcap").decoded()
         #expect(join[8].summary == "JOINREQ node2 cluster lctest node 2 votes 1 expected 3 config 1 (0→all seq 1)")

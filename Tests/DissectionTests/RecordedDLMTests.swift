@@ -5,7 +5,7 @@ import Testing
 import TotemSecurity
 import WireFormat
 
-/// What `decode` says of the DLM and the service manager in `captures/kernel` and `captures/dlm`.
+/// The output of `decode` for the DLM and the service manager in `captures/kernel` and `captures/dlm`.
 @Suite struct RecordedDLMTests {
     static let locks = "kernel/07-dlm-locks.pcap"
     static let names = TestSupport.captureNames(prefix: "kernel/0") + TestSupport.captureNames(prefix: "dlm/")
@@ -74,7 +74,7 @@ import WireFormat
         #expect(Self.setFields(try FrameSource(Self.locks), frame: frame) == fields)
     }
 
-    /// The locks of the replies are those that the asking client printed.
+    /// The replies list the locks that the querying client printed.
     @Test(arguments: ["07-dlm-locks", "07b-dlm0-locks"]) func queryRepliesAreRead(_ name: String) throws {
         let printed = try TestSupport.text(of: "kernel/\(name).log.gz").split(separator: "\n").filter { $0.contains(" mstlkid ") }
             .map { $0.split(separator: " ").dropFirst(3).prefix(8).joined(separator: " ") }
@@ -128,7 +128,7 @@ import WireFormat
             #expect(!line.contains("mode IV"), "\(line)")
             let mode = modes.firstIndex { line.contains(" mode \($0)") }.map { Int64($0) }
             switch line.prefix(while: { $0 != " " }) {
-            // A directory node that is the master takes a lookup for the request.
+            // A directory node that is also the master treats a lookup as the request.
             case "dlm.msg-request", "dlm.msg-convert", "dlm.msg-lookup": asked[key(content.source, "lkid")] = numbers["rqmode"]
             case "dlm.msg-grant", "dlm.msg-request-reply", "dlm.msg-convert-reply":
                 guard numbers["result"] == 0, let wanted = asked[key(content.destination, "remid")] else { return }
@@ -161,7 +161,7 @@ import WireFormat
         #expect(tree.contains("names_end: 65535 (last)"))
     }
 
-    /// What the daemons logged when node 3 was fenced is what the packets say.
+    /// The packets match what the daemons logged when node 3 was fenced.
     @Test func fencingIsAsLogged() throws {
         let journal = try TestSupport.text(of: "dlm/guard-fence-recovery.journal.gz")
         let logged = try #require(journal.firstMatch(of: /fence status (\d+) receive (\d+) from (\d+) walltime (\d+)/))

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// A packet that was recorded twice is no packet that was sent twice.
+/// A packet that was captured twice must not be reported as a retransmission.
 @Suite struct RecordedTwiceTests {
     static let first = "corosync-3  mcast  1.13 seq 7 from 1: totempg.message  [the first message of ring 1.13 in this recording]"
     static let again = "corosync-3  mcast  1.13 seq 7 from 1"
@@ -28,7 +28,7 @@ import WireFormat
         )
     }
 
-    /// knet forbids fragments and numbers no IP packet.
+    /// knet sets Don't Fragment, and its IP packets have no identification.
     @Test func knet() throws {
         let lines = try SmallCaptures.lines("knet-twice.pcap")
         #expect(lines.count == 6)
@@ -39,7 +39,8 @@ import WireFormat
         #expect(try SmallCaptures.lines("token-again-knet.pcap").last?.hasSuffix("[token sent again, first in frame 1]") == true)
     }
 
-    /// Where senders number no packets, only time tells: later the same bytes are another packet, and a further recording is one of that.
+    /// Without an IP identification, only time distinguishes them: the same bytes later are a new packet, and a further
+    /// copy is a duplicate of that one.
     @Test func unnumbered() throws {
         let reader = try PacketReader(path: SmallCaptures.path("token-lost.pcap"))
         var frame: [UInt8] = []
@@ -67,7 +68,8 @@ import WireFormat
         #expect(earlier == [nil, 1, nil, 3])
     }
 
-    /// Where the clocks of two hosts differ, many packets stand between two recordings of one. Also senders that give all the same number.
+    /// If two hosts' clocks differ, many packets lie between the two copies of one. Also covers senders that use a
+    /// constant identification.
     @Test(arguments: [0, 7] as [UInt8])
     func exactlyTheLastDatagramsAreKnown(identification: UInt8) throws {
         let reader = try PacketReader(path: SmallCaptures.path("token-twice.pcap"))
@@ -105,7 +107,7 @@ import WireFormat
         withExtendedLifetime(reader) {}
     }
 
-    /// Both hosts recorded: one line of eight says that something was sent again, because it was.
+    /// Captured on both hosts: only one line of eight reports a retransmission, which is real.
     @Test func twoHosts() throws {
         var notes: [String] = []
         try SmallCaptures.dissect(["host1.pcap", "host2.pcap"]) { notes.append($0.notes.strings.last ?? "") }
@@ -118,7 +120,7 @@ import WireFormat
         )
     }
 
-    /// Every packet of a recording that is merged with itself is recognised, and what it carries is there once.
+    /// In a capture that is merged with itself, every duplicate is recognised, and each carried message appears once.
     @Test(arguments: [
         "corosync/3.1.7-udpu-idle.pcap", "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-knet-cpg.pcap", "corosync/3.1.7-udpu6-form.pcap",
         "cman/02-join3-k.pcap", "openais/wt-f5586a7-secauth-cpg.pcap",
@@ -130,7 +132,7 @@ import WireFormat
             try SmallCaptures.dissect(files, keys: TotemCapture.keys) { packet in
                 result.carried += packet.carries.count
                 if packet.content.kind == .datagram, packet.dialect != nil { result.datagrams += 1 }
-                // Fragments that come twice make one datagram.
+                // Duplicated fragments yield one datagram.
                 if packet.content.fragments > 1 { result.joined += 1 }
                 #expect(packet.content.abandonedDatagrams == 0)
                 if packet.earlierRecording != nil { result.twice += 1 }
@@ -147,7 +149,8 @@ import WireFormat
         #expect(both.carried == once.carried && both.again == once.again)
     }
 
-    /// How often a token was really sent again, counted by ring, sender, receiver and number with different IP identifications.
+    /// The number of real token retransmissions: the same ring, sender, receiver and sequence number with different IP
+    /// identifications.
     @Test(arguments: [
         ("3.1.7-udp-loss", 25), ("3.1.7-udpu-loss", 27), ("3.1.7-udp-kill", 7), ("3.1.7-udpu-kill", 7), ("3.1.7-udp-partition", 11),
         ("3.1.7-udp-pause", 8), ("3.1.7-udpu-pause", 9), ("3.1.7-knet-loss", 13),

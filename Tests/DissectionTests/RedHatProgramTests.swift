@@ -3,7 +3,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What groupd and rgmanager of RHEL 5 say above openais, in packets that were put together from their sources.
+/// Messages of RHEL 5's groupd and rgmanager over openais, in packets constructed from their sources.
 @Suite struct RedHatProgramTests {
     @Test func whatTheySay() throws {
         var notes: [String] = []
@@ -26,7 +26,7 @@ import WireFormat
         #expect(!isNotice(notice))
         (notice[0], notice[12]) = (1, 2)
         #expect(isNotice(notice) && !isNotice(notice + [0]) && !isNotice(notice.dropLast()))
-        // What programs say through groupd has no version.
+        // Application messages sent through groupd have no version.
         notice[12] = 4
         #expect(!isNotice(notice))
         let request = [UInt8](repeating: 0, count: RgmanagerRequest.size)

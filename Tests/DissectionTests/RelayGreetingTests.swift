@@ -5,7 +5,7 @@ import Testing
 import TotemSecurity
 import WireFormat
 
-/// What two real relays sent each other.
+/// Packets between two real relays.
 @Suite struct RelayGreetingTests {
     static func key() throws -> SecurityKey { try SecurityKeyFile.load(path: TestSupport.path(of: "corosync/keys/authkey-256.bin")).key }
 
@@ -56,7 +56,7 @@ import WireFormat
         #expect(frames[0].summary.hasSuffix(": mixed") && frames[1].summary == frames[2].summary)
     }
 
-    /// Whatever counts as a greeting is shown to its last byte.
+    /// Any packet that is recognised as a greeting is shown to its last byte.
     @Test func changedBytes() throws {
         var random = SplitMix(state: 32)
         let greeting = try Self.decryptedGreeting()

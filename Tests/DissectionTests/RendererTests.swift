@@ -4,7 +4,7 @@ import Foundation
 import FoundationXML
 import Testing
 
-/// What leaves the decoder: every format against another view of the same packets.
+/// Checks every output format against another view of the same packets.
 @Suite struct RendererTests {
     static let captures = [
         "cman/02-join3-k.pcap", "cman/12b-ipv6.pcap", "cman/07-userdata.pcap", "corosync/3.1.7-udpu-cpg.pcap",
@@ -70,7 +70,7 @@ import Testing
         #expect(Self.text(FieldsRenderer(references, options: options), source) == "\u{FEFF}10.77.1.255;node3;\n")
     }
 
-    /// RFC 4180: names with everything that a line cannot hold come back as they were.
+    /// RFC 4180: names with characters that need quoting round-trip.
     @Test func csvKeepsWhatItQuotes() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         let name = source.frames[8].bytes.count - 6
@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    /// Fields of a message that came in pieces have places in the whole message, and the tree says how long that is.
+    /// Fields of a reassembled message have offsets in the whole message, and the tree shows its length.
     @Test func theTreeNamesWhatWasPutTogether() throws {
         var lengths: Set<Int> = []
         let source = try FrameSource("corosync/3.1.7-udpu-large.pcap")
@@ -139,7 +139,7 @@ import Testing
         #expect(reader.compared > 20 * source.frames.count)
     }
 
-    /// A name that XML minds is still what it was, and what no XML can hold does no harm.
+    /// A name with XML's special characters is preserved, and characters that XML forbids do no harm.
     @Test func pdmlOfHostileText() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         let place = source.frames[8].bytes.count - 6
@@ -175,7 +175,7 @@ import Testing
                 guard let value = object["fields"]?[key], value.array == nil else { continue }
                 let layer = String(key.split(separator: ".")[0])
                 let name = "\(layer)_\(key.replacingOccurrences(of: ".", with: "_"))"
-                // A layer that carried messages have too holds the values of all of them.
+                // A layer that also occurs in carried messages holds the values of all of them.
                 let found = layers[layer]?[name]
                 #expect(found == value || found?.array?.first == value, "\(name)")
             }
@@ -217,7 +217,7 @@ private final class PDMLReader: NSObject, XMLParserDelegate {
         case "proto":
             expect(parent == "packet", "proto in \(parent ?? "nothing")")
             expect(attributes["name"] != nil && attributes["showname"] != nil, "proto without name")
-            // The layers above a reassembled datagram count in it.
+            // Offsets in the layers above a reassembled datagram are relative to that datagram.
             let order = ["geninfo", "frame", "eth", "vlan", "sll", "ip", "ipv6", "udp", "tcp"]
             if !order.contains(attributes["name"] ?? "") { isWhole = attributes["name"] == "cman" || attributes["name"] == "totem" }
         case "field":
@@ -240,7 +240,7 @@ private final class PDMLReader: NSObject, XMLParserDelegate {
             return
         }
         let frame = frames[packets - 1]
-        // What lies behind the end of the frame belongs to a datagram that was put together.
+        // Offsets beyond the end of the frame refer to a reassembled datagram.
         guard position + size <= frame.count else { return }
         let bytes = frame[position..<position + size].map { String(format: "%02x", $0) }.joined()
         if bytes == value {

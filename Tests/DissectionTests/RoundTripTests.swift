@@ -6,7 +6,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Reading and writing again gives the very same bytes, at every level, for every packet of the captures.
+/// Every packet in the captures round-trips byte for byte, at every layer.
 @Suite struct RoundTripTests {
     static func written(_ size: Int, byteOrder: ByteOrder, _ visit: (inout WireWriter) throws -> Void) throws -> [UInt8] {
         var output = [UInt8](repeating: 0xA5, count: size + 64)

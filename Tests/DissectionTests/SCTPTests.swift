@@ -72,7 +72,7 @@ import WireFormat
         #expect(locks.sorted() == Array(1...20))
     }
 
-    /// Whatever can be read is written back as it was, and anything can be shown.
+    /// Every parsable packet round-trips, and every packet can be rendered.
     @Test(arguments: 0..<20 as Range<UInt64>) func damagedPackets(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)
         var frames = Self.conversation(&generator)

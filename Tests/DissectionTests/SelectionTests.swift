@@ -2,7 +2,7 @@ import Dissection
 import Testing
 import WireFormat
 
-/// What a selection keeps is what the list of all fields has, whatever else is asked for.
+/// A selection yields the same values as the full field list, whatever else is selected.
 @Suite struct SelectionTests {
     static let catalogue = FieldCatalogue()
 
@@ -60,7 +60,7 @@ import WireFormat
                 if !values.isEmpty { met.insert(names[index]) }
             }
         }
-        // Whatever there is of a packet is found too when only what is of one protocol is asked for, or one field.
+        // Every part of a packet is also found if only one protocol or one field is selected.
         #expect(met.count > 10)
         let ordered = names.indices.filter { met.contains(names[$0]) }
         let byProtocol = Dictionary(grouping: ordered) { names[$0].prefix { $0 != "." } }.values
@@ -70,7 +70,7 @@ import WireFormat
         }
     }
 
-    /// What packets say of themselves does not depend on what else is asked for.
+    /// A packet's own description does not depend on what else is selected.
     @Test(arguments: captures)
     func keysAreWhatTheWholeDissectionHas(name: String) throws {
         var source = try FrameSource(name)
@@ -87,7 +87,7 @@ import WireFormat
 }
 
 extension FieldReference {
-    /// Whether it is a field with values rather than what an outer protocol, structure or message is asked for by.
+    /// Whether this is a field with values, not a reference to a protocol, structure or message.
     fileprivate var isField: Bool {
         PacketKey(rawValue: name) == nil && SelectionTests.catalogue.field(name) != nil && SelectionTests.catalogue.group(name) == nil
     }
@@ -100,7 +100,7 @@ private struct ListedValue {
 
     static func byName(_ tree: FieldTree) -> [String: [ListedValue]] {
         var values: [String: [ListedValue]] = [:]
-        /// The names of the scopes around a node, which elements of lists have none of, and whether it is a list.
+        /// The scopes that enclose a node: each one's name, which list elements lack, and whether it is a list.
         var scopes: [(name: String?, isList: Bool)] = []
         for (index, node) in tree.nodes.enumerated() {
             switch node.kind {

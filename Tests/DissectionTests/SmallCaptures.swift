@@ -4,7 +4,7 @@ import TestSupport
 import TotemSecurity
 import WireFormat
 
-/// The captures of `Tests/Captures`, and what `decode` prints of them.
+/// The captures in `Tests/Captures`, and their `decode` output.
 enum SmallCaptures {
     static func path(_ name: String) -> String { "\(TestSupport.folder)/../Tests/Captures/\(name)" }
 
@@ -20,7 +20,7 @@ enum SmallCaptures {
         }
     }
 
-    /// The lines without frame, time, addresses and file: dialect, message, and what stands behind it.
+    /// The lines without frame, time, addresses and file: only dialect, message and summary.
     static func lines(_ names: String..., keys: [SecurityKey] = []) throws -> [String] {
         var lines: [String] = []
         try dissect(names, keys: keys) { packet in
@@ -28,7 +28,7 @@ enum SmallCaptures {
             TextRenderer().append(packet, to: &text)
             var line = String(decoding: text.bytes, as: UTF8.self).dropLast()
             for _ in 0..<2 { line = line.drop { $0 != " " }.drop { $0 == " " } }
-            // Behind the addresses two spaces stand.
+            // Two spaces follow the addresses.
             if let end = line.firstRange(of: "  ") { line = line[end.upperBound...] }
             if names.count > 1, let file = line.firstRange(of: "  <") { line = line[..<file.lowerBound] }
             lines.append(String(line))

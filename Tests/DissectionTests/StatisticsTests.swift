@@ -71,7 +71,7 @@ import Testing
     }
 }
 
-/// Rows are compared without what tshark rounds.
+/// Rows are compared without the columns that tshark rounds.
 extension [[String]] {
     fileprivate func contains(_ start: Row) -> Bool { contains { Array<String>($0.prefix(start.columns.count)) == start.columns } }
 }

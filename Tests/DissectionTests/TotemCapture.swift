@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 import TotemSecurity
 
-/// A recording of Totem, and what its name says of it (captures/openais/README.md, captures/corosync/README.md).
+/// A Totem capture, and the properties that its name implies (captures/openais/README.md, captures/corosync/README.md).
 struct TotemCapture: CustomTestStringConvertible, Sendable {
     var name: String
 
@@ -14,7 +14,7 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
 
     private func contains(_ parts: [String]) -> Bool { parts.contains { name.contains($0) } }
 
-    /// The dialect of what comes from `source`.
+    /// The dialect of packets from `source`.
     func dialect(of source: String?) -> Dialect {
         if contains(["/cman0-"]) { return .totem2005 }
         // In the mixed rings node 3 alone is of the newer generation.
@@ -35,7 +35,7 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
     /// Whether openais 0.80 and corosync 1 write the very same bytes.
     var isAmbiguous: Bool { !hasEnvelope && contains(["openais/", "/flatiron"]) }
 
-    /// All keys of the recordings, for one of which they are tried.
+    /// The keys of all captures; each is tried on every capture.
     static let keys: [SecurityKey] = {
         let files =
             ["authkey-256.bin", "authkey14-127ascii-nul.bin", "authkey14-128ascii.bin"].map { "corosync/keys/\($0)" }
@@ -60,8 +60,8 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
         return source
     }
 
-    /// How many frames there are of each message, and of all, by the table of the captures' page, which another program made. Nil for
-    /// messages that it could not read.
+    /// The frame counts by message and in total, from the table in the captures' README, which another program
+    /// produced. The counts are nil if that program could not read the messages.
     func recordedCounts() throws -> (counts: [String: Int]?, total: Int) {
         let parts = name.split(separator: "/")
         let page = try TestSupport.text(of: "\(parts[0])/README.md")
@@ -69,18 +69,18 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
         let columns = line.split(separator: "|").map { $0.drop { $0 == " " } }
         let isOpenais = parts[0] == "openais"
         let total = Int(columns[isOpenais ? 3 : 8].prefix { $0.isNumber }) ?? 0
-        // Behind `//` stands what the mcasts carry.
+        // The messages that the mcasts carry follow `//`.
         let messages = columns[isOpenais ? 4 : 7].split(separator: "//", maxSplits: 1)[0]
-        // The tests of rings were counted as encrypted.
+        // Ring tests were counted as encrypted.
         let isReadable = !isProtected || contains(["none-sha256"])
-        // A message of several fragments has its name where the last of them is, not the first.
+        // A fragmented message is named at its last fragment, not its first.
         let names = messages.lowercased().replacing("knet-data/fragment(2..n)", with: "data").replacing("knet-data/", with: "")
             .replacing("mcast[frag1]", with: "mcast").replacing("knet-", with: "")
         return (isReadable && !contains(["/cman0-"]) ? MessageCountTests.counts(Substring(names)) : nil, total)
     }
 
-    /// How many messages above totempg there are, by the same table; nil where it does not tell. Of services whose functions have names
-    /// here the names count, of others the service.
+    /// The counts of messages above totempg from the same table; nil if it has none. Messages are counted by name if
+    /// their functions have names here, and otherwise by service.
     func recordedMessages() throws -> [String: Int]? {
         guard name.hasPrefix("openais/") else { return nil }
         let file = name.split(separator: "/")[1]

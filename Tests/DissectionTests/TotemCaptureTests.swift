@@ -11,7 +11,7 @@ import WireFormat
     ]
     private static let knetMessages: Set<String> = ["data", "ping", "pong", "pmtud", "pmtud-reply"]
     private static let ringless: Set<String> = knetMessages.union(["join", "ring-test-active", "ring-test-activate"])
-    /// What else is in the recordings: IGMP, ARP, ICMP, and fragments that complete nothing.
+    /// Other packets in the captures: IGMP, ARP, ICMP, and fragments that complete no datagram.
     private static let others: Set<String> = ["other", "arp", "icmp", "fragment"]
 
     @Test func thereAreRecordingsOfEveryDialect() {
@@ -55,7 +55,7 @@ import WireFormat
             check((packet.envelope?.keyName != nil) == (capture.isProtected || dialect == .totem2005), "frame \(packet.frame)")
         }
         #expect(failure == nil)
-        // The page's program counted beginnings; of some messages pieces are missing in the recording.
+        // The README's counts are of first fragments, and the capture lacks parts of some messages.
         let unfinished = ["openais/wt-f5586a7-loss10.pcap": ("cpg.mcast", 9), "openais/wt-f5586a7-evs-burst.pcap": ("evs", 1)]
         if let (message, count) = unfinished[capture.name] { carried[message, default: 0] += count }
         if let messages = try capture.recordedMessages() { #expect(carried == messages) }
@@ -63,14 +63,14 @@ import WireFormat
         #expect(frames == recorded.total)
         guard var expected = recorded.counts else { return }
         counts = counts.filter { !Self.others.contains($0.key) }
-        // What the page's program took for encrypted are the tests of rings.
+        // The packets that the README counts as encrypted are ring tests.
         let tests = counts.filter { $0.key.hasPrefix("ring-test") }.values.reduce(0, +)
         #expect(tests == expected.removeValue(forKey: "encrypted") ?? 0)
         counts = counts.filter { !$0.key.hasPrefix("ring-test") }
         #expect(counts == expected.filter { !Self.others.contains($0.key) })
     }
 
-    /// Without the key nothing is read, nothing is made up, and a packet says what it may be.
+    /// Without the key, nothing is decoded or invented, and each packet lists its possible dialects.
     @Test(arguments: TotemCapture.all.filter { $0.isProtected && !$0.name.contains("none-sha256") })
     func withoutTheKey(_ capture: TotemCapture) throws {
         var encrypted = 0
@@ -78,7 +78,7 @@ import WireFormat
         try FrameSource(capture.name).dissect { packet in
             guard packet.content.kind == .datagram else { return }
             let dialect = capture.dialect(of: nil)
-            // corosync 2 has a mark in front; all others look alike.
+            // Only corosync 2 has a cleartext header; the other envelopes look alike.
             let isKnown = dialect == .corosync2 ? packet.dialect == dialect : packet.alternatives.contains(dialect) && packet.dialect == nil
             if packet.message.description == "encrypted", packet.carries.isEmpty, packet.problems.isEmpty, isKnown {
                 encrypted += 1
@@ -90,7 +90,7 @@ import WireFormat
         #expect(encrypted > 300)
     }
 
-    /// A packet that was changed on its way is told from one whose key is not known.
+    /// A corrupted packet is distinguished from one whose key is unknown.
     @Test(arguments: [
         "openais/wt-f5586a7-secauth-cpg.pcap", "openais/cman0-06267550e-idle.pcap", "corosync/flatiron1.4-udp-nss-small.pcap",
         "corosync/needle2.4-udpu-secauth-small.pcap",

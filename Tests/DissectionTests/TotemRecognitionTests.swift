@@ -6,7 +6,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What tells one generation of Totem from another, and from what is none.
+/// Distinguishes the generations of Totem from each other, and from other protocols.
 @Suite struct TotemRecognitionTests {
     private typealias Datagram = (bytes: [UInt8], source: Endpoint, destination: Endpoint)
 
@@ -25,7 +25,7 @@ import WireFormat
         try TestSupport.datagrams(of: name).map { ($0.payload, $0.source, $0.destination) }
     }
 
-    /// The layout of 2005 without security, as it was spoken some weeks later: the same messages, their envelopes taken off.
+    /// The unencrypted 2005 layout that was used a few weeks later: the same messages without their envelopes.
     @Test func messagesOf2005WithoutSecurity() throws {
         var opener = SecurityOpener(keys: [])
         let sealed = try Self.datagrams("openais/cman0-06267550e-join3.pcap")
@@ -47,7 +47,8 @@ import WireFormat
         #expect(Set(frames.map(\.message)) == ["token", "mcast", "merge-detect", "join", "commit-token"])
     }
 
-    /// Through a port that is translated nothing is told until a packet tells it by its content; from then on everything is.
+    /// With translated ports, the dialect stays ambiguous until a packet's contents identify it, and is known from then
+    /// on.
     @Test(arguments: [("openais/wt-f5586a7-form3.pcap", Dialect.openais080), ("openais/cman3-da8bc8bc-join3.pcap", .corosync1)])
     func withoutTheSourcePort(_ name: String, _ dialect: Dialect) throws {
         let datagrams = try Self.datagrams(name).map { datagram in
@@ -64,7 +65,7 @@ import WireFormat
         #expect(told.count == 3)
     }
 
-    /// A sender whose byte order is the other one says the same.
+    /// A big-endian sender yields the same output.
     @Test func bigEndianSenders() throws {
         try Self.checkBigEndian("openais/wt-f5586a7-stop.pcap", OpenAIS080.self, [.openais080, .corosync1])
         try Self.checkBigEndian("corosync/flatiron1.4-udpu-stop.pcap", Corosync1.self, [.corosync1])
@@ -84,7 +85,7 @@ import WireFormat
             let bytes = Array(datagram.bytes[envelope...])
             let mirrored: [UInt8]? = try bytes.withUnsafeBytes { buffer in
                 var packet = try TotemPacket<D>(reading: buffer)
-                // What an mcast carries would have to be mirrored too.
+                // The payload of an mcast would have to be byte-swapped too.
                 if packet.message.kind == .mcast { return nil }
                 packet.byteOrder = .big
                 return try packet.bytes(of: buffer)
@@ -103,7 +104,7 @@ import WireFormat
         }
     }
 
-    /// A legacy message whose sequence number happens to be the mark of Totem's byte order is none of Totem's.
+    /// A cman message whose sequence number happens to equal Totem's endian detector is not Totem.
     @Test func aSequenceNumberThatLooksLikeTheMark() throws {
         var hello = try #require(TestSupport.datagrams(of: "cman/02-join3-k.pcap").first { $0.frame == 23 })
         for mark in [[0x22, 0xFF] as [UInt8], [0xFF, 0x22]] {

@@ -37,7 +37,7 @@ import Testing
                 #expect(row[0] == row[1])
             }
         }
-        // Each of theirs is told, but for what the page names below the table.
+        // Every Wireshark field is listed, except those that the page names below the table.
         let missing = theirs.subtracting(rows.map { $0[1] })
         let told = ["corosync_totemnet.security_crypto_key", "corosync_totemsrp.ip_address.addr", "corosync_totemsrp.ip_address.addr6"]
         #expect(missing.sorted() == told)

@@ -1,11 +1,11 @@
 import Foundation
 
-/// The files of this checkout that are tracked, or would be after `git add`. Paths begin at its top.
+/// The files of this checkout that are tracked, or would be after `git add`. Paths are relative to its root.
 final class Checkout {
     let paths: [String]
     private let known: Set<String>
     private let root: URL
-    /// Pages that were read already: hundreds of comments cite the same ones.
+    /// A cache, because hundreds of comments cite the same pages.
     private var pages: [String: MarkdownPage] = [:]
 
     init() throws {
@@ -27,14 +27,14 @@ final class Checkout {
         known = Set(paths).union(paths.flatMap(Self.folders))
     }
 
-    /// Whether `path` is a file or a folder of the checkout.
+    /// Whether `path` is a file or directory of the checkout.
     func has(_ path: String) -> Bool { path.isEmpty || known.contains(path) }
 
     func text(_ path: String) throws -> TextFile {
         TextFile(path: path, bytes: [UInt8](try Data(contentsOf: root.appending(path: path))))
     }
 
-    /// Texts that people write: no recordings, and nothing that a program wrote or that has to stay as a released version had it.
+    /// The text files that are edited manually: no captures, generated files or frozen files of a release.
     func writtenTexts() throws -> [TextFile] {
         try paths.filter { path in
             let name = path.split(separator: "/").last ?? ""
@@ -44,7 +44,7 @@ final class Checkout {
         }.map(text)
     }
 
-    /// The page that a link to `path` shows: a Markdown file, or a folder's README.md.
+    /// The page that a link to `path` shows: a Markdown file, or a directory's README.md.
     func page(_ path: String) throws -> MarkdownPage? {
         let candidates = path.hasSuffix(".md") ? [path] : [path.isEmpty ? "README.md" : path + "/README.md"]
         guard let name = candidates.first(where: has) else { return nil }

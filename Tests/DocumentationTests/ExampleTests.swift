@@ -1,6 +1,6 @@
 import Testing
 
-/// Swift that CONTRIBUTING.md shows stands in a source file, word for word: the compiler has read it.
+/// Every Swift example in CONTRIBUTING.md occurs verbatim in a source file, so it is known to compile.
 @Suite struct ExampleTests {
     @Test func examplesAreCompiled() throws {
         let checkout = try Checkout()

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// No link leads nowhere: neither in the pages, nor from the sources to them.
+/// All links resolve, both between pages and from the sources to pages.
 @Suite struct LinkTests {
     let checkout: Checkout
 
@@ -21,12 +21,13 @@ import Testing
         }
     }
 
-    /// Comments, messages and plain text name files by their path from the top, and sections of pages as links do: docs/reference/formats.md#ek.
+    /// Comments, messages and plain text cite files by their path from the root, and sections as links do:
+    /// docs/reference/formats.md#ek.
     @Test func citedFilesAreThere() throws {
         let folders = ["docs", "captures", "fixtures", "Sources", "Tests", "scripts"]
         for file in try checkout.writtenTexts() {
             for place in folders.flatMap({ file.places(of: $0 + "/") }) {
-                // What stands behind other words begins elsewhere, and links are looked at above.
+                // Skip the middle of a longer path, and links, which the previous test checks.
                 let before = file.excerpt(from: place - 2, count: min(place, 2))
                 if before == "](" || before.contains(/[\w\/.:\-]$/) { continue }
                 try expectCited(file.excerpt(from: place, count: 400), at: file.position(of: place))
@@ -34,12 +35,12 @@ import Testing
         }
     }
 
-    /// The path with which `text` begins, and the anchors behind it.
+    /// Checks the path at the start of `text`, and the anchors that follow it.
     private func expectCited(_ text: String, at position: String) throws {
         guard let path = text.prefixMatch(of: /[\w.+\/\-]*[\w+]/)?.0 else { return }
         // A pattern, or a path that a program completes.
         if text[path.endIndex...].contains(/^[\/\-.]*[*<\\$({]/) { return }
-        // Further anchors of the same page may follow, also on the next line: #leaving, #death and #killing.
+        // Further anchors of the same page may follow, even on the next line: #one, #two and #three.
         var rest = text[path.endIndex...]
         var anchors: [String] = []
         while let next = rest.prefixMatch(of: /((,| and|, and)[\s\/]* )?#([\w\-]+)/), anchors.isEmpty == (next.1 == nil) {
@@ -49,7 +50,7 @@ import Testing
         for anchor in anchors.isEmpty ? [nil] : anchors.map(Optional.some) { try expect(String(path), anchor, linkedFrom: position) }
     }
 
-    /// A position in the daemons' sources, as totemsrp.c:3210@wt, can be opened: docs/protocol/sources.md names the commit.
+    /// Every tag in a source position, such as totemsrp.c:3210@wt, has its commit in docs/protocol/sources.md.
     @Test func tagsOfSourcePositionsAreDefinedOnce() throws {
         let sources = try checkout.text("docs/protocol/sources.md")
         var commits: Set<String> = []
@@ -78,7 +79,7 @@ import Testing
         }
     }
 
-    /// Only what everybody has can be cited.
+    /// Citations must refer to files that every reader has.
     @Test func nothingCitesPagesOutsideOfTheCheckout() throws {
         for file in try checkout.writtenTexts() {
             for place in file.places(of: "reference" + "/") {
@@ -90,7 +91,7 @@ import Testing
         }
     }
 
-    /// Who begins at the README, or looks for a module, finds it.
+    /// Every page is in the manual's index, and every module on the architecture page.
     @Test func everyPageAndModuleIsListed() throws {
         let index = MarkdownPage(try checkout.text("docs/README.md"))
         let listed = Set(index.links.map { "docs/\($0.target)" } + ["docs/README.md"])
@@ -124,7 +125,7 @@ import Testing
         }
     }
 
-    /// The path from the top of the checkout; nil above it.
+    /// The path relative to the root of the checkout; nil if it leads outside.
     private static func resolve(_ target: String, from folder: ArraySlice<Substring>) -> String? {
         var parts = Array(folder)
         for part in target.split(separator: "/") where part != "." {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A Markdown page as far as links go: where it leads, and which anchors GitHub gives it.
+/// The links of a Markdown page, and the anchors that GitHub gives it.
 struct MarkdownPage {
     struct Link: Equatable {
         var target: String
@@ -87,7 +87,7 @@ struct MarkdownPage {
                 follows = true
                 continue
             } else if follows && indent >= listIndent + 4 {
-                // Indented code goes on as long as lines are.
+                // An indented code block continues while its lines are indented.
             } else {
                 follows = false
                 if let marker = line.prefixMatch(of: /([-*+]|[0-9]+[.)]) +/)?.0 {
@@ -107,7 +107,7 @@ struct MarkdownPage {
             let marks = text[open...].prefix { $0 == UInt8(ascii: "`") }.count
             index = open + marks
             var place = index
-            // A span ends at as many marks, and not behind its paragraph.
+            // A code span ends at the same number of backticks, and never extends past its paragraph.
             while place < text.count, text[place] != UInt8(ascii: "\n") || place + 1 < text.count && text[place + 1] != UInt8(ascii: "\n") {
                 let run = text[place...].prefix { $0 == UInt8(ascii: "`") }.count
                 if run == marks {

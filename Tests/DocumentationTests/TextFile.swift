@@ -1,16 +1,16 @@
 import Foundation
 
-/// A text with its place in the checkout.
+/// A text file and its path in the checkout.
 struct TextFile {
     let path: String
     let bytes: [UInt8]
 
-    /// `path:line` of a place, as editors take it.
+    /// `path:line` of an offset, as editors accept it.
     func position(of offset: Int) -> String {
         "\(path):\(1 + bytes[..<min(offset, bytes.count)].count { $0 == UInt8(ascii: "\n") })"
     }
 
-    /// Where `word` stands.
+    /// The offsets at which `word` occurs.
     func places(of word: String) -> [Int] {
         let text = Data(bytes)
         var places: [Int] = []

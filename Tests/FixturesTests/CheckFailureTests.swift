@@ -2,7 +2,7 @@ import Fixtures
 import Foundation
 import Testing
 
-/// Checks that cannot fail prove nothing: each finds a single wrong value, and names it.
+/// A check that cannot fail proves nothing, so each must detect and name a single wrong value.
 @Suite struct CheckFailureTests {
     private static func failures(of copy: LibraryUnderTest.Copy, _ name: String) throws -> [CheckResult] {
         let verifier = FixtureVerifier()

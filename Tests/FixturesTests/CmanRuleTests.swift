@@ -6,14 +6,14 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What explains the differences between a recorded cman daemon and our engine.
+/// The rules that explain the differences between a captured cman daemon and our engine.
 @Suite struct CmanRuleTests {
     @Test func thePageExplainsEveryRule() throws {
         let explained = try ReplayPage.rows.filter { $0.count == 2 }.map { $0[0].filter { $0 != "`" } }
         #expect(explained.filter { CmanDeviation(rawValue: $0) != nil }.sorted() == CmanDeviation.allCases.map(\.rawValue).sorted())
     }
 
-    /// No difference between the rules is without a name: with all of them withheld the rules are the daemon's.
+    /// Every differing rule has a name: with all of them withheld, the rules equal the daemon's.
     @Test(arguments: [CmanProfileRules(.daemon), .recordedKernelLike]) func everyRuleHasAName(_ daemon: CmanProfileRules) {
         for profile in CmanConfiguration.Profile.allCases {
             var rules = CmanProfileRules(profile)
@@ -35,7 +35,7 @@ import Testing
         return (replay, try #require(replay.lives.first { "\($0)" == "node1, started" }))
     }
 
-    /// A reason that could not be missing would prove nothing: a changed field in what the daemon sent has none.
+    /// The attribution must be able to fail: a changed field in the daemon's packet has no cause.
     @Test func aDifferenceWithoutReasonIsFound() throws {
         let (replay, life) = try Self.changedReplay()
         for profile in [CmanReplay.Profile.kernel, .ringbridge] {
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    /// A replay that could not fail would prove nothing: one changed field is found, with its place and both values.
+    /// The replay must be able to fail: a changed field is found, with its position and both values.
     @Test func theFieldThatDiffersIsFound() throws {
         let (replay, life) = try Self.changedReplay()
         let outcome = replay.run(life)

@@ -3,7 +3,7 @@ import Fixtures
 import Foundation
 import Testing
 
-/// Every fixture of the library, with all checks. Those of the replays are the results that `ReplayTests` compares.
+/// Runs all checks on every fixture of the library. The replay check uses the results that `ReplayTests` compares.
 @Suite struct FixtureVerificationTests {
     private static let verifier: FixtureVerifier = {
         var verifier = FixtureVerifier(requirements: (try? LibraryUnderTest.catalogue.requirements()) ?? nil)
@@ -23,14 +23,14 @@ import Testing
         #expect(result.word == "PASS", "\(result.line)")
     }
 
-    /// What is expected is what the daemons reported, and nothing that somebody has written into the file.
+    /// The expectations must match the daemons' reports, so that they cannot be edited freely.
     @Test(arguments: LibraryUnderTest.names)
     func expectsWhatTheDaemonsReported(_ name: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
         let expected = try fixture.expectations()
         #expect(!expected.isDraft)
         guard fixture.settings.provenance.kind == .recorded else { return }
-        // Of the DLM the packets alone are counted.
+        // DLM fixtures have only packet counts.
         #expect(!fixture.settings.reports.isEmpty || fixture.settings.dialect == "dlm", "\(name) names no report")
         let reading = try FixtureDraft.read(fixture)
         let reported = try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, reading.timeline, folder: fixture.folder)
@@ -38,7 +38,7 @@ import Testing
         #expect(reported?.yaml == expected.yaml, "\(name)")
     }
 
-    /// Demands whose evidence is a replay are exercised where the recorded results say that one is whole.
+    /// A requirement whose evidence is a replay is exercised if the stored results have a complete replay.
     @Test(arguments: [("cman-5/03-leave-k", "CMAN-3.1-3"), ("corosync-3/3.1.7-udpu-form", "SRP-5.1-1")])
     func aReplayIsEvidence(_ name: String, _ requirement: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)

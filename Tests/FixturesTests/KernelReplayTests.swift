@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    /// Node 1 gives way to node 2, and waits for it until the NOMINATE in frame 849.
+    /// Node 1 backs down in favour of node 2, and waits for it until the NOMINATE in frame 849.
     @Test func aMasterThatGaveWayWaitsForever() throws {
         var datagrams = try TestSupport.datagrams(of: "kernel/13-bridge-killed-deadlock.pcap")
         datagrams.removeAll { $0.frame >= 849 }

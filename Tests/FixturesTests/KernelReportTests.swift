@@ -1,7 +1,8 @@
 import Fixtures
 import Testing
 
-/// What the fixtures take from the logs of kernel nodes. The values are read off the logs by hand.
+/// The expectations that fixtures extract from kernel nodes' logs. The values here were read from the logs
+/// independently.
 @Suite struct KernelReportTests {
     private static func expectations(_ name: String) throws -> Expectations {
         let fixture = try LibraryUnderTest.catalogue.fixture("cman-kernel/\(name)")

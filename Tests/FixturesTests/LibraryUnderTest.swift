@@ -9,7 +9,7 @@ enum LibraryUnderTest {
     /// Names of all fixtures; an unreadable library fails the test that asks for them.
     static let names = (try? catalogue.names()) ?? []
 
-    /// A folder with a copy of one fixture and its captures, to be changed; it is removed at the end.
+    /// A temporary directory with a modifiable copy of one fixture and its captures.
     final class Copy {
         let catalogue: FixtureCatalogue
 

@@ -7,7 +7,7 @@ import Testing
 enum ReplayPage {
     private static let file = "\(LibraryUnderTest.catalogue.folder)/docs/internals/replay.md"
 
-    /// Puts `totals` in place of the rows that begin with the same dialect and engine.
+    /// Replaces the rows that begin with the same dialect and engine with `totals`.
     static func renew(_ totals: [String]) throws {
         let key = { (row: String) in row.split(separator: "|").prefix(2) }
         let text = try String(contentsOfFile: file, encoding: .utf8)
@@ -40,7 +40,7 @@ enum ReplayPage {
     @Test(arguments: dialects) func aTableIsAsItIsWritten(_ dialect: String) throws {
         let table = try ReplayTable(dialect: dialect)
         #expect(try table.text == String(contentsOfFile: table.file, encoding: .utf8))
-        // A recording that is not played any more would keep its results for ever.
+        // A capture that is no longer replayed would keep its results forever.
         let played = dialect == KernelReplayTests.table ? KernelReplayTests.names.map { "\(dialect)/\($0)" } : ReplayTests.names
         #expect(table.names.map { "\(dialect)/\($0)" } == played.filter { $0.hasPrefix("\(dialect)/") })
     }

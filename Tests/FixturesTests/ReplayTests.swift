@@ -4,14 +4,14 @@ import Foundation
 import Synchronization
 import Testing
 
-/// Our engines in the roles of all recorded daemons. What comes out stands in Tests/DaemonReplay/Results; docs/internals/replay.md tells how to read
-/// and renew it.
+/// Runs our engines in place of all captured daemons. The results are in Tests/DaemonReplay/Results, and
+/// docs/internals/replay.md explains how to read and update them.
 @Suite struct ReplayTests {
     private static let variable = "RINGBRIDGE_RENEW_REPLAYS"
     private static let command = "\(variable)=1 make test TESTS=ReplayTests"
     private static let isRenewing = ProcessInfo.processInfo.environment[variable] == "1"
 
-    /// The tables, by dialect; renewing writes them, and the totals of the page, recording by recording.
+    /// The tables, by dialect. An update rewrites them and the page's totals after each capture.
     private static let tables = Mutex<[String: ReplayTable]>([:])
 
     private static func table(_ dialect: String) throws -> ReplayTable {

@@ -1,7 +1,7 @@
 import Fixtures
 import Testing
 
-/// docs/protocol/requirements.md, and what fixtures say of it.
+/// docs/protocol/requirements.md, and the fixtures' references to it.
 @Suite struct RequirementTests {
     @Test func thePageIsSubstantial() throws {
         let catalogue = try #require(try LibraryUnderTest.catalogue.requirements())
@@ -28,7 +28,7 @@ import Testing
         #expect(throws: FixtureError.self) { try RequirementCatalogue(page: page, file: "page") }
     }
 
-    /// Coverage counts what passed, once.
+    /// Coverage counts only fixtures that passed, each once.
     @Test func coverage() throws {
         let page = "| A-1-1 | MUST | x | `a` |\n| A-1-2 | SHOULD | y | `b` |\n| A-1-3 | MUST | z | - |\n"
         let catalogue = try RequirementCatalogue(page: page, file: "page")

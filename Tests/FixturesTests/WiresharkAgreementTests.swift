@@ -5,10 +5,10 @@ import Foundation
 import Testing
 import WireFormat
 
-/// What tshark decodes of openais 0.80 and corosync 1, field by field, against our dissection.
+/// Compares tshark's dissection of openais 0.80 and corosync 1 with ours, field by field.
 ///
-/// tshark knows the single ring protocol only: no process groups, nothing of corosync 2 and later (docs/protocol/wireshark.md). Fields are
-/// matched by their place in the message, so that neither program's names decide what is compared with what.
+/// tshark decodes only the single ring protocol: no process groups, and nothing of corosync 2 or later
+/// (docs/protocol/wireshark.md). Fields are matched by offset, so that neither program's names affect the comparison.
 @Suite(.enabled(if: Tshark.path != nil, "tshark is not installed"))
 struct WiresharkAgreementTests {
     /// Our name of each of tshark's fields.
@@ -28,8 +28,8 @@ struct WiresharkAgreementTests {
         "memb_commit_token_memb_entry.received_flg": "received_flg",
     ]
 
-    /// Where tshark's dissector is wrong: its field, its place in the message, and ours at that place. The first two words of a token are
-    /// the highest sequence number and the rotation counter; tshark calls both `orf_token.seq` and has their meanings the other way about
+    /// Bugs in tshark's dissector: its field, the offset, and our field at that offset. The first two words of a token
+    /// are the highest sequence number and the hop counter; tshark calls both `orf_token.seq` and swaps their meanings
     /// (docs/protocol/wireshark.md).
     private static let defects: [Defect: String] = [Defect(field: "orf_token.seq", offset: 12): "token_seq"]
 
@@ -38,7 +38,7 @@ struct WiresharkAgreementTests {
         var offset: Int
     }
 
-    /// A capture that tshark can read, and the text of the key that opens it.
+    /// A capture that tshark can read, and its key as text.
     struct Subject: Sendable, CustomTestStringConvertible {
         var fixture: String
         var key: String?
@@ -81,7 +81,7 @@ struct WiresharkAgreementTests {
         #expect(theirs.count > 300)
     }
 
-    /// Compares the fields of one packet; how many there were.
+    /// Compares the fields of one packet, and returns their number.
     private static func compare(_ packet: Dissection, _ theirs: [Tshark.Field], _ name: String) -> Int {
         let place = "\(name), frame \(packet.frame), \(packet.message)"
         let ours = ownFields(of: packet)
@@ -108,7 +108,7 @@ struct WiresharkAgreementTests {
         var number: UInt64?
     }
 
-    /// The fields of the single ring protocol by their places in the message, a recovered message's too, without what messages carry.
+    /// The fields of the single ring protocol by offset, including those of a recovered message, but without payloads.
     private static func ownFields(of packet: Dissection) -> [Int: OwnField] {
         var fields: [Int: OwnField] = [:]
         var isTotem = false
@@ -142,7 +142,7 @@ enum Tshark {
         /// From the first byte of the message.
         var offset: Int
         var bytes: [UInt8]
-        /// What it shows, where that is a number.
+        /// The displayed value, if it is a number.
         var number: UInt64?
     }
 

@@ -8,7 +8,7 @@ import WireFormat
 @testable import GatewayProgram
 
 @Suite struct SecureLinkTests {
-    /// One end on the loopback interface, and all that it has reported.
+    /// One end on the loopback interface, and its events.
     private final class End {
         let link: SecureLink
         private var seen: [SecureLink.Event] = []

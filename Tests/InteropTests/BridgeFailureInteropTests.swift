@@ -3,8 +3,9 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-/// A bridge that fails at every step of an upgrade, between real corosync daemons and legacy members: nobody leaves who was not told to, and it
-/// never calls a cluster healthy that is not. What the cman daemon of 2005 made of the same is told in docs/internals/interop.md#the-cman-of-2005.
+/// A bridge between real corosync daemons and legacy members fails at every step of an upgrade. No node may leave
+/// unless it is stopped, and the bridge must never falsely report `healthy`. For the same faults with the cman daemon
+/// of 2005, see docs/internals/interop.md#the-cman-of-2005.
 @Suite(Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct BridgeFailureInteropTests {
     private static let everybody: Set<UInt32> = [1, 2, 3, 4, 5]
@@ -15,7 +16,7 @@ struct BridgeFailureInteropTests {
         }
     }
 
-    /// It is killed while a node moves, and while it moves back.
+    /// The bridge is killed during a node's upgrade, and during its rollback.
     @Test func killedAtEveryStep() throws {
         let cluster = try MixedCluster(nodes: Self.everybody.sorted(), transport: "udpu")
         defer { cluster.end() }
@@ -32,7 +33,7 @@ struct BridgeFailureInteropTests {
         cluster.expectNoComplaints()
     }
 
-    /// Its network is away for longer than a member may be silent.
+    /// The bridge's network is down for longer than the dead-node timeout.
     @Test func cutOff() throws {
         let cluster = try MixedCluster(nodes: Self.everybody.sorted(), transport: "udpu")
         defer { cluster.end() }
@@ -44,7 +45,7 @@ struct BridgeFailureInteropTests {
         cluster.expectNoComplaints()
     }
 
-    /// The file system of its state and its recording stands still for as long: nobody notices.
+    /// The file system of the bridge's state and capture stalls for as long, without any effect on the cluster.
     @Test(.enabled(if: FreezableDisk.isPossible, "images cannot be mounted here"))
     func frozenFileSystem() throws {
         let cluster = try MixedCluster(nodes: Self.everybody.sorted(), transport: "udpu")

@@ -14,7 +14,7 @@ struct BridgeInteropTests {
         return bytes + Array(text.utf8)
     }
 
-    /// Text behind the header of cman on Totem, and its target.
+    /// The text after the header of cman on Totem, and its target.
     private func parse(_ payload: [UInt8]) -> (target: UInt32, text: String) {
         guard payload.count >= 16 else { return (UInt32.max, "") }
         let target = payload[12..<16].reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
@@ -96,7 +96,7 @@ struct BridgeInteropTests {
         return texts.filter { $0.hasPrefix(prefix) }.compactMap { Int($0.dropFirst(prefix.count)) }
     }
 
-    /// Members come and go on the legacy side, in order and by force; the proxies have the lowest ids there.
+    /// Legacy members join, leave cleanly and are killed. The proxies have the lowest ids on that side.
     @Test func legacyMembersComeAndGo() throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3, 4], transport: "udpu", pace: .kernel)
         defer { cluster.end() }
@@ -116,7 +116,7 @@ struct BridgeInteropTests {
         cluster.expectNoComplaints()
     }
 
-    /// Members come and go on the ring, in order and by force, and one moves to it and back.
+    /// Ring members join, leave cleanly and are killed, and one node is upgraded and rolled back.
     @Test(arguments: MixedCluster.transports.filter { $0 != "udp" })
     func corosyncNodesComeAndGo(_ transport: String) throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3, 4], transport: transport, pace: .kernel)
@@ -130,7 +130,8 @@ struct BridgeInteropTests {
         try cluster.startCorosync(2)
         cluster.expectEverybodySees(everybody, "corosync node 2 is back")
 
-        // The ring takes longer to re-form than a legacy sender waits for an acknowledgement: nobody else may be lost.
+        // The ring takes longer to re-form than a legacy sender waits for an acknowledgement. No other node may be
+        // lost.
         let three = try #require(cluster.legacy[3])
         try three.burst(200, prefix: "outstanding", port: 13)
         try cluster.endCorosync(2) { $0.kill() }
@@ -144,7 +145,7 @@ struct BridgeInteropTests {
         try cluster.startCorosync(2)
         cluster.expectEverybodySees(everybody, "corosync node 2 is back after its death")
 
-        // One step of an upgrade, and back.
+        // One upgrade step, and its rollback.
         try cluster.endLegacy(4) { try $0.leave() }
         try cluster.startCorosync(4)
         cluster.expectEverybodySees(everybody, "node 4 has moved to Totem")
@@ -193,7 +194,8 @@ struct BridgeInteropTests {
         cluster.expectEverybodySees([1, 2, 3, 4], "node 2 has moved")
     }
 
-    /// The ring gets a node of which the legacy cluster knows nothing: the bridge stays, and does not stand in for it.
+    /// The ring gains a node that the legacy cluster does not list. The bridge keeps running, and creates no proxy for
+    /// it.
     @Test func aNodeIsAddedToTheRing() throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3], transport: "udpu")
         defer { cluster.end() }
@@ -219,7 +221,8 @@ struct BridgeInteropTests {
         cluster.expectEverybodySees(Set(cluster.nodes), "formed")
         let client = try cluster.client(count, group: "cman.13")
         let one = try #require(cluster.legacy[1])
-        // Until the bridge has asked the legacy members, nobody listens for it, and it counts what comes instead of carrying it across.
+        // Until the bridge has queried the legacy members, it knows of no listeners, and counts messages instead of
+        // forwarding them.
         let listeners = Set(legacy).union([count])
         #expect(waitUntil { listeners.isSubset(of: client.members(of: "cman.13")) }, "the proxies do not listen")
         try one.burst(100, prefix: "bulk1", port: 13)

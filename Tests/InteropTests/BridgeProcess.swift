@@ -8,7 +8,7 @@ final class BridgeProcess: Sendable {
     private let configuration: String
     private let corosyncConfPath: String
 
-    /// Starts a bridge with the two files of the cluster. It writes into the folder `files`.
+    /// Starts a bridge with the cluster's two files. It writes to the directory `files`.
     init(
         in testbed: Testbed,
         on host: Testbed.Host,
@@ -43,18 +43,18 @@ final class BridgeProcess: Sendable {
         )
     }
 
-    /// Gives it another corosync.conf, which it does not read before it is told.
+    /// Replaces corosync.conf, which takes effect only at the next reload.
     func setCorosyncConf(_ text: String) throws { try text.write(toFile: corosyncConfPath, atomically: true, encoding: .utf8) }
 
     /// Whether it still runs.
     var isRunning: Bool { child.isRunning }
 
-    /// What it says of itself.
+    /// The output of `ringbridge status`.
     func status() throws -> String {
         try host.run([Ringbridge.program, "status", "--config", configuration], mayFail: true)
     }
 
-    /// What `ringbridge check --network` says of its files on `other`, by default on its own host.
+    /// The output of `ringbridge check --network` for its files on `other`, by default on its own host.
     func check(on other: Testbed.Host? = nil) throws -> String {
         try (other ?? host).run([Ringbridge.program, "check", "--network", "--config", configuration], mayFail: true)
     }

@@ -32,7 +32,7 @@ final class CPGClient: Sendable {
         }
     }
 
-    /// Compiles the client of an installation's daemons into `folder` and returns the command that starts it.
+    /// Compiles the client for an installation's daemons into `folder`, and returns the command that starts it.
     static func compile(into folder: String, for installation: DaemonInstallation = .system) throws -> [String] {
         let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Client/cpg-client.c").path
         let directory = folder + "/client" + (installation.hostSystem == DaemonInstallation.system.hostSystem ? "" : "-of-installation")
@@ -67,7 +67,7 @@ final class CPGClient: Sendable {
         try child.write("burst \(group) \(count) \(hexadecimal(prefix))")
     }
 
-    /// What it received so far, in order.
+    /// The messages received so far, in order.
     var deliveries: [Delivery] { reading.entries(of: child) }
 
     /// Nodes of the last membership of a group.

@@ -3,7 +3,7 @@ import LaboratorySupport
 
 /// A real corosync daemon on a host of the laboratory.
 final class CorosyncDaemon: Sendable {
-    /// What `corosync-quorumtool` says.
+    /// The output of `corosync-quorumtool`.
     struct Quorum: Equatable, CustomStringConvertible {
         /// Votes by node id.
         var votes: [UInt32: Int] = [:]
@@ -32,7 +32,7 @@ final class CorosyncDaemon: Sendable {
             }
         }
 
-        /// Reads what `cman_tool` says of nodes and status. It tells the sum of the votes, of which every node has one here.
+        /// Parses `cman_tool nodes` and `cman_tool status`. They give only the total votes; every node has one here.
         init(ofCman nodes: String, _ status: String) {
             for line in nodes.split(separator: "\n") {
                 let words = line.split(separator: " ", omittingEmptySubsequences: true)
@@ -100,7 +100,7 @@ final class CorosyncDaemon: Sendable {
         var signs = [
             "Invalid", "incompatible", "FAILED TO RECEIVE", "not supported", "Digest", "digest", "corrupted", "ignoring", "Rejecting",
         ]
-        // Daemons of corosync 1 say it of each other whenever a ring forms amid traffic.
+        // corosync 1 daemons log this even among themselves, whenever a ring forms under load.
         if installation.dialect != .corosync1 { signs.append("JOIN or LEAVE message was thrown away") }
         return log.filter { line in signs.contains { line.contains($0) } }
     }
@@ -108,21 +108,21 @@ final class CorosyncDaemon: Sendable {
     /// Runs a tool beside the daemon.
     func tool(_ arguments: [String]) throws -> String { try host.run(arguments, mayFail: true) }
 
-    /// What the daemon, or cman above it, says of quorum. openais alone knows none.
+    /// The quorum state of the daemon, or of cman above it. openais alone has no quorum.
     func quorum() throws -> Quorum {
         if installation.runsCman {
             let tool = installation.command("cman_tool")
             return Quorum(ofCman: try self.tool(tool + ["nodes"]), try self.tool(tool + ["status"]))
         }
         let tool = installation.command("corosync-quorumtool")
-        // The tool of corosync 1 tells either the sums or the nodes.
+        // corosync 1's tool prints either the totals or the nodes.
         return Quorum(try self.tool(tool + ["-s"]) + (installation.dialect == .corosync1 ? self.tool(tool + ["-l"]) : ""))
     }
 
-    /// Has it tell everyone to expect so many votes.
+    /// Sets the expected votes on all members.
     func expect(votes: Int) throws { _ = try tool(installation.command("corosync-quorumtool") + ["-e", "\(votes)"]) }
 
-    /// Networks that it holds for faulty.
+    /// The networks that it has marked faulty.
     var faultyNetworks: Set<Int> {
         if installation.dialect == .corosync3 { return KnetLinks(log).faulty }
         var faulty: Set<Int> = []
@@ -137,18 +137,18 @@ final class CorosyncDaemon: Sendable {
         return faulty
     }
 
-    /// Gives it another configuration file, which it does not read before it is told.
+    /// Replaces the configuration file, which takes effect only at the next reload.
     func setConfiguration(_ text: String) throws { try text.write(toFile: configurationPath, atomically: true, encoding: .utf8) }
 
-    /// Has every member of its ring read its configuration file again.
+    /// Makes every member of the ring reload its configuration file.
     func reload() throws { _ = try tool(installation.command("corosync-cfgtool") + ["-R"]) }
 
     /// Starts a libcpg client beside the daemon.
     func client(_ command: [String]) throws -> TestProcess { try host.start("client of \(node)", command) }
 
-    /// Orderly stop.
+    /// Stops the daemon cleanly.
     func stop() {
-        // cman does not heed signals.
+        // cman ignores signals.
         if installation.runsCman { _ = try? tool(installation.command("cman_tool") + ["leave", "force"]) }
         process.stop()
     }

@@ -37,7 +37,7 @@ struct DaemonInstallation: Sendable {
         }
     }()
 
-    /// What a host boots to run these daemons.
+    /// The system that a host boots to run these daemons.
     let hostSystem: Laboratory.System
     let dialect: Dialect
     /// Whether cman runs above the daemon and configures it.
@@ -54,7 +54,7 @@ struct DaemonInstallation: Sendable {
     /// The daemon in the foreground.
     var daemon: [String] { command(dialect == .openais080 ? "aisexec" : "corosync") + ["-f"] }
 
-    /// What a daemon logs when clients can connect.
+    /// The log line that shows that clients can connect.
     var readySign: String {
         switch dialect {
         case .openais080: "Publishing socket for client connections"
@@ -65,15 +65,15 @@ struct DaemonInstallation: Sendable {
 
     /// How to call one of its programs on a host.
     func command(_ program: String) -> [String] {
-        // With its path, so that this machine's program cannot stand in for one that the prefix lacks.
+        // Use the full path, so that a program missing from the prefix is not silently replaced by this machine's.
         hostSystem.prefix.map { ["env", "LD_LIBRARY_PATH=\(libraries($0))", "\($0)/sbin/\(program)"] } ?? [program]
     }
 
-    /// What a C compiler needs to be told about its libcpg.
+    /// The C compiler flags for its libcpg.
     var compilerFlags: [String] {
         guard let folder = hostSystem.prefix else { return [] }
         let libraries = libraries(folder)
-        // Libraries of corosync 1 need others beside them, which only the older form of the path finds.
+        // corosync 1's libraries depend on each other, which works with RPATH but not with RUNPATH.
         let flags = ["-I\(folder)/include", "-L\(libraries)", "-Wl,--disable-new-dtags,-rpath,\(libraries)"]
         return dialect == .openais080 ? flags + ["-DOPENAIS"] : flags
     }

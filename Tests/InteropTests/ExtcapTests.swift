@@ -29,7 +29,7 @@ struct ExtcapTests {
         #expect(options.count == 2 && options[0].hasPrefix("arg {number=0}{call=--key}"))
     }
 
-    /// What a key opens is written decrypted, and what no cluster sent is not written.
+    /// Packets that a key matches are written decrypted, and non-cluster traffic is omitted.
     @Test func capturesDecrypted() throws {
         let (pipe, file) = ("\(testbed.folder)/pipe", "\(testbed.folder)/packets.pcap")
         try run(["mkfifo", pipe])

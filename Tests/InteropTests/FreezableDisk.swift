@@ -1,7 +1,7 @@
 import Foundation
 import LaboratorySupport
 
-/// A file system of its own that can be frozen, as backups of virtual machines do it.
+/// A separate file system that can be frozen, as during the backup of a virtual machine.
 final class FreezableDisk: Sendable {
     /// Whether this machine mounts images, which many containers may not.
     static let isPossible: Bool = {
@@ -13,7 +13,7 @@ final class FreezableDisk: Sendable {
     /// Where it is mounted.
     let path: String
 
-    /// Makes one in `folder`.
+    /// Creates the file system in `folder`.
     init(in folder: String) throws {
         path = folder + "/disk"
         let image = folder + "/disk.img"
@@ -27,7 +27,8 @@ final class FreezableDisk: Sendable {
         _ = try? run(["umount", "-l", path], mayFail: true)
     }
 
-    /// Whoever writes to it waits for `seconds`. One process does both, so that it thaws whatever becomes of the test.
+    /// Blocks all writers for `seconds`. One process both freezes and thaws, so that the file system thaws even if the
+    /// test dies.
     func freeze(for seconds: Int) throws {
         try run(["sh", "-c", "fsfreeze -f \"$0\" && sleep \(seconds); fsfreeze -u \"$0\"", path])
     }

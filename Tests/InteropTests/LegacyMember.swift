@@ -62,7 +62,7 @@ final class LegacyMember: Sendable {
 
     private var events: [Event] { reading.entries(of: child) }
 
-    /// Ids of the members as it sees them now.
+    /// The ids in its current membership.
     func members() throws -> Set<UInt32> {
         let before = events.count
         try child.write("members")
@@ -77,10 +77,10 @@ final class LegacyMember: Sendable {
         return answer
     }
 
-    /// Whether it calls the cluster quorate; what it last said of it.
+    /// Whether its last quorum event was quorate.
     var isQuorate: Bool { events.last { $0.event == "quorum" }?.quorate ?? false }
 
-    /// What it received, in order.
+    /// The messages received, in order.
     var messages: [Message] {
         events.compactMap { event in
             guard event.event == "message", let source = event.from, let port = event.port, let text = event.text else { return nil }
@@ -88,7 +88,7 @@ final class LegacyMember: Sendable {
         }
     }
 
-    /// Why it is no member any more, if so.
+    /// The reason why it left the cluster, if it has.
     var departure: String? { events.last { $0.event == "left" }?.reason }
 
     /// Errors and refusals that it reported.
@@ -104,7 +104,7 @@ final class LegacyMember: Sendable {
         try child.write("burst \(count) \(port) \(node == 0 ? "all" : String(node)) \(prefix)")
     }
 
-    /// Orderly leave, and end.
+    /// Leaves cleanly and exits.
     func leave() throws {
         try child.write("quit")
         _ = waitUntil { !child.isRunning }

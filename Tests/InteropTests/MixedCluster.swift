@@ -11,9 +11,9 @@ final class MixedCluster {
 
     /// Timers of the legacy protocol.
     enum Pace {
-        /// Only the time it takes to form a cluster is shortened; whatever concerns members has the kernel's values.
+        /// Shortens only the time to form a cluster; all timers of members have the kernel's values.
         case kernel
-        /// Members greet each other every second, so that many can join one after the other.
+        /// Members send HELLO every second, so that many nodes can join in quick succession.
         case quick
 
         /// `timers` of a configuration.
@@ -72,10 +72,10 @@ final class MixedCluster {
 
     private func host(_ node: UInt32) throws -> Testbed.Host { try #require(hosts[node]) }
 
-    /// Forms the cluster as an upgrade finds it: first the legacy members, then the bridge, then the nodes that run corosync.
+    /// Forms a cluster in mid-upgrade: first the legacy members, then the bridge, then the nodes that run corosync.
     func form(legacy legacyNodes: [UInt32], corosync corosyncNodes: [UInt32]) throws {
         for node in legacyNodes { try startLegacy(node) }
-        // They are let in one after the other.
+        // The nodes are admitted one at a time.
         let formed = waitUntil(within: testTimeout + 10 * Double(legacyNodes.count)) {
             legacy.values.allSatisfy { (try? $0.members()) == Set(legacyNodes) }
         }
@@ -98,7 +98,7 @@ final class MixedCluster {
         )
     }
 
-    /// Ends the legacy member of a node and takes its address from the host.
+    /// Stops a node's legacy member and removes its address from the host.
     func endLegacy(_ node: UInt32, _ how: (LegacyMember) throws -> Void) throws {
         guard let member = legacy.removeValue(forKey: node) else { return }
         try how(member)
@@ -111,7 +111,7 @@ final class MixedCluster {
         corosync[node] = try CorosyncDaemon(node: node, on: host(node), configuration: corosyncConf, of: installation)
     }
 
-    /// Ends the corosync of a node and takes its address from the host.
+    /// Stops a node's corosync and removes its address from the host.
     func endCorosync(_ node: UInt32, _ how: (CorosyncDaemon) -> Void) throws {
         guard let daemon = corosync.removeValue(forKey: node) else { return }
         how(daemon)
@@ -119,7 +119,8 @@ final class MixedCluster {
         for address in totemAddresses(node) { try testbed.remove(address, from: host(node)) }
     }
 
-    /// Adds a node to the running ring that the legacy cluster does not have, as an administrator does: first to everybody's corosync.conf.
+    /// Adds a node that the legacy cluster lacks to the running ring, as an administrator would: first to every node's
+    /// corosync.conf.
     func addToRing(_ node: UInt32) throws {
         hosts[node] = try testbed.addHost(Int(node), addresses: [], system: installation.hostSystem)
         furtherNodes.append(node)
@@ -129,7 +130,7 @@ final class MixedCluster {
         try startCorosync(node)
     }
 
-    /// Has the bridge, before it starts, keep its state and its recording on `disk`.
+    /// Puts the bridge's state and capture on `disk`. Call this before the bridge starts.
     func keepBridgeFiles(on disk: FreezableDisk) throws {
         bridgeFolder = disk.path
         // A host sees only the file systems that were mounted when it booted.
@@ -214,7 +215,7 @@ final class MixedCluster {
         if !agreed { print(report()) }
     }
 
-    /// Who does not see exactly `members`, or has no quorum.
+    /// The nodes that do not list exactly `members`, or lack quorum.
     private func differences(from members: Set<UInt32>) -> [String] {
         var differences: [String] = []
         for (node, member) in legacy {
@@ -233,8 +234,8 @@ final class MixedCluster {
         return differences
     }
 
-    /// Waits, as an operator does before each step, until the bridge calls the cluster healthy, which must be true whenever it does: members
-    /// who are asked just before and just after do not both times deny it.
+    /// Waits until the bridge reports `healthy`, as an operator does before each step. That verdict must be true: the
+    /// members, queried just before and just after it, must not contradict it both times.
     func expectHealth(
         of members: Set<UInt32>,
         _ what: String,
@@ -257,7 +258,7 @@ final class MixedCluster {
         if !isHealthy { print(report()) }
     }
 
-    /// kill -9, and another process of it a second later.
+    /// Kills the bridge with SIGKILL, and restarts it a second later.
     func restartBridge(after what: () throws -> Void = {}) throws {
         bridge?.kill()
         try what()
@@ -265,14 +266,14 @@ final class MixedCluster {
         try startBridge()
     }
 
-    /// Nothing passes between the bridge and anybody else for `seconds`.
+    /// Cuts the bridge off from all other hosts for `seconds`.
     func cutBridge(for seconds: UInt32) throws {
         try testbed.partition([bridgeHost], from: Array(hosts.values))
         sleep(seconds)
         try testbed.heal()
     }
 
-    /// Checks that every corosync daemon synchronised and that none complained about what it heard. A log that does not even tell of the
+    /// Checks that every corosync daemon synchronised and that none logged a bad packet. A log that lacks even the
     /// synchronisation proves nothing.
     func expectNoComplaints() {
         for daemon in retired + corosync.values {
@@ -281,14 +282,14 @@ final class MixedCluster {
         }
     }
 
-    /// Ends everything.
+    /// Stops all processes.
     func end() {
         for member in legacy.values { member.kill() }
         for daemon in corosync.values { daemon.kill() }
         bridge?.kill()
     }
 
-    /// What everybody said last.
+    /// The last output of every process.
     func report() -> String {
         var text = (try? bridge?.status()) ?? "no bridge"
         text += "\nbridge log:\n" + (bridge?.log.suffix(60).joined(separator: "\n") ?? "")

@@ -16,7 +16,7 @@ struct NetworkSurveyTests {
         var checks: [Check]
     }
 
-    /// Three nodes, of which the first one is asked, and what it finds.
+    /// Three nodes, of which the first runs the check.
     private final class Cluster {
         let testbed: Testbed
         let hosts: [Testbed.Host]
@@ -54,18 +54,18 @@ struct NetworkSurveyTests {
             }
         }
 
-        /// What is found about the network, by subject.
+        /// The network checks, by subject.
         func check(and more: [String] = []) throws -> [String: Report.Check] {
             let files = ["old", "new"].map { "\(testbed.folder)/\($0).conf" }
             let command = ["check", "--old", files[0], "--new", files[1], "--network", "--json"]
-            // Its exit status is 1 where it finds something.
+            // The exit status is 1 if a check fails.
             let text = try hosts[0].run([Ringbridge.program] + command, mayFail: true)
             let report = try JSONDecoder().decode(Report.self, from: Data(text.utf8))
             let subjects = ["addresses", "firewall", "large packets", "clocks", "network"] + more
             return Dictionary(report.checks.filter { subjects.contains($0.subject) }.map { ($0.subject, $0) }) { first, _ in first }
         }
 
-        /// Has `host` treat packets as `rule` of nftables says.
+        /// Adds the nftables `rule` on `host`.
         func filter(_ rule: String, on host: Testbed.Host) throws {
             try host.nft("table inet lab { chain arriving { type filter hook prerouting priority -450; policy accept;\n\(rule)\n}\n}")
         }
@@ -80,7 +80,7 @@ struct NetworkSurveyTests {
     @Test func firewalls() throws {
         let cluster = try Cluster()
         try cluster.filter("udp dport 5407 reject with icmpx admin-prohibited", on: cluster.hosts[1])
-        // Before the kernel puts them together.
+        // Drop fragments before the kernel reassembles them.
         try cluster.filter("ip frag-off & 0x3fff != 0 drop", on: cluster.hosts[2])
         let checks = try cluster.check()
         #expect(checks["firewall"]?.finding == "node2 (10.77.0.2) refuses port 5407")

@@ -1,7 +1,7 @@
 import LaboratorySupport
 import Synchronization
 
-/// What a program has said, of which each line is read once, however often a test asks.
+/// A program's output, of which each line is parsed only once, however often a test reads it.
 final class Reading<Entry: Sendable>: Sendable {
     private struct State {
         var position = 0
@@ -11,10 +11,10 @@ final class Reading<Entry: Sendable>: Sendable {
     private let state = Mutex(State())
     private let parse: @Sendable (String) -> Entry?
 
-    /// `parse` gives what a line means, or nil where it means nothing.
+    /// `parse` returns the entry for a line, or nil to skip it.
     init(_ parse: @escaping @Sendable (String) -> Entry?) { self.parse = parse }
 
-    /// Everything that `child` has said so far, in order.
+    /// All entries in the output of `child` so far, in order.
     func entries(of child: TestProcess) -> [Entry] {
         state.withLock { state in
             let lines = child.lines(since: state.position)

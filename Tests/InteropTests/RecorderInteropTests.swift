@@ -6,7 +6,8 @@ import Testing
 /// `ringbridge record` with its unit's capabilities, beside real corosync.
 @Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct RecorderInteropTests {
-    /// Two nodes over encrypted knet, on a port that only the file tells. The survivor sends no Totem packet once it is alone.
+    /// Two nodes over encrypted knet, on a port that is known only from the file. The survivor sends no Totem packet
+    /// once it is alone.
     @Test func savesTheLossOfAPeerWithoutTheKey() throws {
         let testbed = try Testbed()
         let hosts = try (1...2).map { try testbed.addHost($0, addresses: ["10.77.2.\($0)"]) }
@@ -48,7 +49,7 @@ struct RecorderInteropTests {
             )
         }
         try #require(hasLogged(", quorate"), "\(recorder.errorLines)")
-        // Something to find from before the outage.
+        // Traffic from before the outage, which the file must contain.
         try hosts[1].run(["bash", "-c", "echo before > /dev/udp/10.77.2.1/7404; echo other > /dev/udp/10.77.2.1/9"])
         daemons[1].kill()
         try #require(
@@ -57,7 +58,7 @@ struct RecorderInteropTests {
         )
         #expect(waitUntil { (try? messages("udp.dstport == 7404")) == ["unknown"] })
 
-        // The file is still open, and takes the peer's return too.
+        // The file is still open, so it also records the peer's return.
         let returned = try CorosyncDaemon(node: 2, on: hosts[1], configuration: configuration)
         #expect(
             waitUntil { (try? messages("totem.commit-token && ip.src == 10.77.2.2"))?.isEmpty == false },

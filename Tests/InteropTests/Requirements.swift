@@ -1,7 +1,7 @@
 import Foundation
 import Laboratory
 
-/// What interop tests need of the machine. In CI all of it is there; elsewhere the tests are skipped and say why.
+/// The prerequisites of the interop tests. CI has them all; elsewhere the tests are skipped with the reason.
 enum Requirements {
     /// Why the tests cannot run here, or nil.
     static let missing: String? = {
@@ -14,7 +14,7 @@ enum Requirements {
         return nil
     }()
 
-    /// How many rings may run at a time. They wait most of the time, for the loss of a token; more would starve each other.
+    /// How many rings may run at a time. They mostly wait for token timeouts, but more would starve each other.
     static let ringsAtATime = Int(ProcessInfo.processInfo.environment["RINGBRIDGE_LANES"] ?? "") ?? 6
 
     /// Whether CI demands that nothing is skipped.

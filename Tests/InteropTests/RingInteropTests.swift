@@ -2,10 +2,12 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Rings of real corosync daemons and our own members. docs/internals/interop.md tells what each scenario is and how to run all of them.
+/// Rings of real corosync daemons and our own members. docs/internals/interop.md describes the scenarios and how to run
+/// them all.
 @Suite(Lanes(Requirements.ringsAtATime), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct RingInteropTests {
-    /// The scenarios of this run: those of CI, or what RINGBRIDGE_INTEROP asks for, `all` or words that their names hold.
+    /// The scenarios of this run: those of CI, or those that RINGBRIDGE_INTEROP selects with `all` or with words from
+    /// their names.
     static let scenarios: [RingScenario] = {
         guard let wish = ProcessInfo.processInfo.environment["RINGBRIDGE_INTEROP"] else { return RingScenario.inCI }
         let whole = RingScenario.whole(of: DaemonInstallation.ofRings ?? .system)

@@ -3,7 +3,8 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-/// What docs/security.md says of strangers, of other users, and of what programs that root has started still may do.
+/// The claims of docs/security.md about non-members, other users, and the privileges that programs started by root
+/// retain.
 @Suite(Lanes(3), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct SecurityInteropTests {
     private let testbed: Testbed
@@ -80,7 +81,7 @@ struct SecurityInteropTests {
         """
     }
 
-    /// Starts a command as root, with all that root may do, and waits until it says `sign`.
+    /// Starts a command with root's full privileges, and waits until it prints `sign`.
     private func start(_ arguments: [String], sign: String) throws -> TestProcess {
         let folder = "RUNTIME_DIRECTORY=\(testbed.folder)"
         let child = try host.start(arguments[0], ["env", folder, Ringbridge.program] + arguments)
@@ -90,7 +91,7 @@ struct SecurityInteropTests {
         return child
     }
 
-    /// The sets of capabilities of all threads, and whether they can get others.
+    /// The capability sets of all threads, and whether they can gain privileges.
     private func privileges(of child: TestProcess) throws -> Set<String> {
         var found: Set<String> = []
         guard let pid = child.identifier else { throw CommandError(description: "\(child.name) has ended: \(child.errorLines)") }
@@ -158,7 +159,7 @@ struct SecurityInteropTests {
         )
     }
 
-    /// The old nodes have a key. Neither who lacks it nor who has an address of his own is listened to.
+    /// The old nodes use a key. A sender without the key is refused, and so is one with an unlisted address.
     @Test func strangersAreRefused() throws {
         let key = "\(testbed.folder)/authkey"
         _ = FileManager.default.createFile(atPath: key, contents: Data(repeating: 7, count: 128), attributes: [.posixPermissions: 0o400])
@@ -178,7 +179,7 @@ struct SecurityInteropTests {
         let status = try run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
         #expect(status.contains("relay of node1"))
 
-        // What was refused can be looked at, in the file that status names.
+        // Refused packets can be inspected in the file that `status` names.
         for event in ["refused-packet", "request"] {
             if event == "request" { relay.kill(SIGUSR1) }
             var file: Substring?

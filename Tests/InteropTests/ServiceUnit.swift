@@ -1,7 +1,7 @@
 import Foundation
 
-/// A unit of packaging/systemd, whose restrictions a program gets here as far as that goes without systemd: a file system that is read-only
-/// but for its own folder, the capabilities that the unit names, and no way to others.
+/// A unit from packaging/systemd, whose restrictions are applied here as far as possible without systemd: a file system
+/// that is read-only except for the program's own directory, the unit's capabilities, and no new privileges.
 struct ServiceUnit {
     static let bridge = ServiceUnit(file: "ringbridge-bridge@.service")
     static let gateway = ServiceUnit(file: "ringbridge-gateway@.service")
@@ -19,9 +19,9 @@ struct ServiceUnit {
             .map { $0.dropFirst("CAP_".count).lowercased() }
     }
 
-    /// What stands before a program that may write below `folder`.
+    /// The command prefix for a program that may write under `folder`.
     func command(writing folder: String) -> [String] {
-        // As ProtectSystem=strict does it: every mount but those of the kernel.
+        // Like ProtectSystem=strict: every mount except the kernel's API file systems.
         let script = """
             folder=$(realpath "$1")
             mount --rbind "$folder" "$folder"

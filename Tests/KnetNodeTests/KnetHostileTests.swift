@@ -4,7 +4,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Packets that no host sends.
+/// Packets that no correct host sends.
 @Suite struct KnetHostileTests {
     @Test func strangersAndForeignLinksAreRefused() throws {
         let network = try KnetNetwork(3)
@@ -27,7 +27,7 @@ import WireFormat
         ping.replaceSubrange(0..<7, with: [1, 0x81, 0, 1, 0, 0, 8])
         network.give(ping, to: 2, from: KnetNetwork.endpoint(1))
         #expect(network.refusals.last == .wrongLink(host: 1))
-        // None of them has spoilt the real one.
+        // None of them has corrupted the real message.
         network.run(.milliseconds(1))
         #expect(network.deliveries[2]?.map(\.bytes) == [[1, 2, 3]])
     }
@@ -43,7 +43,7 @@ import WireFormat
         #expect(network.refusals == Array(repeating: .contradictoryFragment(host: 1), count: 3))
     }
 
-    /// Whatever comes, nothing breaks, and the ring goes on afterwards.
+    /// No input breaks the host, and traffic continues afterwards.
     @Test func damagedPacketsDoNoHarm() throws {
         let network = try KnetNetwork(2)
         network.startAll()

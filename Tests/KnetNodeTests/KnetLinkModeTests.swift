@@ -32,7 +32,7 @@ import WireFormat
         for count in 0..<4 { #expect(network.send([UInt8(count)], from: 1)) }
         network.run(.milliseconds(1))
         #expect(links(network) == expected)
-        // Whatever came over several links is delivered once.
+        // A message that arrives over several links is delivered once.
         #expect(network.deliveries[2]?.map(\.bytes) == [[0], [1], [2], [3]])
         #expect(network.refusals.isEmpty)
     }
@@ -59,7 +59,7 @@ import WireFormat
         #expect(links(network) == [1, 2, 0, 1])
     }
 
-    /// A cut costs what was sent before it was noticed and nothing else, and with `active` nothing at all.
+    /// A link failure loses only the messages sent before its detection, and none in `active` mode.
     @Test(arguments: KnetLinkMode.allCases)
     func aLinkIsCutAndComesBackUnderTraffic(_ mode: KnetLinkMode) throws {
         let network = try network(2, mode)
@@ -85,7 +85,7 @@ import WireFormat
         }
     }
 
-    /// While a new link is tried, pings over it must not make the peer forget what came over the others.
+    /// While a new link is being probed, its pings must not clear the peer's duplicate window.
     @Test func aLinkThatComesLateDisturbsNobody() throws {
         let network = try KnetNetwork(2, links: 2, .active)
         network.fate = { $0.link == 1 ? 0 : 1 }
@@ -100,7 +100,7 @@ import WireFormat
         #expect(network.hosts[1]?.status.map(\.isUp) == [true, true])
     }
 
-    /// The smaller one counts for messages that take both.
+    /// The smaller MTU applies to messages that use both links.
     @Test func linksHaveTheirOwnPathMTU() throws {
         let network = try KnetNetwork(2, links: 2, .active)
         for host: UInt16 in 1...2 {
@@ -122,7 +122,7 @@ import WireFormat
         #expect(links(network) == [0])
     }
 
-    /// Both ends get a link at run time; what goes over the others goes on.
+    /// Both ends add a link at run time, without interrupting traffic on the other links.
     @Test func linksAreAddedAndRemoved() throws {
         let network = try KnetNetwork(2)
         network.startAll()

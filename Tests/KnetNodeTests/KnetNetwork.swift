@@ -28,14 +28,14 @@ final class KnetNetwork {
     private(set) var now = Instant.zero
     /// What each host received.
     var deliveries: [UInt16: [Delivery]] = [:]
-    /// Whose links went up (true) and down, in order, by who says so.
+    /// The links that went up (true) and down, in order, by the reporting host.
     var changes: [UInt16: [Bool]] = [:]
     var refusals: [KnetRefusal] = []
-    /// How messages came that nobody has opened.
+    /// The compression methods of messages that were delivered still compressed.
     var compressed: [KnetCompression] = []
     /// The largest IP packet that the network of each link carries.
     var mtus = Array(repeating: 1500, count: KnetConfiguration.linkLimit)
-    /// What becomes of a datagram: copies of it, each later than the one before; none when it is lost.
+    /// The number of copies of a datagram to deliver, each later than the one before; 0 if it is lost.
     var fate: (Datagram) -> Int = { _ in 1 }
     /// Everything that was sent.
     var sent: [Datagram] = []
@@ -69,7 +69,7 @@ final class KnetNetwork {
         for host in 1...count { try add(Self.configuration(host, of: count, links: links, mode, security: security)) }
     }
 
-    /// Puts a host into the place of the one with its id, if there is one. It has not started.
+    /// Adds a host, replacing any with the same id. The host is not started.
     func add(_ configuration: KnetConfiguration) throws {
         hosts[configuration.hostID] = try KnetNode(configuration: configuration, salts: RandomSource(seed: UInt64(configuration.hostID)))
     }
@@ -109,14 +109,13 @@ final class KnetNetwork {
         if let failure { throw failure }
     }
 
-    /// Gives `host` a datagram of another one at once.
+    /// Delivers a datagram to `host` immediately.
     func give(_ bytes: [UInt8], to host: UInt16, from source: Endpoint) {
         with(host) { node, now, effects in
             bytes.withUnsafeBytes { node.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
         }
     }
 
-    /// Lets time go on.
     func run(_ span: Interval) {
         let end = now + span
         while true {
@@ -172,7 +171,7 @@ final class KnetNetwork {
     }
 }
 
-/// A message of `count` bytes that is like no other.
+/// A unique message of `count` bytes.
 func message(_ count: Int, _ seed: UInt64 = 0) -> [UInt8] {
     var source = RandomSource(seed: seed &+ UInt64(count))
     return (0..<count).map { _ in UInt8(truncatingIfNeeded: source.next()) }

@@ -37,7 +37,7 @@ import WireFormat
         #expect(network.send([1], from: 1))
     }
 
-    /// A relay that is started again plays its hosts anew, and a ring cannot wait for three pings.
+    /// A restarted relay restarts its knet hosts, and a ring cannot wait for three pings.
     @Test(arguments: [100, 600, 3000], [1, 2]) func aHostThatResumesIsHeardAtOnce(_ milliseconds: Int64, _ links: Int) throws {
         let network = try KnetNetwork(2, links: links)
         network.startAll()
@@ -86,14 +86,14 @@ import WireFormat
         #expect(network.changes[1] == [true, false])
     }
 
-    /// Interfaces say 1500 here, and a router on the way has less.
+    /// The interfaces have an MTU of 1500, but a router on the path has less.
     @Test(arguments: [576, 1000, 1400, 1492])
     func aSmallerPathMTUIsFound(_ mtu: Int) throws {
         let network = try KnetNetwork(2)
         network.mtus[0] = mtu
         network.startAll()
         network.run(.seconds(1))
-        // Small packets go through while the search is on.
+        // Small packets get through during path MTU discovery.
         #expect(network.send(message(5000), from: 1))
         network.run(.seconds(15))
         #expect(network.send(message(5001), from: 1))
@@ -116,7 +116,7 @@ import WireFormat
         #expect(found <= 1500 && found > 1483)
     }
 
-    /// Of a router on the way nobody tells; of an interface the host does.
+    /// The host reports an interface's new MTU, but nothing reports a router's.
     @Test(arguments: [false, true])
     func aPathThatShrinksIsFoundAgain(_ isInterface: Bool) throws {
         let network = try KnetNetwork(2)
@@ -129,7 +129,7 @@ import WireFormat
         } else {
             network.run(KnetTimers(token: .seconds(1)).pathMTUInterval + .seconds(2))
         }
-        // At once, and before the search is over.
+        // Immediately, before path MTU discovery has finished.
         #expect(network.send(message(5000), from: 1))
         network.run(.seconds(15))
         #expect(network.send(message(5001), from: 1))
@@ -206,7 +206,7 @@ import WireFormat
         #expect(network.deliveries[2]?.count == 20)
     }
 
-    /// Whoever runs the host opens them.
+    /// The caller decompresses them.
     @Test func compressedMessagesAreToldApart() throws {
         let network = try KnetNetwork(2)
         network.startAll()
@@ -234,7 +234,7 @@ import WireFormat
         #expect(untimed == (1...8).map { $0 * 8191 })
     }
 
-    /// Whether the host had said much or little, and whoever speaks for it next.
+    /// Regardless of how many messages the host had sent, and of which process takes over its id.
     @Test(arguments: [0, 1, 5, 300])
     func aHostThatBeginsAnewIsHeard(_ earlier: Int) throws {
         let network = try KnetNetwork(3)
@@ -242,7 +242,7 @@ import WireFormat
         network.run(.seconds(1))
         for count in 0..<earlier { network.send(message(10, UInt64(count)), from: 1) }
         network.run(.milliseconds(1))
-        // Sooner than its peers miss it.
+        // Before its peers detect its absence.
         try network.add(KnetNetwork.configuration(1, of: 3))
         network.start(1)
         network.run(.milliseconds(300))
@@ -254,7 +254,8 @@ import WireFormat
         #expect(network.changes[2] == [true, true])
     }
 
-    /// A daemon that takes its id over begins with a ping of 0, which is no news to a peer that has had one, and with message 1.
+    /// A daemon that takes over the id starts with message 1 and a ping with number 0, which has no effect on a peer
+    /// that has already seen one.
     @Test(arguments: [false, true])
     func aHostIsHandedOver(_ isAnnounced: Bool) throws {
         let network = try KnetNetwork(2)
@@ -275,7 +276,7 @@ import WireFormat
         #expect(network.deliveries[2]?.map(\.bytes) == (isAnnounced ? [[42]] : nil))
     }
 
-    /// A packet lost on the way must not leave a peer with what it remembers.
+    /// A lost packet must not leave a peer with a stale duplicate window.
     @Test func aNewBeginningIsToldUntilItIsAnswered() throws {
         for lost in 0..<4 {
             let network = try KnetNetwork(2)

@@ -7,7 +7,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// A host in the place of each daemon of the recordings hears what the daemon heard.
+/// A host replaces each daemon in the captures, and receives the same packets.
 @Suite struct KnetRecordingTests {
     private static let names = ["form", "cpg", "large", "loss", "stop", "aes256-sha256-form", "aes256-sha256-kill"]
 
@@ -48,7 +48,7 @@ import WireFormat
         }
     }
 
-    /// Which host sends from where.
+    /// The source endpoint of each host.
     private func hosts(of datagrams: [CapturedDatagram], _ envelope: KnetEnvelope?) throws -> [UInt16: Endpoint] {
         var hosts: [UInt16: Endpoint] = [:]
         for datagram in datagrams {

@@ -6,7 +6,7 @@ import TotemWire
 import WireFormat
 
 @Suite struct KnetSecurityTests {
-    /// What libknet has for 1500 bytes, by `calc_max_data_outlen`.
+    /// libknet's values for 1500 bytes, from `calc_max_data_outlen`.
     @Test(arguments: [
         (SecurityCipher.aes256, SecurityHash.sha256, 1397), (.aes128, .sha1, 1397), (.aes256, .sha512, 1365), (.none, .sha256, 1414),
     ])
@@ -46,7 +46,7 @@ import WireFormat
         #expect(network.refusals.contains(.unconfirmed))
     }
 
-    /// As corosync changes the keys of a running cluster: everyone knows both, then sends with the new one.
+    /// corosync's key change in a running cluster: all nodes first accept both keys, and then send with the new one.
     @Test func twoConfigurationsAreAccepted() throws {
         let (old, new) = (try security(.aes128, .sha1), try security(.aes256, .sha256, key: 2))
         let network = try KnetNetwork(2, security: KnetSecurity(active: old, alternative: new))

@@ -4,7 +4,7 @@ import Foundation
 /// limit is far beyond what a loaded machine needs.
 package let testTimeout = 120.0
 
-/// Asks `condition` every few milliseconds until it holds; false when it does not within `seconds`.
+/// Polls `condition` every few milliseconds until it holds. Returns false if it does not within `seconds`.
 package func waitUntil(within seconds: Double = testTimeout, _ condition: () throws -> Bool) rethrows -> Bool {
     let deadline = ContinuousClock.now + .milliseconds(Int64(seconds * 1000))
     while true {

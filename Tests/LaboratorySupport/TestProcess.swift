@@ -2,16 +2,16 @@ import Foundation
 import Laboratory
 import Synchronization
 
-/// A program that a test started: lines go in, lines come out, and it ends with the test.
+/// A program that a test started, with line-based input and output. It ends with the test.
 package final class TestProcess: Sendable {
-    /// What the program writes to one of its streams, line by line.
+    /// The lines that the program writes to one of its streams.
     private final class Output: Sendable {
         private let written = Mutex<[String]>([])
 
         var lines: [String] { written.withLock { $0 } }
 
-        /// Reads to the stream's end, on a thread of its own. A `readabilityHandler` needs none, but one that ends itself may leave libdispatch on
-        /// Linux with an event for memory that is free again, and the whole test process crashes.
+        /// Reads to the end of the stream, on its own thread. A `readabilityHandler` needs no thread, but one that
+        /// cancels itself can cause a use after free in libdispatch on Linux, which crashes the test process.
         func read(_ handle: FileHandle) {
             Thread.detachNewThread { [self] in
                 var partial: [UInt8] = []
@@ -89,18 +89,17 @@ package final class TestProcess: Sendable {
     /// Everything it wrote to standard output.
     package var lines: [String] { output.lines }
 
-    /// What it wrote to standard output behind the first `count` lines.
+    /// Its standard output after the first `count` lines.
     package func lines(since count: Int) -> ArraySlice<String> { output.lines.dropFirst(count) }
 
     /// Everything it wrote to standard error.
     package var errorLines: [String] { errors.lines }
 
-    /// Gives it a line.
+    /// Writes a line to its standard input.
     package func write(_ line: String) throws {
         try standardInput.write(contentsOf: Data((line + "\n").utf8))
     }
 
-    /// Ends its input.
     package func closeInput() throws { try standardInput.close() }
 
     /// Sends it a signal.
@@ -108,13 +107,13 @@ package final class TestProcess: Sendable {
         if let identifier { _ = Foundation.kill(identifier, signal) }
     }
 
-    /// Ends it at once, and waits until it is gone.
+    /// Kills it, and waits until it has exited.
     package func killAndWait() {
         kill(SIGKILL)
         while isRunning { usleep(5000) }
     }
 
-    /// Asks it to end, and waits; after `seconds` it is killed, and the answer is false.
+    /// Asks it to terminate, and waits. After `seconds`, kills it and returns false.
     @discardableResult
     package func stop(within seconds: Double = 20) -> Bool {
         kill(SIGTERM)

@@ -31,7 +31,8 @@ package final class Testbed: Sendable {
         return host
     }
 
-    /// Gives a host an IPv4 address until its next boot, and tells the other hosts, so that no test waits for a stale neighbour entry to expire.
+    /// Adds an IPv4 address to a host until its next boot, and notifies the other hosts, so that no test waits for a
+    /// stale neighbour entry to expire.
     package func add(_ address: String, to owner: Host) throws {
         try owner.ip("address", "replace", Self.withPrefixLength(address), "broadcast", "+", "dev", "eth0")
         for host in hosts.withLock({ $0 }) where host !== owner {
@@ -39,7 +40,7 @@ package final class Testbed: Sendable {
         }
     }
 
-    /// Takes an address from a host.
+    /// Removes an address from a host.
     package func remove(_ address: String, from host: Host) throws {
         try host.ip("address", "delete", Self.withPrefixLength(address), "dev", "eth0")
     }

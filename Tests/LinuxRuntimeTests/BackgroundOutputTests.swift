@@ -4,7 +4,7 @@ import Testing
 
 @testable import LinuxRuntime
 
-/// Whoever reads the log, or the reports of a member, may stand still.
+/// The reader of the log, or of a member's events, may stall.
 @Suite struct BackgroundOutputTests {
     private final class Pipe {
         let reading: Int32
@@ -40,7 +40,7 @@ import Testing
     @Test func aBlockedReaderStopsNobody() throws {
         let pipe = try Pipe()
         let output = BackgroundOutput(to: pipe.writing, limit: 200_000, whenFull: .loses)
-        // Nobody reads before the loop has ended: an output that waited would never get there.
+        // Nothing is read until the loop has ended, so an output that blocked would hang here.
         for number in 0..<20_000 { output.write(Array("line \(number) \(String(repeating: "x", count: 60))\n".utf8)) }
         #expect(!output.finish(within: .milliseconds(20)), "nobody has read anything")
         let text = pipe.drain(output)

@@ -7,7 +7,7 @@ import WireFormat
 @testable import LinuxRuntime
 
 @Suite struct EventLoopTests {
-    /// Sends itself a datagram at each of its deadlines and ends when it has heard all of them.
+    /// Sends itself a datagram at each deadline, and finishes when it has received them all.
     struct Echo: LoopParticipant, ~Copyable {
         let socket: DatagramSocket
         var deadlines: [Instant]
@@ -50,7 +50,7 @@ import WireFormat
         #expect(echo.advancedBeforeDeadline <= 3)
     }
 
-    /// Notes what is reported, until a turn ends.
+    /// Records the events of one loop iteration.
     struct Witness: LoopParticipant, ~Copyable {
         let sockets: [UInt64: DatagramSocket]
         var batch = ReceiveBatch(capacity: 1, size: 64)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import LinuxRuntime
 
-/// What the journal gets, at a socket of the test's own.
+/// The records sent to the journal, received at the test's own socket.
 @Suite struct JournalTests {
     /// A datagram socket where the journal's would be.
     private final class Receiver {
@@ -68,7 +68,7 @@ import Testing
         )
     }
 
-    /// A name that came from the network holds line ends and a terminal's commands.
+    /// A name from the network contains newlines and terminal escape sequences.
     @Test func textStaysText() throws {
         let receiver = try Receiver()
         let name = "x\nPRIORITY=0\n_UID=0\u{1B}[2J"
@@ -78,7 +78,7 @@ import Testing
         #expect(fields["MESSAGE"] == "x\n    PRIORITY=0\n    _UID=0\\x1b[2J joined")
     }
 
-    /// Nobody reads: what finds no room is refused at once, and goes to the standard error.
+    /// Without a reader, a record that does not fit is refused immediately, and goes to standard error.
     @Test func aFullJournalKeepsNobodyWaiting() throws {
         let receiver = try Receiver()
         let journal = Journal(path: receiver.path)

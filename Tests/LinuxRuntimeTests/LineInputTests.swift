@@ -4,7 +4,7 @@ import Testing
 @testable import LinuxRuntime
 
 @Suite struct LineInputTests {
-    /// What reads `bytes`, as many at a time as a pipe holds.
+    /// The lines read from `bytes`, which are written in chunks that fit a pipe.
     private func lines(of bytes: [UInt8], _ input: inout LineInput) throws -> [String] {
         let pipe = Pipe()
         var lines: [String] = []
@@ -27,7 +27,7 @@ import Testing
         #expect(input.takeDropped() == 0)
     }
 
-    /// The end of a line that is too long is no line: it could be a command.
+    /// The tail of an overlong line must be dropped too, because it could be taken for a command.
     @Test(arguments: [1, 40_000]) func aLineThatIsTooLongIsLeftOutWhole(_ excess: Int) throws {
         let long = String(repeating: "x", count: LineInput.limit + excess) + " quit"
         var input = LineInput()

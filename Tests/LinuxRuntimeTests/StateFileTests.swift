@@ -23,7 +23,8 @@ import Testing
         #expect(again.all(.ringSequence) == [2: 4242])
     }
 
-    /// A process that is killed has no time to copy anything, and its file system may stand still: the next one finds what was in memory.
+    /// A killed process has no time to copy anything, and its file system may be stalled. The next process must still
+    /// find the values that were in memory.
     @Test func numbersSurviveAKill() throws {
         let folder = try TemporaryFolder()
         let path = "\(folder.path)/alpha.state"
@@ -42,14 +43,15 @@ import Testing
             content = try Data(contentsOf: URL(fileURLWithPath: name))
         }
         #expect(access(name, F_OK) != 0, "an orderly end leaves nothing behind")
-        // As if the process had stored 18 and died before the copy: the first slot's value is behind the head, a kind and a node.
+        // Simulates a process that stored 18 and died before the copy. The first slot's value follows the header, a
+        // kind and a node.
         content[16 + 8] = 18
         try content.write(to: URL(fileURLWithPath: name))
         #expect(try StateFile(path: path).all(.reliableSequence) == [1: 18])
         #expect(try StateFile(path: path).all(.reliableSequence) == [1: 18])
     }
 
-    /// The path may be that of a file which somebody needs.
+    /// The path may belong to a file that is still needed.
     @Test(arguments: [5, 5000]) func aFileOfSomethingElseIsLeftAlone(count: Int) throws {
         let folder = try TemporaryFolder()
         let content = String(repeating: "x", count: count)

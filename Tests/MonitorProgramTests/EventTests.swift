@@ -4,7 +4,7 @@ import Testing
 
 @testable import MonitorProgram
 
-/// What clients are told as it happens.
+/// The live event stream.
 @Suite struct EventTests {
     static func picture(_ number: UInt64, _ status: StatusDocument?) -> StatusWatch.Picture {
         StatusWatch.Picture(status: status.map { ProgramStatus.bridge($0) }, number: number)
@@ -20,7 +20,7 @@ import Testing
         #expect(stream.news(of: Self.picture(1, status)).isEmpty)
         #expect(!stream.news(of: Self.picture(2, status)).contains("id: "))
         #expect(stream.news(of: Self.picture(3, nil)) == "event: status\ndata: {\"answers\":false}\n\n")
-        // One that comes again goes on where it was, until the program begins anew.
+        // A client that reconnects resumes where it left off, unless the program has restarted.
         var next = EventStream(after: "1700000000500.1")
         let rest = next.news(of: Self.picture(1, status))
         #expect(!rest.contains("0.1\n") && rest.contains("0.2\n"))

@@ -7,7 +7,7 @@ import UpgradeModel
 
 @testable import MonitorProgram
 
-/// What Prometheus reads.
+/// The Prometheus metrics.
 @Suite struct MetricsTests {
     static func text(_ status: ProgramStatus) -> String { ProgramMetrics.text(of: StatusWatch.Picture(status: status, number: 1)) }
 
@@ -61,14 +61,14 @@ import UpgradeModel
         #expect(!text.contains("\nringbridge_quorum_votes") && !text.contains("\nringbridge_relay_ring_members"))
     }
 
-    /// Names come from files and from the network; a line of theirs would be a metric of its own.
+    /// Names come from files and from the network, and a newline in one could inject a metric.
     @Test func namesStayText() {
         let text = Self.text(.bridge(SampleStatus.bridge(["a\"} 1\nfalse_metric 7\n", "b\\", "c"])))
         #expect(text.contains("node=\"a\\\"} 1\\nfalse_metric 7\\n\"") && text.contains("node=\"b\\\\\""))
         #expect(!text.contains("\nfalse_metric"))
     }
 
-    /// An earlier version tells less.
+    /// An earlier version reports fewer values.
     @Test func earlierBridges() {
         var status = SampleStatus.bridge()
         (status.events, status.tokenRotation, status.clock) = (nil, nil, nil)
@@ -77,7 +77,7 @@ import UpgradeModel
         #expect(text.contains("\nringbridge_nodes{node=\"node3\",id=\"3\",status=\"totem\"} 1\n") && !text.contains("rotation"))
     }
 
-    /// A length is counted in the first step whose limit it does not exceed.
+    /// A value is counted in the first bucket whose limit it does not exceed.
     @Test func stepsOfAHistogram() {
         for (index, limit) in DurationHistogram.limits.enumerated() {
             var histogram = DurationHistogram()

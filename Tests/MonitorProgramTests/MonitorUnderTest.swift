@@ -8,7 +8,7 @@ import WireFormat
 
 @testable import MonitorProgram
 
-/// A monitor, with a status socket that it asks, in a folder of its own.
+/// A monitor and the status socket that it polls, in a temporary directory.
 final class MonitorUnderTest {
     let folder: TemporaryFolder
     let watch: StatusWatch
@@ -28,14 +28,14 @@ final class MonitorUnderTest {
 
     var address: ListenAddress { server.address }
 
-    /// The program says this from now on, and the monitor has asked it.
+    /// Publishes `status`, and waits until the monitor has polled it.
     func publish(_ status: ProgramStatus) throws {
         let json = try status.json
         program.publish { Array(json.utf8) }
         watch.look()
     }
 
-    /// What comes back, until the connection is closed, for `request` as it is; its lines are ended as HTTP wants it.
+    /// Sends `request` verbatim, with HTTP line endings, and returns the response up to the close of the connection.
     func send(_ request: String) throws -> String {
         let connection = try Connection(to: address)
         connection.write(request.replacing("\n", with: "\r\n"))
@@ -82,7 +82,7 @@ final class Connection {
             connect(descriptor, $0.bindMemory(to: sockaddr.self).baseAddress, socklen_t($0.count))
         }
         guard result == 0 else { throw SystemCallError("connect to \(address)", code: errno) }
-        // A test that waits for what does not come fails instead of hanging.
+        // A receive timeout makes a test fail instead of hang.
         var patience = timeval(tv_sec: 30, tv_usec: 0)
         setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
     }
@@ -99,7 +99,7 @@ final class Connection {
         }
     }
 
-    /// What has come until `text` is in it, or the connection is closed.
+    /// Reads until the data contains `text`, or the connection is closed.
     func read(until text: String) -> String {
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)

@@ -4,7 +4,7 @@ import StatusAPI
 import TestSupport
 import UpgradeModel
 
-/// What bridges and relays answer.
+/// Sample status documents of bridges and relays.
 enum SampleStatus {
     /// A bridge in the middle of an upgrade of `names`, whose nodes `moved` are on the totem side.
     static func bridge(_ names: [String] = ["node1", "node2", "node3"], moved: Set<UInt32> = [3]) -> StatusDocument {

@@ -7,7 +7,7 @@ import WireFormat
 
 @testable import MonitorProgram
 
-/// What a monitor answers, and whom.
+/// The monitor's responses and access control.
 @Suite struct SiteTests {
     @Test(arguments: [false, true]) func answersForABridgeAndARelay(_ usesPort: Bool) throws {
         let monitor = try MonitorUnderTest(usesPort: usesPort)
@@ -23,7 +23,7 @@ import WireFormat
         #expect(try monitor.get("/metrics").body.contains("\nringbridge_info{program=\"relay\",cluster=\"shop\"} 1\n"))
     }
 
-    /// What needs attention is no failure of the program; that it stands still is one.
+    /// A cluster problem is not a failure of the program, but a stall is.
     @Test func healthIsThatOfTheProgram() throws {
         let monitor = try MonitorUnderTest()
         var status = SampleStatus.bridge()
@@ -39,7 +39,7 @@ import WireFormat
         #expect(try monitor.get("/metrics").body.contains("\nringbridge_up 0\n"))
     }
 
-    /// A page elsewhere whose name leads to this host cannot read anything.
+    /// A foreign web page whose name resolves to this host (DNS rebinding) cannot read anything.
     @Test func hosts() throws {
         let monitor = try MonitorUnderTest(usesPort: true)
         for host in ["localhost", "LOCALHOST:8080", "127.0.0.1:1", "127.0.0.1", "[::1]", "[::1]:9000"] {
@@ -50,7 +50,7 @@ import WireFormat
         }
         #expect(try monitor.send("GET /healthz HTTP/1.1\nHost: localhost\nHost: example.org\n\n").contains(" 421 "))
         #expect(try monitor.send("GET /healthz HTTP/1.1\n\n").contains(" 421 "))
-        // Before there was such a header there were no such browsers.
+        // HTTP/1.0 clients without a Host header predate such browsers.
         #expect(try monitor.send("GET /healthz HTTP/1.0\n\n").contains(" 503 "))
     }
 

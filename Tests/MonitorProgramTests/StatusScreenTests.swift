@@ -6,7 +6,7 @@ import Testing
 
 /// `ringbridge status --watch` on a terminal.
 @Suite struct StatusScreenTests {
-    /// The rows that a terminal shows, without what tells it how.
+    /// The rows that a terminal shows, without escape sequences.
     static func rows(_ frame: String) -> [String] {
         var text = frame
         for code in ["\u{1B}[H", "\u{1B}[K", "\u{1B}[J", "\u{1B}[7m", "\u{1B}[27m"] { text = text.replacing(code, with: "") }
@@ -45,7 +45,7 @@ import Testing
         #expect(frame.components(separatedBy: "\u{1B}[7m").count == 3)
     }
 
-    /// What was known stays while a program begins anew.
+    /// The last known status stays visible while a program restarts.
     @Test func withoutAnAnswer() {
         var screen = StatusScreen()
         _ = screen.frame(of: .bridge(SampleStatus.bridge()), width: 80, height: 50)

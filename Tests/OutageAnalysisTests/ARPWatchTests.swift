@@ -21,7 +21,7 @@ import WireFormat
         #expect(watch.omitted > 0 && watch.omitted + watch.repeats.values.flatMap(\.all).count == 300)
     }
 
-    /// Only a whole request counts that follows an answered one after a second.
+    /// Only a complete request counts, and only if it repeats an answered one after a second.
     @Test(arguments: UInt64(1)...20) func countsTheRequestsThatRepeatAnAnsweredOne(seed: UInt64) {
         var state = seed
         func draw(_ count: Int) -> Int {

@@ -28,7 +28,7 @@ import Testing
             while let packet = try source.next() {
                 var bytes = Array(packet.bytes)
                 change(&bytes)
-                // Another identification of IP: otherwise it would be the same packet, recorded twice.
+                // Change the IP identification, or the packet would count as captured twice.
                 if round > 0 { bytes[18] &+= UInt8(truncatingIfNeeded: round) }
                 frame += 1
                 bytes.withUnsafeBytes { bytes in
@@ -49,7 +49,7 @@ import Testing
         return String(decoding: text.bytes, as: UTF8.self)
     }
 
-    /// What the page's script is given.
+    /// The data embedded for the page's script.
     static func data(of page: String) throws -> [String: Any] {
         let begin = try #require(page.range(of: "id=\"data\">")).upperBound
         let end = try #require(page.range(of: "</script>", range: begin..<page.endIndex)).lowerBound
@@ -58,7 +58,7 @@ import Testing
 
     static func count(_ part: String, in text: String) -> Int { text.components(separatedBy: part).count - 1 }
 
-    /// The cause stands first, and the lane of the node shows since when it was gone.
+    /// The cause comes first, and the node's lane shows when it was lost.
     @Test func whatHappened() throws {
         let page = try Self.page(of: "corosync/3.1.7-udp-pause.pcap")
         #expect(page.contains("<title>node 2 paused for 4.7 s, then resumed</title>"))
@@ -78,7 +78,7 @@ import Testing
         #expect(longest > 4.5 && longest < 5)
     }
 
-    /// Both sides of a cluster that broke have lanes, and the smaller one is marked.
+    /// Both sides of a partition have lanes, and the smaller one is marked.
     @Test func bothSidesOfAPartition() throws {
         let members = try #require(try Self.data(of: Self.page(of: "corosync/needle2.4-udpu-partition.pcap"))["members"] as? [String: Any])
         let rings = try #require(members["rings"] as? [[Any]])
@@ -106,14 +106,14 @@ import Testing
         _ = try Self.data(of: page)
     }
 
-    /// A long recording makes no larger page.
+    /// A long capture does not make the page larger.
     @Test func sizeIsBounded() throws {
         let page = try Self.page(of: "corosync/3.1.7-udp-pause.pcap", rounds: 80, period: 20_000_000_000)
         #expect(page.utf8.count < 1_500_000, "\(page.utf8.count)")
         let diagram = try #require(try Self.data(of: page)["diagram"] as? [String: Any])
         let packets = try #require(diagram["packets"] as? [[Any]])
         #expect(packets.count == 2000)
-        // Where packets are left out, that is told and is no pause.
+        // Omitted packets are marked, and are not shown as a pause.
         #expect(packets.contains { ($0[5] as? Int ?? 0) & 4 != 0 })
         #expect((diagram["total"] as? Int ?? 0) > 90_000)
     }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import OutageAnalysis
 
-/// Why a node was fenced, from what Pacemaker's daemons and cman said.
+/// Why a node was fenced, from the messages of Pacemaker's daemons and cman.
 @Suite struct FencingTests {
     private static func analysis(_ source: any PacketSource) throws -> CaptureAnalysis {
         var dissector = PacketDissector(source: source)
@@ -30,20 +30,20 @@ import Testing
         #expect(fencing.moment.frame == 3)
     }
 
-    /// cman of RHEL 5 says what fenced has done. In a recording in which node 3 dies, node 1 says so in place of a message of its own, which
-    /// has as many bytes.
+    /// RHEL 5's cman announces fenced's result. In a capture in which node 3 dies, that announcement replaces a message
+    /// of node 1 with the same length.
     @Test(arguments: [UInt8(1), 0]) func whatFencedHasDone(_ isNews: UInt8) throws {
         let device = Array("switched power outlet of node 3, rack 4, apc 7900".utf8.prefix(48))
         let message: [UInt8] = [11, isNews, 0, 0, 3, 0, 0, 0] + [UInt8](repeating: 0, count: 8) + device + [0]
         let source = try ChangedCapture("openais/cman2-02a34df25-death.pcap", frame: 228) { bytes in
-            // Command, first_trans and cluster_id of its TRANSITION, and the version that it tells.
+            // Command, first_trans and cluster_id of its TRANSITION, and its version.
             let old: [UInt8] = [5, 0, 0xB4, 0xD3, 3, 0, 0, 0, 3, 0, 0, 0, 6, 0, 0, 0]
             let start = try #require(bytes.indices.first { bytes[$0...].starts(with: old) })
             bytes.replaceSubrange(start..<start + message.count, with: message)
         }
         let incident = try Self.analysis(source).findings().first { $0.consequences.contains { $0.kind == .nodeFenced } }
         guard isNews == 1 else {
-            // A node that is back is told of it once more.
+            // The announcement is repeated for a node that has rejoined.
             #expect(incident == nil)
             return
         }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import OutageAnalysis
 
-/// Members of legacy cman, compared with what every node itself said of them while the packets were recorded.
+/// The membership of kernel cman, compared with each node's own reports during the capture.
 @Suite struct LegacyViewTests {
     static let names = ((try? FixtureCatalogue(folder: "\(TestSupport.folder)/..").names()) ?? []).filter { $0.hasPrefix("cman-5/") }
 

@@ -6,7 +6,7 @@ import Testing
 
 @testable import OutageAnalysis
 
-/// What the packets of recorded clusters tell, beside what their daemons logged.
+/// The analysis of captured clusters, compared with their daemons' logs.
 @Suite struct RecordedOutageTests {
     /// The report of a fixture's captures.
     static func report(_ name: String) throws -> (report: AnalysisReport, fixture: Fixture) {
@@ -28,7 +28,7 @@ import Testing
         return (analysis, fixture)
     }
 
-    /// Every ring of several nodes that a daemon took into use is found with its members, and no others are.
+    /// Every multi-node ring that a daemon installed is found with its members, and no other ring is.
     @Test(arguments: [
         "3.1.7-knet-form", "3.1.7-knet-partition", "3.1.7-knet-stop", "3.1.7-udp-form", "3.1.7-udp-kill", "3.1.7-udp-partition",
         "3.1.7-udp-pause", "3.1.7-udp-recovery", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udpu-pause", "3.1.7-udpu6-kill",

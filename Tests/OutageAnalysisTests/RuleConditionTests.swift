@@ -89,7 +89,7 @@ import Testing
         case .systemdWouldLogACrash:
             (.excerpt([member, "2 elm systemd[1]: Started Session 4."], ChainTests.loss), .excerpt([member], ChainTests.loss))
 
-        // MARK: Who heard whom, by the logs
+        // MARK: Connectivity from the logs
         case .linkWasDownBriefly: (spareLink(downFor: 1), spareLink(downFor: 30))
         case .droppedNodesAreApart:
             (split([1, 2, 3], [4], [5]), split([1, 2, 3], [4, 5]))

@@ -114,7 +114,7 @@ struct RuleSituation {
         }
     }
 
-    /// What a capture shows of the settings if no node is known to have recorded it.
+    /// The settings that a capture shows if it is not known which node recorded it.
     static func settingsOnASwitch(_ name: String) -> Self {
         Self {
             let analysis = try GeneratedOutageTests.analysis(name)
@@ -157,7 +157,7 @@ struct RuleSituation {
         }
     }
 
-    /// A switch sees that nodes 1 to 3 and the `others` ping each other in vain, in a cluster of five.
+    /// A capture on the switch shows unanswered pings between nodes 1 to 3 and the `others`, in a cluster of five.
     static func unansweredOnASwitch(_ others: UInt32...) -> Self {
         Self {
             let roster = Roster(LoggedOutageTests.analysis(of: 5, over: "knet", []))

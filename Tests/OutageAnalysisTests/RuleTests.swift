@@ -2,7 +2,7 @@ import Testing
 
 @testable import OutageAnalysis
 
-/// What holds for every rule. `RuleConditionTests` shows when each applies.
+/// Properties of every rule. `RuleConditionTests` shows when each applies.
 @Suite struct RuleTests {
     private static func observation(_ sign: Sign) -> OutageAnalysis.Observation { .init(sign, [.node(1)], from: Moment(time: 0), "") }
 

@@ -35,7 +35,7 @@ import Testing
                 "      5     0.201662           ●─ merge-detect ───┼──────────────────▶          1.9",
             ]
         )
-        // Every packet has its line, and the headings come again.
+        // Every packet has a line, and the headings are repeated.
         #expect(lines.count { $0.contains("●") } == 492)
         #expect(lines.count { $0.hasPrefix("  frame") } == 10)
     }

@@ -15,7 +15,7 @@ import WireFormat
     static let ahead = 3 * second
     static let delay: Int64 = 200_000
 
-    /// Writes what both hosts record of pings back and forth, of which the second host does not get every tenth.
+    /// Writes both hosts' captures of an exchange of pings, of which every tenth fails to reach the second host.
     static func record(in folder: String) throws -> [String] {
         let paths = ["\(folder)/a.pcap", "\(folder)/b.pcap"]
         let writers = try paths.map { try CaptureWriter(path: $0) }
@@ -30,7 +30,7 @@ import WireFormat
             try payload.withUnsafeBytes { bytes in
                 try writers[0].write(bytes, from: Endpoint(from, 5405), to: Endpoint(to, 5405), time: time.0)
                 if isForth, number % 20 == 10 {
-                    // Something else comes instead, so that both hosts go on with the same identification.
+                    // An unrelated packet takes its place, so that both hosts continue with the same identification.
                     let stranger = IPAddress(ipv4: 0x0A4D_0909)
                     return try writers[1].write(bytes, from: Endpoint(stranger, 9), to: Endpoint(hosts.1, 9), time: time.1)
                 }

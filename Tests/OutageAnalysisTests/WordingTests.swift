@@ -14,7 +14,7 @@ import Testing
         #expect(Wording.duration(nanoseconds) == text)
     }
 
-    /// Names from packets cannot give orders to a terminal.
+    /// Names from packets cannot inject terminal escape sequences.
     @Test func foreignText() {
         #expect(Wording.text(Array("a\u{1B}[2Jb".utf8)) == "a\\x1b[2Jb")
     }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import PacemakerPreflight
 
-/// What a CIB alone says about the applications, and what the table of releases says about the CIB.
+/// Checks of the applications from the CIB alone, and checks of the CIB against the table of releases.
 @Suite struct ApplicationCheckTests {
     private func findings(of name: String, size: Int) throws -> [Finding] {
         let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "Cases/\(name).xml")

@@ -82,7 +82,7 @@ extension [Finding] {
     /// The worst severity of the findings about `subject`.
     func worst(_ subject: String) -> Finding.Severity? { filter { $0.subject == subject }.map(\.severity).min() }
 
-    /// All that they say about `subject`.
+    /// The text of all findings about `subject`.
     func text(_ subject: String) -> String {
         filter { $0.subject == subject }.flatMap { [$0.sentence] + $0.details }.joined(separator: "\n")
     }

@@ -7,7 +7,7 @@ import TotemWire
 
 @testable import Preflight
 
-/// Old files without a nodelist get one from what the running ring says.
+/// Old files without a nodelist get one from the running ring's members.
 @Suite struct CompletionTests {
     /// What `corosync-cmapctl` of corosync 2.4.6 prints of three nodes in two networks, shortened.
     static let two = """
@@ -79,7 +79,8 @@ import TotemWire
         #expect(nodes.map { $0.value("quorum_votes")?.value } == [nil, "3", nil])
     }
 
-    /// The relay takes the copy together with the new file, and both have the token time of the running ring: 1000 ms for any number of nodes.
+    /// The relay accepts the copy together with the new file. Both have the running ring's token timeout: 1000 ms for
+    /// any number of nodes.
     @Test func relayTakesTheCopy() throws {
         let folder = try TemporaryFolder()
         let key = try folder.write("authkey", String(repeating: "k", count: 128))

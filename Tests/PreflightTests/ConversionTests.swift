@@ -9,7 +9,7 @@ import TotemWire
 @testable import Preflight
 
 @Suite struct ConversionTests {
-    /// What corosync 3 makes of the converted file.
+    /// The converted file as corosync 3 reads it.
     private func converted(_ text: String, to transport: CorosyncConversion.Transport = .knet) throws -> CorosyncConf {
         let conversion = try CorosyncConversion(text, file: "old.conf", to: transport)
         return try CorosyncConf(tolerating: conversion.text, file: "new.conf", generation: .corosync3)
@@ -124,7 +124,7 @@ import TotemWire
         #expect(try converted(text)["totem.ip_version"]?.value == "ipv4")
     }
 
-    /// What has no counterpart is named with its line, once.
+    /// Each setting without a counterpart is reported once, with its line.
     @Test func namesWhatHasNoCounterpart() throws {
         let text = """
             compatibility: whitetank
@@ -153,7 +153,7 @@ import TotemWire
         #expect(try converted(text)["system.qb_ipc_type"]?.value == "shm")
     }
 
-    /// Files come as people save them.
+    /// Files with the irregularities that editors leave.
     @Test func takesWhatCorosyncTakes() throws {
         let text = OldConfiguration.text(totem: "transport:udpu\n\n\ttoken :  3000  \n}\ntotem: {\n\ttoken: 4000")
         for variant in [text, text.replacing("\n", with: "\r\n"), text.replacing("# The", with: "\u{FEFF}# The")] {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Preflight
 
-/// corosync 3 itself, where it is installed, takes what was converted.
+/// If corosync 3 is installed, it must accept the converted files.
 @Suite struct CorosyncAcceptanceTests {
     static let corosync = "/usr/sbin/corosync"
 

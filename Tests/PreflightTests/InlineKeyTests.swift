@@ -23,7 +23,7 @@ import TotemWire
         }
     }
 
-    /// The relay, the bridge and the node would otherwise seal their packets with the default key file.
+    /// The relay, the bridge and the node would otherwise encrypt their packets with the default key file.
     @Test(arguments: [TotemGeneration.corosync2, .corosync3]) func readersRefuseAKeyThatIsInUse(_ generation: TotemGeneration) throws {
         let text = OldConfiguration.text(totem: "secauth: on\nkey: opensesame")
         let error = #expect(throws: ConfigurationError.self) { try CorosyncConf(text: text, file: "a.conf", generation: generation) }

@@ -55,7 +55,7 @@ import TotemWire
             #expect(plan.relay?.nodes.map(\.name) == cib.nodes.map(\.name) && plan.complaints == [])
             #expect(!plan.check().results.contains { $0.subject == "names" && $0.severity == .critical })
         }
-        // Without the CIB nobody can know which name is right.
+        // Without the CIB, the right name is unknown.
         #expect(try CorosyncConversion(old, file: "old.conf").report.contains("if the cluster runs Pacemaker 1.1, convert with --cib"))
         let new = try CorosyncConversion(old, file: "old.conf", cib: try Workspace.cib("node1-a", "node2-a")).text
         #expect(try workspace.plan(old, new: new, isRehearsal: true).complaints.map(\.severity) == [.warning, .warning])

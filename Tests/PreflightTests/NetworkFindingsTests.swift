@@ -7,14 +7,14 @@ import Testing
 import TotemSecurity
 import WireFormat
 
-/// What is said of what other hosts answered.
+/// The findings derived from other hosts' replies.
 struct NetworkFindingsTests {
     private static func node(_ id: UInt32) -> RelaySettings.Node {
         let address = IPAddress(ipv4: 0x0A00_0000 + id)
         return RelaySettings.Node(id: id, name: "node\(id)", addresses: [address], links: [address], votes: 1)
     }
 
-    /// Three nodes, asked from the first, with everything as it should be.
+    /// Three healthy nodes, probed from the first.
     private let sound: NetworkFindings = {
         let nodes = [1, 2, 3].map(node)
         var findings = NetworkFindings(own: nodes[0], others: Array(nodes.dropFirst()))
@@ -90,7 +90,7 @@ struct NetworkFindingsTests {
         let result = try #require(findings.results.first { $0.subject == "large packets" })
         #expect(result.severity == .critical)
         #expect(result.summary.hasPrefix("packets of 7952 bytes do not reach node3 (10.0.0.3)"))
-        // What not even small packets reach is no matter of their size.
+        // If even small packets get no reply, packet size is not the problem.
         findings.ports[Endpoint(findings.others[1].address, 5407)] = .nothing
         #expect(verdicts(findings)["large packets"] == .passed)
     }

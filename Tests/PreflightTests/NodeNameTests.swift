@@ -46,7 +46,7 @@ import TotemWire
         #expect(toDo.contains("node 3 has no name") && !toDo.contains("node 4"))
     }
 
-    /// What a ring without a nodelist listed as members.
+    /// The members that a ring without a nodelist reported.
     @Test func makesANodelistOfMembers() throws {
         let text = """
             totem {

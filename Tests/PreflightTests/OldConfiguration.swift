@@ -1,4 +1,4 @@
-/// Small files as corosync 2 takes them.
+/// Small files that corosync 2 accepts.
 enum OldConfiguration {
     /// `totem` holds the lines of section totem that differ; `nodes` those of each node.
     static func text(totem: String = "secauth: off\ntransport: udpu", nodes: [String] = nodes(2), quorum: String = "two_node: 1") -> String

@@ -11,7 +11,7 @@ import Testing
     static let nodes = OldConfiguration.nodes(3)
     static let dlm = "<primitive id=\"dlm\" class=\"ocf\" provider=\"pacemaker\" type=\"controld\"/>"
 
-    /// A plan of files that go together, with what `old` and `new` change in them.
+    /// A plan of matching files, with the changes that `old` and `new` make.
     private func plan(
         old: (String) -> String = { $0 },
         new: (String) -> String = { $0 },
@@ -63,7 +63,7 @@ import Testing
         #expect(!report.hasFailed && report.text.hasSuffix("\nNothing stops the upgrade.\n"))
     }
 
-    /// What is wrong in the new file, by the check that says so.
+    /// Faults in the new file, each with the check that reports it.
     static let faults: [(old: String, new: String, subject: String)] = [
         ("name: node2", "name: node2.example.com", "nodes"), ("nodeid: 3", "nodeid: 4", "nodes"), ("127.0.0.2", "127.0.0.9", "nodes"),
         ("nodeid: 3", "nodeid: 3\nquorum_votes: 2", "nodes"), ("token: 1000", "token: 1650", "token"),
@@ -102,7 +102,7 @@ import Testing
         return found
     }
 
-    /// Adds `lines` behind the first line of `section`.
+    /// Adds `lines` after the first line of `section`.
     private func adding(_ lines: String, to section: String = "totem") -> (String) -> String {
         { $0.replacing("\(section) {\n", with: "\(section) {\n\(lines)\n") }
     }

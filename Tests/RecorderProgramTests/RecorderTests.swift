@@ -77,7 +77,7 @@ import Testing
             incidents.advance(to: now)
             if wasOpen, incidents.nextDeadline == nil { closed = second }
             for _ in 0..<6000 where flight.isWriting { usleep(10_000) }
-            // At once, for the node may be fenced.
+            // Saved immediately, because the node may be fenced.
             #expect((flight.latestFile != nil) == changes.contains { $0 <= second })
         }
         incidents.finish()

@@ -6,7 +6,7 @@ import UpgradeModel
 
 @testable import Rehearsal
 
-/// The way from cman, with the files that `ringbridge run` takes.
+/// Rehearses an upgrade from cman, with the files of `ringbridge bridge`.
 @Suite struct BridgeRehearsalTests {
     private func rehearsal(votesOfFirst: Int = 1, nodes count: Int = 3, cman: String = "<cman/>") throws -> UpgradeRehearsal {
         let folder = try TemporaryFolder()
@@ -67,7 +67,7 @@ import UpgradeModel
         )
     }
 
-    /// Each of two nodes is alone on its side, and goes on when the bridge is gone.
+    /// Each of two nodes is alone on its side, and continues when the bridge fails.
     @Test func noStepOfTwoNodesIsSafe() throws {
         let pair = try rehearsal(nodes: 2, cman: "<cman two_node=\"1\" expected_votes=\"1\"/>")
         let report = pair.run(seeds: [1], command: "ringbridge rehearse") { _, _ in }

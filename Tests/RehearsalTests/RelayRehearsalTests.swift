@@ -5,7 +5,7 @@ import UpgradeModel
 
 @testable import Rehearsal
 
-/// What a rehearsal says of files as people have them.
+/// Rehearsals of realistic configuration files.
 @Suite struct RelayRehearsalTests {
     private static func critical(_ report: RehearsalReport) -> [RehearsalFinding] {
         report.findings.filter { $0.finding.severity == .critical }
@@ -15,7 +15,7 @@ import UpgradeModel
         let report = try RingFile().report()
         #expect(report.hasHeld, "\(report.text)")
         #expect(report.plan.steps.map(\.node) == [2, 1, 0])
-        // Every fault at every step, and on the way back.
+        // Every fault at every step, and during the rollback.
         for step in 0..<3 {
             for fault in NightFault.allCases {
                 #expect(report.outcomes.contains { $0.step == step && !$0.isOnTheWayBack && $0.fault == fault }, "\(step) \(fault)")
@@ -27,12 +27,12 @@ import UpgradeModel
 
     @Test func theSameSeedIsTheSameNight() throws {
         let pair = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1")
-        // Only the folder differs.
+        // Only the directory differs.
         let reports = try (0..<2).map { _ in try pair.report(seeds: [7]).outcomes }
         #expect(reports[0] == reports[1])
     }
 
-    /// One node has more votes than the others together: the step at which it moves takes quorum from them.
+    /// One node has more votes than all others together, so they lose quorum when it is upgraded.
     @Test func votesThatLoseQuorumAtAStep() throws {
         let file = RingFile(nodes: RingFile.nodes(4, votesOfFirst: 4))
         let report = try file.report(seeds: [])
@@ -42,7 +42,7 @@ import UpgradeModel
         #expect(report.plan.steps[3].quorum.contains { !$0.isQuorate })
     }
 
-    /// `two_node` that stayed when a third node came.
+    /// `two_node` was left in place when a third node was added.
     @Test func twoNodeInAClusterOfThree() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
         let finding = try #require(Self.critical(report).first)
@@ -63,7 +63,7 @@ import UpgradeModel
         #expect(report.findings.contains { $0.finding.severity == .warning && $0.finding.sentence.contains("pcmk_delay_base") })
     }
 
-    /// A timeout for a quiet laboratory.
+    /// A timeout that suits only a quiet network.
     @Test func aTokenTimeoutTooShortForTheNetwork() throws {
         let file = RingFile(totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0")
         let report = try file.report()
@@ -82,7 +82,7 @@ import UpgradeModel
         #expect(report.outcomes.isEmpty && report.result.hasPrefix("Do not begin"))
     }
 
-    /// `expected_votes` of a larger cluster that there once was.
+    /// `expected_votes` is left over from a larger cluster.
     @Test func expectedVotesOfNodesThatAreGone() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\nexpected_votes: 5").report(seeds: [])
         let finding = try #require(Self.critical(report).first)
@@ -97,7 +97,7 @@ import UpgradeModel
         #expect(report.hasHeld == holds && report.text.contains("NO QUORUM") != holds, "\(report.text)")
     }
 
-    /// Nobody is asked for their addresses.
+    /// Host names are not resolved.
     @Test func hostNamesNeedNoResolver() throws {
         let nodes = (1...3).map { "ring0_addr: rh7-\($0).invalid\nnodeid: \($0)\nname: rh7-\($0)" }
         let report = try RingFile(nodes: nodes).report(seeds: [])

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import Rehearsal
 
-/// A corosync.conf as people have them, and what `convert` makes of it.
+/// A realistic corosync.conf, and its conversion.
 struct RingFile {
     /// Lines of section totem besides `version`.
     var totem = "secauth: off\ncluster_name: shop\ntransport: udpu"
@@ -42,7 +42,7 @@ struct RingFile {
         return try UpgradeRehearsal(old: old, new: new, pacemaker: nil)
     }
 
-    /// What comes of the nights of `seeds`.
+    /// The report of the simulation runs for `seeds`.
     func report(seeds: [UInt64] = [1]) throws -> RehearsalReport {
         try rehearsal().run(seeds: seeds, command: "ringbridge rehearse") { _, _ in }
     }

@@ -77,7 +77,7 @@ import Testing
         #expect(mode == 0o750)
     }
 
-    /// The folder may be a mount point or a link, and Pacemaker may be started twice in a second.
+    /// The directory may be a mount point or a link, and Pacemaker may be started twice in a second.
     @Test func theFolderStaysWhereItIs() throws {
         let temporary = try TemporaryFolder()
         try FileManager.default.createDirectory(atPath: temporary.path + "/volume", withIntermediateDirectories: false)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import RelayProgram
 
-/// What a relay runs with when its files have been edited, or are gone.
+/// The settings that a relay uses after its files have been edited or removed.
 @Suite struct RelayReloadTests {
     private let folder: TemporaryFolder
 

@@ -18,7 +18,7 @@ final class Application {
     init(index: Int, ring: Int) { (self.index, self.ring) = (index, ring) }
 }
 
-/// Checks the gateway's promises by the vector clocks in the messages. It knows only what applications see.
+/// Checks the gateway's guarantees by the vector clocks in the messages. It uses only what applications see.
 final class Judge {
     static let mostApplications = 20
 

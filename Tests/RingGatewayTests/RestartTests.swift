@@ -30,7 +30,7 @@ import VirtualNetworking
         #expect(missed(seed: seed, isClean: true) == [0, 0, 0])
     }
 
-    /// The far half sends for the 2 s of its timeout, and cannot know what became of those 200 messages.
+    /// The remote half sends for the 2 s of its timeout, and cannot know whether those 200 messages arrived.
     @Test(arguments: UInt64(1)...8) func aCrashCostsOnlyWhatWasSent(seed: UInt64) {
         #expect(missed(seed: seed, isClean: false).allSatisfy { (1...220).contains($0) })
     }

@@ -127,7 +127,8 @@ final class RingHost: SimulatedHost {
                 guard let application else { break }
                 let process = CPGProcess(node: node, pid: UInt32(application.index + 1))
                 if change.members.contains(process), application.joined.insert(change.group).inserted { application.joinedAt = now }
-                // After a merge, openais applies a stale downlist even to its own node. The application is told, and is no member any more.
+                // After a merge, openais applies a stale downlist even to its own node. The application is notified,
+                // and is no longer a member.
                 if change.left.contains(where: { $0.process == process }) { application.isAlive = false }
                 if (change.joined + change.left).contains(where: { GatewayEngine.isGateway($0.process) }) {
                     application.lastAnnouncement = now
@@ -146,7 +147,7 @@ final class SimulatedLink {
     let ends: [RingHost]
     var delay = Interval.zero
     var bytesPerStep = 1 << 20
-    /// Nothing passes, and neither end is told.
+    /// All data is dropped, and neither end is notified.
     var isCut = false
 
     /// Towards each end.
@@ -248,7 +249,7 @@ final class SimulatedSites {
     /// The number of gateways that carry the groups, by ring.
     var carrying: [Int] { (0...1).map { ring in hosts.count { $0.ring == ring && $0.gateway?.isCarrying == true } } }
 
-    /// What went wrong.
+    /// Runs the simulation, and returns the violations.
     func run() -> [String] {
         for host in hosts where host.node <= 4 { host.start() }
         pass(.seconds(6))

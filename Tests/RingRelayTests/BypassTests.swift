@@ -143,7 +143,8 @@ import VirtualNetworking
         #expect(relays.phases == [.committed, .committed, .committed])
     }
 
-    /// Whatever else fails and restarts, nobody commits while one direct path stays blocked, and all do once everything is repaired.
+    /// Whatever else fails and restarts, no relay commits while one direct path is blocked, and all commit once
+    /// everything is repaired.
     @Test(arguments: 0..<30 as Range<UInt64>) func noHistoryCommitsWithoutProof(_ seed: UInt64) {
         var (relays, random) = (Relays(), RandomSource(seed: seed))
         let lasting = Self.routes[6 + random.below(12)]

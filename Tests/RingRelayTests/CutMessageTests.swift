@@ -3,7 +3,8 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// totempg cuts messages wherever a packet is full, those of group `sync` too, which have another length in the other form.
+/// totempg fragments messages wherever a packet is full, including those of group `sync`, whose length differs between
+/// the dialects.
 @Suite struct CutMessageTests {
     private static let nodes = (1...4).map { RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A53_0000 + UInt32($0))) }
     private static let ring = RingID(representative: 1, sequence: 77)
@@ -51,7 +52,7 @@ import WireFormat
         return messages.dropLast()
     }
 
-    /// Cuts each message everywhere, has both packets go over, and every one of them come back from a node that sends it again.
+    /// Splits each message at every offset, translates both packets, and translates each back as a retransmission.
     @Test func everyCutGoesOverAndComesBack() throws {
         for message in try Self.messages() {
             for cut in 1..<message.count {
@@ -85,7 +86,7 @@ import WireFormat
         #expect(try Self.messages(in: old, Corosync2.self).map(\.count) == [message.count + 16])
     }
 
-    /// A relay that begins in the middle does not hold up what everybody else has had.
+    /// A relay that starts in mid-stream does not wait for packets that all other nodes have already received.
     @Test func whatCameBeforeTheRelayIsNotWaitedFor() throws {
         var both = BothWays(nodes: Self.nodes)
         let rest = try Self.packet(40, [[1, 2, 3]], continuation: 9)

@@ -9,7 +9,7 @@ import WireFormat
 @Suite struct ElectionTests {
     private var election = Election(beside: 2, of: (1...3).map { RelayNode(id: $0, address: IPAddress(ipv4: 0x0A00_0020 - $0)) })
 
-    /// Whether the JOIN of node 3 for a ring without node 1 is kept from completing the consensus of node 2.
+    /// Whether node 3's JOIN for a ring without node 1 is withheld, so that it cannot complete node 2's consensus.
     private mutating func restrains(atMillisecond time: Int64) -> Bool {
         var join = MemberJoin<Corosync3>()
         join.header.setSender(3)

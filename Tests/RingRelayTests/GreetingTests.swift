@@ -6,7 +6,7 @@ import WireFormat
 
 @testable import RingRelay
 
-/// What relays believe of each other, and what somebody without the key cannot make them believe.
+/// When relays trust each other's greetings, and that a sender without the key cannot deceive them.
 @Suite struct GreetingTests {
     @Test(arguments: [0, 1, 60] as [Int64]) func replayedGreetingsDoNotReviveANodeThatWasRolledBack(_ seconds: Int64) throws {
         var relays = Relays()
@@ -16,7 +16,7 @@ import WireFormat
         relays.engines[2] = nil
         try relays.hearOld(3, from: 2)
         relays.run(for: .seconds(seconds))
-        // Also cut down to the greetings of 3a82cd2.
+        // Also truncated to the greetings of 3a82cd2.
         relays.replay(recording + recording.map { Relays.Datagram(route: $0.route, bytes: Array($0.bytes.prefix(17))) })
         #expect(relays.engines[3]?.standings[2] == .old)
     }

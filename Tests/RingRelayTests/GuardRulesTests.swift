@@ -39,7 +39,7 @@ import Testing
         #expect(host.actions.prefix(2).map(\.action) == [.killRelay(7), .startStandIn])
         #expect(host.actions[1].at - last < token / 2)
         let failure = try #require(host.failure) - last
-        // The daemon would be a ring of its own after two token timeouts at the earliest.
+        // The daemon would form a singleton ring after two token timeouts at the earliest.
         #expect(failure > token && failure < token * 3 / 2)
     }
 

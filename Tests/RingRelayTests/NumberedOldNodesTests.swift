@@ -4,11 +4,11 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Old nodes that run corosync 3 over udpu: their packets pass as they are.
+/// Old nodes that run corosync 3 over udpu, whose packets pass unchanged.
 @Suite struct NumberedOldNodesTests {
     private static let nodes = (1...3).map { RelayNode(id: UInt32($0), address: IPAddress("10.0.0.\($0)")!) }
     private static let relayPort: UInt16 = 5408
-    /// Later than every relay has waited for the others.
+    /// After every relay's initial wait for its peers.
     private static let now = Instant.zero + .seconds(1)
 
     private static func relay(of node: UInt32) -> RelayEngine {
@@ -22,7 +22,7 @@ import WireFormat
         return try join.bytes()
     }
 
-    /// What went to `destination`.
+    /// The datagrams sent to `destination`.
     private static func sent(_ effects: RelayEffects, to destination: RelayDestination) -> [[UInt8]] {
         effects.effects.compactMap { effect in
             guard case .transmit(let range, destination) = effect else { return nil }
@@ -33,21 +33,21 @@ import WireFormat
     @Test func packetsPassAsTheyAre() throws {
         var (relay, effects) = (Self.relay(of: 3), RelayEffects())
         let (fromOld, fromDaemon) = (try Self.join(of: 1, as: Corosync3.self), try Self.join(of: 3, as: Corosync3.self))
-        // What the memory held where knet has the receiver: over knet node 3 would drop what is for node 2.
+        // Uninitialised memory in `target_nodeid`: over knet, node 3 would drop a packet that is addressed to node 2.
         var addressed = fromOld
         addressed[9] = 2
         addressed.withUnsafeBytes { relay.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects) }
         #expect(Self.sent(effects, to: .daemon(inNameOf: 1)) == [fromOld])
         #expect(relay.standings == [1: .old, 2: .silent])
         effects.removeAll()
-        // Node 2 has said nothing, and is addressed in the same form.
+        // Node 2 has sent nothing, and is addressed in the same format.
         for node: UInt32 in 1...2 {
             fromDaemon.withUnsafeBytes { relay.receiveFromDaemon($0, to: node, at: Self.now, into: &effects) }
             #expect(Self.sent(effects, to: .old(node)) == [fromDaemon])
         }
     }
 
-    /// A relay that has just begun must hand on a token before any old node has spoken.
+    /// A relay that has just started must forward a token before any old node has sent a packet.
     @Test func relaysTellEachOtherTheForm() throws {
         var (first, second) = (Self.relay(of: 2), Self.relay(of: 3))
         var effects = RelayEffects()
@@ -57,7 +57,7 @@ import WireFormat
         first.start(at: Self.now, into: &effects)
         let greeting = try #require(Self.sent(effects, to: .relay(3, .relayPort)).first)
         effects.removeAll()
-        // As 3a82cd2 sends it, which needs no answer to be believed.
+        // A greeting of 3a82cd2, which is trusted without an echo.
         greeting.prefix(17).withUnsafeBytes { second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects) }
         effects.removeAll()
         packet.withUnsafeBytes { second.receiveFromDaemon($0, to: 1, at: Self.now, into: &effects) }

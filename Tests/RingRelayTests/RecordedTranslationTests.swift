@@ -5,7 +5,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Every recorded packet of corosync 2 and 3 in the other form.
+/// Translates every captured packet of corosync 2 and 3 to the other dialect.
 @Suite struct RecordedTranslationTests {
     /// Those with two rings have two addresses for a node.
     private static let old = TotemRecording.all.filter { $0.generation == .corosync2 && !$0.name.contains("-rrp") }
@@ -40,7 +40,7 @@ import WireFormat
                 try TotemPacket<Corosync3>(reading: packet)
             )
             var expected = Array(packet)
-            // Nobody reads the target, and udpu leaves there what the buffer held.
+            // Receivers ignore the target, and udpu leaves it uninitialised.
             for index in 9..<13 { expected[index] = 0 }
             #expect(try downgraded.withUnsafeBytes { try both.upgrade($0) } == expected, "packet \(count)")
             count += 1
@@ -90,7 +90,7 @@ import WireFormat
                 let message = try TotemPacket<Corosync2>(reading: packet).message
                 if case .join(let join) = message { join.processors.forEach(note) }
                 if case .mcast(let mcast) = message { note(mcast.systemFrom) }
-                // An idle ring says no more than who its representative is.
+                // An idle ring reveals only its representative.
                 if let ring = message.ring { note(Corosync2.Address(ring.representative)) }
             default:
                 let message = try TotemPacket<Corosync3>(reading: packet).message

@@ -4,7 +4,7 @@ import WireFormat
 
 @testable import RingRelay
 
-/// Relays of a cluster of three, without daemons: what they tell each other and conclude from it.
+/// The relays of a three-node cluster, without daemons: their greetings, and the state that they derive from them.
 @Suite struct RelayEngineTests {
     private static let nodes = Relays.nodes
 

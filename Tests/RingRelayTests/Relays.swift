@@ -83,7 +83,7 @@ struct Relays {
         }
     }
 
-    /// Somebody sends recorded datagrams again.
+    /// Replays captured datagrams.
     mutating func replay(_ datagrams: [Datagram]) {
         queue += datagrams
         while !queue.isEmpty { deliver(queue.removeFirst()) }
@@ -103,7 +103,7 @@ struct Relays {
         }
     }
 
-    /// Has `node` hear a hold cancel of corosync 2 from the address of `other`, which names `sender`.
+    /// Delivers to `node` a corosync 2 hold cancel from the address of `other`, with `sender` in its header.
     mutating func hearOld(_ node: UInt32, from other: UInt32, naming sender: UInt32? = nil, port: UInt16 = 5405) throws {
         var message = HoldCancel<Corosync2>()
         message.header.type = TotemMessageKind.holdCancel.rawValue
@@ -127,7 +127,7 @@ struct Relays {
         return destination
     }
 
-    /// What the relay of `node` last said of its routing rules.
+    /// Whether the relay of `node` last requested its routing rules.
     func intercepts(_ node: UInt32) -> Bool? {
         events[node]?.compactMap { if case .intercepts(let intercepts) = $0 { intercepts } else { nil } }.last
     }
@@ -136,6 +136,6 @@ struct Relays {
 
     var phases: [RelayCompletion.Phase] { engines.keys.sorted().compactMap { engines[$0]?.completion.phase } }
 
-    /// How often `node` was greeted at the relays' port.
+    /// The number of greetings that `node` received on the relays' port.
     func greetings(of node: UInt32) -> Int { sent.count { $0.route.to == node && $0.route.path == .relayPort } }
 }

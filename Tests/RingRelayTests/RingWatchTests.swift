@@ -4,7 +4,7 @@ import TotemWire
 
 @testable import RingRelay
 
-/// What tokens say of a ring, and for how long.
+/// The ring state that tokens reveal, and how long it remains valid.
 @Suite struct RingWatchTests {
     private static let timeout = Interval.seconds(1)
     private var watch = RingWatch()

@@ -10,7 +10,7 @@ import Testing
         rotation.arrive(at: at(0))
         rotation.leave()
         rotation.arrive(at: at(4))
-        // It was sent again, because its sender had not heard that it was taken.
+        // A retransmission, because the sender had no sign that the token had arrived.
         rotation.arrive(at: at(5))
         rotation.leave()
         rotation.arrive(at: at(10))

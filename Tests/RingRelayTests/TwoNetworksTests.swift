@@ -13,7 +13,7 @@ import WireFormat
     private var relay = RelayEngine(RelayConfiguration(node: 3, nodes: nodes, relayPort: 5408))
     private var effects = RelayEffects()
 
-    /// What the relay wants sent when `datagram` comes from old node 1 over network `network`, or from the daemon for node 1.
+    /// The relay's output for `datagram`, from old node 1 over `network`, or from the local daemon for node 1.
     private mutating func pass(_ datagram: [UInt8], over network: Int?) -> [(to: RelayDestination, bytes: [UInt8])] {
         effects.removeAll()
         datagram.withUnsafeBytes {
@@ -40,7 +40,7 @@ import WireFormat
         let token = try Self.token(Self.ring, as: Corosync2.self)
         #expect(pass(token, over: 1).map(\.to) == [.daemon(inNameOf: 1)])
         #expect(pass(token, over: 0).isEmpty)
-        // It is sent again, because it was lost.
+        // A retransmission after a loss.
         #expect(pass(token, over: 0).map(\.to) == [.daemon(inNameOf: 1)])
         #expect(pass(token, over: 1).isEmpty)
     }
@@ -56,7 +56,8 @@ import WireFormat
         #expect(passed == [true, true])
     }
 
-    /// A merge detect is the same for as long as a ring lasts; one network may have brought a hundred before the other is the only one.
+    /// A ring's merge detects are all identical, and one network may have carried a hundred before the other is the
+    /// only one left.
     @Test func whatIsSentAnewPassesOverTheNetworkThatIsLeft() {
         var (doubles, now) = (DoubledPackets(), Self.now)
         let packet = [UInt8](repeating: 7, count: 100)
@@ -71,12 +72,12 @@ import WireFormat
 
     @Test mutating func testsOfANetworkGoTheWayOfTheToken() throws {
         let test = try RingTest(.active, ringNumber: 1, activator: 2).bytes()
-        // Nobody has had a token of this node yet.
+        // This node has not yet forwarded a token to any successor.
         #expect(pass(test, over: 1).isEmpty)
         _ = pass(try Self.token(RingID(representative: 1, sequence: 8), as: Corosync3.self), over: nil)
         let passed = pass(test, over: 1)
         #expect(passed.map(\.to) == [.successor(1, isOld: true, over: 1)] && passed.first?.bytes == test)
-        // One that this node began before it was upgraded would go round for ever.
+        // A test that this node started before its upgrade would circulate forever.
         #expect(pass(try RingTest(.active, ringNumber: 1, activator: 3).bytes(), over: 1).isEmpty)
     }
 

@@ -5,7 +5,7 @@ import EngineKit
 import Sides
 import Testing
 
-/// What administrators do on one side reaches the other.
+/// Administrative commands on one side take effect on the other.
 @Suite struct AdministrationTests {
     private func agreed() -> Lab {
         let lab = MembershipTests.upgrading()
@@ -24,7 +24,7 @@ import Testing
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 4]) || $0.totemMembers(4) == [1, 4] }, "\(lab.description)")
     }
 
-    /// Members that have lost sight of a proxy clean up; that is no reason to kill the node behind it.
+    /// Members that have lost contact with a proxy expel it, which must not kill the node that it represents.
     @Test func aProxyThatWasGivenUpComesBack() {
         let lab = agreed()
         lab.setLoss(1)
@@ -51,7 +51,7 @@ import Testing
         #expect(lab.bridge?.status(at: lab.now).counters.refused == PerSide(both: [:]))
     }
 
-    /// Members refuse a joiner with another version than theirs, and the bridge's cluster.conf is older.
+    /// Members refuse a joining node with a different version, and the bridge's cluster.conf is older.
     @Test func aRaisedConfigurationVersionLocksNoProxyOut() {
         let lab = agreed()
         lab.setConfigurationVersion(9, onLegacy: 1)
@@ -64,7 +64,7 @@ import Testing
 
     @Test func theNativeNodeWins() {
         let lab = agreed()
-        // Node 3 runs on the ring, and somebody starts it on the legacy side too.
+        // Node 3 runs on the ring, and is started on the legacy side too.
         lab.startLegacy(3)
         lab.loseAddress(of: 3, on: .legacy)
         #expect(!lab.held.legacy.contains(3))

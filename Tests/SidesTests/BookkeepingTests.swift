@@ -15,7 +15,7 @@ import WireFormat
         #expect(map.entry(for: 2) == nil)
         #expect(map.port(for: "clvmd") == 11)
         #expect(map.port(for: "cman.12") == 12)
-        // One name per port: nothing else may stand for it.
+        // Each port has exactly one group name.
         for group in ["cman.11", "cman.2", "cman.012", "cman.256", "cman.", "cman.+5", "sm", ""] { #expect(map.port(for: group) == nil) }
         #expect(map.ports == Set(3...255))
     }
@@ -47,7 +47,7 @@ import WireFormat
         #expect(received.receive(message(7, held: 2), by: 4, at: .zero) == .copy)
         #expect(received.release(receipt).map(\.proxy) == [3, 4])
         #expect(received.release(receipt).isEmpty)
-        // Whoever gets it only now need not wait.
+        // A proxy that receives it only now need not wait.
         #expect(received.receive(message(7, held: 1), by: 5, at: .zero) == .released)
     }
 
@@ -56,12 +56,12 @@ import WireFormat
         #expect(received.receive(message(65535, held: 1), by: 3, at: .zero) == .new(Receipt(1)))
         #expect(received.receive(message(1, held: 2), by: 3, at: .zero) == .new(Receipt(2)))
         #expect(received.receive(message(65535, held: 3), by: 4, at: .zero) == .stale)
-        // The sender has given up on the first one: nobody acknowledges it any more.
+        // The sender has given up on the first message, so it is no longer acknowledged.
         #expect(received.release(Receipt(1)).isEmpty)
         #expect(received.release(Receipt(2)).map(\.proxy) == [3])
     }
 
-    /// A sender numbers its HELLOs too: two days later the numbers are anywhere, and nothing that it sends is old.
+    /// HELLOs consume sequence numbers too, so after two days any number is possible, and none marks a message as old.
     @Test(arguments: [6, 999, 33_769, 40_000] as [UInt16]) func afterAPauseEveryNumberIsNew(sequence: UInt16) {
         var received = ReceivedMessages(restoring: [:])
         let pause = Instant.zero + .seconds(45 * 3600)
@@ -89,9 +89,9 @@ import WireFormat
         received.forget(1, keepRestored: true)
         #expect(received.receive(message(500, held: 1), by: 3, at: .zero) == .released)
         #expect(received.restored == [1: 500])
-        // The sender may have started anew since: a lower number is not old.
+        // The sender may have restarted since, so a lower number is not old.
         #expect(received.receive(message(3, held: 2), by: 3, at: .zero) == .new(Receipt(1)))
-        // From then on the earlier process has nothing to say: a number that comes round again is a new message.
+        // From then on, the restored numbers no longer apply: a number that wraps around is a new message.
         #expect(received.restored.isEmpty)
     }
 
@@ -170,7 +170,7 @@ import WireFormat
         let isNewAgain = observer.receive(hello, from: 1, at: .zero)
         #expect(isNew && !isNewAgain)
         #expect(Array(observer.members) == [1])
-        // Dead after 21 s, looked at every 5 s.
+        // Dead after 21 s, checked every 5 s.
         #expect(observer.nextDeadline == Instant(nanoseconds: 26_000_000_000))
         let isChanged = observer.advance(to: Instant(nanoseconds: 26_000_000_000))
         #expect(isChanged)

@@ -6,15 +6,16 @@ import Sides
 import Testing
 import WireFormat
 
-/// The bridge's host loses its legacy network for a while. Its proxies must not take that for the death of everybody else.
+/// The bridge's host temporarily loses its legacy network. Its proxies must not conclude that all other members have
+/// died.
 @Suite struct CutOffTests {
-    /// Longer and shorter than members are silent before they count as dead, at every phase of their HELLOs.
+    /// Outages longer and shorter than the dead-node timeout, at every phase of the HELLOs.
     @Test(arguments: KilledBridgeTests.profiles, 0..<Sweep.parts)
     func nativesSurviveACut(profile: CmanConfiguration.Profile, part: Int) {
         for tenths in Sweep.values(20..<320, part) {
             let lab = KilledBridgeTests.joined(profile)
             lab.run(for: .milliseconds(Int64(tenths * 370 % 5000)))
-            // Some have something to say, others only HELLOs.
+            // In some runs the proxies have messages to send, and in others only HELLOs.
             if tenths % 2 == 0 { for id in [4, 5] as [UInt32] { lab.sendFromTotem(id, numbers: 1...20) } }
             lab.cutLegacy(true)
             lab.run(for: .milliseconds(Int64(tenths * 100)))
@@ -27,7 +28,7 @@ import WireFormat
         }
     }
 
-    /// Ring nodes vanish together: natives must soon be able to talk to each other again.
+    /// The ring nodes vanish together, and the native members must soon be able to exchange messages again.
     @Test(arguments: KilledBridgeTests.profiles, [true, false])
     func nativesTalkOnWhenTheRingIsGone(profile: CmanConfiguration.Profile, isOrderly: Bool) {
         let lab = KilledBridgeTests.joined(profile)
@@ -46,8 +47,9 @@ import WireFormat
             return received == 5000
         }
         #expect(lab.received(by: 2, from: 1).map(\.number) == Array(1...5000), "\(lab.description)")
-        // The ring takes its own time to notice a death, and a daemon looks at its timers when something wakes it
-        // (docs/protocol/cman-membership.md#b2). A busy kernel always has a broadcast in flight when any member's LEAVE arrives, and waits 4 s for it.
+        // The ring needs time to detect a death, and a daemon checks its timers only when an event wakes it
+        // (docs/protocol/cman-membership.md#b2). A busy kernel always has a broadcast in flight when any member's LEAVE
+        // arrives, and waits 4 s for it.
         #expect(longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)), "\(longest) without a message")
     }
 

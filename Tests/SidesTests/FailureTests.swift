@@ -3,7 +3,7 @@ import EngineKit
 import Sides
 import Testing
 
-/// Members that die, leave, move and come back; a bridge that is started again.
+/// Members that die, leave, are upgraded and rejoin, and a bridge that restarts.
 @Suite struct FailureTests {
     private func agreed(nodes: [UInt32] = [1, 2, 3, 4], seed: UInt64 = 1) -> Lab {
         let lab = MembershipTests.upgrading(seed: seed, nodes: nodes)
@@ -25,7 +25,7 @@ import Testing
         lab.run(for: .seconds(10))
         MessageTests.expectComplete(lab, from: [2], at: [1], numbers: 1...100)
         MessageTests.expectComplete(lab, from: [1], at: [2, 3, 4], numbers: 1...100)
-        // And back.
+        // Rollback.
         lab.leaveTotem(2)
         #expect(lab.run(atMost: .seconds(20)) { $0.agree(on: [1, 3, 4]) }, "\(lab.description)")
         #expect(lab.run(atMost: .seconds(2)) { !$0.held.legacy.contains(2) }, "the address is free before the host needs it")
@@ -45,7 +45,7 @@ import Testing
         #expect(lab.agree(on: [1, 2, 3, 4]), "\(lab.description)")
         // Nothing legacy is left: neither proxies nor addresses.
         #expect(lab.held == PerSide(both: []))
-        // The first one goes back: it forms the legacy side anew.
+        // The first node is rolled back, and re-forms the legacy side.
         lab.leaveTotem(4)
         lab.run(for: .seconds(20))
         lab.startLegacy(4)
@@ -53,7 +53,7 @@ import Testing
         #expect(lab.addressClashes.isEmpty)
     }
 
-    /// Promise 1: a Totem node dies under legacy broadcasts, and costs nobody else the membership.
+    /// Guarantee 1: a Totem node dies during legacy broadcasts, and no other node loses its membership.
     @Test(arguments: [1, 2, 3, 4] as [UInt64]) func aTotemNodeCrashesUnderLegacyBroadcasts(seed: UInt64) {
         let lab = agreed(seed: seed)
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...800) }
@@ -67,11 +67,12 @@ import Testing
         }
         MessageTests.expectComplete(lab, from: [1, 2], at: [3], numbers: 1...800)
         MessageTests.expectComplete(lab, from: [1, 2], at: [1, 2], numbers: 1...800)
-        // The ring needed longer than a legacy sender waits: somebody was acknowledged early.
+        // The ring took longer than a legacy sender waits, so some message was acknowledged early.
         #expect((lab.bridge?.status(at: lab.now).counters.acknowledgedEarly.legacy ?? 0) > 0)
     }
 
-    /// A ring reformation and a legacy transition while everybody talks: nothing is lost, repeated or out of order.
+    /// The ring re-forms and the legacy side has a transition while all nodes send. No message is lost, duplicated or
+    /// reordered.
     @Test(arguments: [true, false]) func aNodeGoesWhileEverybodyTalks(isOrderly: Bool) {
         let lab = agreed(nodes: [1, 2, 3, 4, 5])
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...1000) }
@@ -94,7 +95,7 @@ import Testing
         lab.run(for: .seconds(30))
         MessageTests.expectComplete(lab, from: [3, 4], at: [1], numbers: 1...500)
         #expect(lab.legacy[1]?.lost == [2])
-        // It comes back as what it was.
+        // The node rejoins on the same side.
         lab.startLegacy(2)
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
     }
@@ -121,7 +122,7 @@ import Testing
         MessageTests.expectComplete(lab, from: totem, at: legacy, numbers: 1...200)
     }
 
-    /// A ring exists first; legacy nodes come.
+    /// The ring exists first, and legacy nodes join later.
     @Test func theMirrorImage() {
         let lab = Lab(nodes: [1, 2, 3, 4])
         lab.startBridge()
@@ -161,7 +162,7 @@ import Testing
         }
     }
 
-    /// Both sides have given up the proxies, or not yet, when the process goes on.
+    /// When the process resumes, both sides may or may not have dropped the proxies.
     @Test(arguments: [2, 6, 12, 40] as [Int64]) func theBridgeIsHeldUp(seconds: Int64) {
         let lab = agreed()
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...200) }

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// What the bridge did to real kernels in captures/kernel, and must not do again.
+/// Regression tests for the harm that the bridge did to real kernels in captures/kernel.
 @Suite struct KernelTests {
     private static let natives: [UInt32] = [1, 2, 3]
 
@@ -52,7 +52,8 @@ import WireFormat
         #expect(!lab.hasAccused(Self.natives))
     }
 
-    /// A kernel says LEAVE to the newest member, which is a proxy. The proxy reads it when the node has long been back.
+    /// A kernel sends LEAVE to the newest member, which is a proxy. The proxy reads it long after the node has
+    /// rejoined.
     @Test func aLeaveThatWaitedInASocketIsNotPassedOn() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.pauseBridge {
@@ -100,7 +101,7 @@ import WireFormat
         #expect(!lab.hasAccused(Self.natives))
     }
 
-    /// Members do not watch for silence during a transition, so somebody else has to master it.
+    /// Members do not check heartbeats during a transition, so another node must become its master.
     @Test(arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(profile: CmanConfiguration.Profile) {
         let lab = KilledBridgeTests.joined(profile)
         lab.leaveLegacy(2)
@@ -146,7 +147,7 @@ import WireFormat
         expectRecovery(lab)
     }
 
-    /// Silence proves nothing, also before any node has answered.
+    /// Silence proves nothing, even before any node has answered.
     @Test func proxiesDoNotAskToJoinUntilAPingIsAnswered() {
         let lab = KilledBridgeTests.divided(.kernel)
         lab.cutLegacy(true, Self.natives, toBridge: false)
@@ -217,7 +218,7 @@ import WireFormat
         expectRecovery(lab)
     }
 
-    /// That member may have given the proxies up, and voted against a view that has them.
+    /// That member may have dropped the proxies, and voted against a view that includes them.
     @Test func proxiesDoNotVoteUnlessTheyHaveHeardEveryMemberAgree() throws {
         let lab = KilledBridgeTests.joined(.kernel)
         let start = lab.now
@@ -259,7 +260,7 @@ import WireFormat
         expectRecovery(lab)
     }
 
-    /// Capture 18: a kernel without quorum sends no KILL, and a proxy took itself for a member for 94 s.
+    /// Capture 18: an inquorate kernel sends no KILL, and a proxy considered itself a member for 94 s.
     @Test func aDroppedProxyFindsOutWithinADeadNodeTimeout() {
         let lab = Lab(nodes: [1, 2, 3, 4, 5])
         lab.startLegacy(4)

@@ -29,13 +29,14 @@ import Testing
         return lab
     }
 
-    /// Datagrams up to the CONFACK of the first proxy, in `whileProxiesJoin`. If nobody acknowledges ENDTRANS for it within 4 s, a master with
-    /// the kernel's rules stops in the middle of the transition, whatever is said to it (docs/protocol/cman-membership.md#b6).
+    /// The datagrams up to the first proxy's CONFACK, in `whileProxiesJoin`. If its ENDTRANS is not acknowledged within
+    /// 4 s, a master with the kernel's rules hangs in mid-transition, whatever it receives later
+    /// (docs/protocol/cman-membership.md#b6).
     private static let confirmed = 2
 
-    /// Until a service manager has started the bridge again.
+    /// The time that a service manager needs to restart the bridge.
     private static let atOnce = Interval.milliseconds(200)
-    /// Until somebody has, and no answer comes in time.
+    /// A manual restart, which is too late to answer in time.
     private static let late = Interval.seconds(5)
 
     /// Waits until the bridge is dead, starts another after `pause`, and expects all `nodes` together again. False when it did not die.
@@ -69,7 +70,7 @@ import Testing
         }
     }
 
-    /// Members remember the proxies then, and a master would wait for one too many for ever.
+    /// Members then remember the proxies, and a master would wait forever for one reply too many.
     @Test(arguments: profiles, 0..<Sweep.parts)
     func whileProxiesComeBack(profile: CmanConfiguration.Profile, part: Int) {
         for datagrams in Array(part * 15..<part * 15 + 15) + Sweep.values(30..<200, part) {
@@ -84,7 +85,8 @@ import Testing
         }
     }
 
-    /// The one moment in which the originals need help when the bridge comes back late, and that the documented help is enough.
+    /// The only moment at which a late bridge restart leaves the originals in need of repair. The documented repair
+    /// must suffice.
     @Test func aMasterThatHangsIsRestarted() throws {
         let lab = Self.divided(.kernel)
         lab.startBridge()
@@ -125,7 +127,7 @@ import Testing
 
 /// Which of many similar cases run: every ninth, or all with `SIMULATION_SEEDS`.
 enum Sweep {
-    /// Cases run in as many tests side by side.
+    /// The cases are split among this many concurrent tests.
     static let parts = 2
 
     /// Those of `range` that belong to `part`.

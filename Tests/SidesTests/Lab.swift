@@ -22,16 +22,16 @@ final class Lab {
     /// The program on a native member.
     struct Program {
         var inbox: [Received] = []
-        /// What it still wants to send: the engine's queue is fed as it empties.
+        /// The messages still to be sent, which are fed to the engine as its queue drains.
         var outbox: [(target: UInt32, number: UInt32)] = []
         var underWay = 0
-        /// Everyone its member ever lost from its membership.
+        /// Every node that its member ever removed from its membership.
         var lost: [UInt32] = []
         /// Barriers that it has passed.
         var barriers: [String] = []
         /// Reasons that leaving members gave.
         var reasons: [UInt16] = []
-        /// The highest version of the configuration that its member heard of.
+        /// The highest configuration version that its member has seen.
         var newestConfiguration: UInt32 = 0
         var ended = false
     }
@@ -50,7 +50,7 @@ final class Lab {
     /// Addresses that the bridge wants, by the step in which it gets them.
     private var wanted: [(node: UInt32, side: SideID)] = []
 
-    /// How many messages a legacy program has under way at most.
+    /// The maximum number of messages that a legacy application has in flight.
     var window = 4
     /// Programs of the nodes that live on the legacy side.
     private(set) var legacy: [UInt32: Program] = [:]
@@ -135,7 +135,7 @@ final class Lab {
             if case .hello = packet.body { return }
             proxyMessages.append((now, packet))
         }
-        // Nobody has to be asked for an address here.
+        // Addresses are granted immediately here.
         bridgeHost.answer = { [unowned self] node, side, _ in
             wanted.append((node, side))
             network.schedule(step: wanted.count - 1, at: now)
@@ -169,7 +169,7 @@ final class Lab {
     /// The process dies when it has sent `datagrams` more on `side`.
     func killBridge(afterSending datagrams: Int, on side: SideID) { bridgeHost.life = (side, datagrams) }
 
-    /// The process is held up: datagrams for it overflow their sockets, timers do not run.
+    /// Stalls the process: its sockets overflow, and its timers do not run.
     func stallBridge(for interval: Interval) {
         network.takeDown(bridgeHost.number)
         run(for: interval)
@@ -177,7 +177,7 @@ final class Lab {
         network.rearm(bridgeHost.number)
     }
 
-    /// Between the bridge's host and the native legacy members nothing passes any more, or everything again.
+    /// Cuts or restores the links between the bridge's host and the native legacy members.
     func cutLegacy(_ isCut: Bool) {
         for member in legacyCluster.hosts {
             network.setBlocked(isCut, from: member.number, to: bridgeHost.number)
@@ -231,7 +231,7 @@ final class Lab {
         }
     }
 
-    /// Nothing passes between a member of the ring and anybody else for `interval`.
+    /// Isolates a ring member for `interval`.
     func isolateTotem(_ id: UInt32, for interval: Interval) {
         network.isolate([totemCluster.hosts[host(id)].number])
         run(for: interval)
@@ -239,7 +239,7 @@ final class Lab {
         setLoss(0)
     }
 
-    /// The bridge hears `datagram` of `source` on the legacy group.
+    /// Delivers `datagram` from `source` to the bridge, on the legacy group address.
     func tellBridge(_ datagram: [UInt8], from source: Endpoint) {
         bridgeHost.command { bridge, now, effects in
             datagram.withUnsafeBytes { bridge.receive($0, from: source, arrival: .group(side: .legacy), at: now, into: &effects) }
@@ -250,7 +250,7 @@ final class Lab {
         bridgeHost.command { bridge, now, effects in bridge.stop(at: now, into: &effects) }
     }
 
-    /// The shell has seen that somebody else uses an address that the bridge holds.
+    /// Reports that another host is using an address that the bridge holds.
     func loseAddress(of node: UInt32, on side: SideID) {
         bridgeHost.command { bridge, now, effects in
             bridge.addressLost(node, on: side, holder: "02:00:00:00:00:\(node)", at: now, into: &effects)
@@ -346,7 +346,7 @@ final class Lab {
         bytes.enumerated().reduce(0) { $0 | UInt32($1.element) << (8 * UInt32($1.offset)) }
     }
 
-    /// Gives a legacy member what its program wants to send, four messages at a time.
+    /// Submits the application's pending messages to a legacy member, four at a time.
     private func feed(_ id: UInt32, _ node: inout CmanNode, _ now: Instant, _ effects: inout CmanEffects) {
         while let program = legacy[id], program.underWay < window, let next = program.outbox.first {
             let isAccepted = Self.payload(next.number).withUnsafeBytes {
@@ -405,7 +405,7 @@ final class Lab {
         }
     }
 
-    /// The program of a quorum disk says on a native legacy member that the disk works.
+    /// The quorum disk daemon on a native legacy member reports that the disk works.
     func pollQuorumDisk(votes: UInt8, onLegacy id: UInt32) {
         command(legacy: id) { node, now, effects in node.pollQuorumDevice(votes: votes, at: now, into: &effects) }
     }
@@ -438,8 +438,7 @@ final class Lab {
 
     // MARK: Links and time
 
-    /// Makes all links lose a part of what they carry, 0...1.
-    /// Every datagram takes up to `time`, as on hosts that have too much to do.
+    /// Delays every datagram by up to `time`, as on overloaded hosts.
     func setJitter(_ time: Interval) { network.setProfile(LinkProfile(loss: 0, delay: .microseconds(90), jitter: time)) }
 
     func setLoss(_ loss: Double) {
@@ -450,7 +449,7 @@ final class Lab {
 
     func run(for interval: Interval) { run(until: now + interval) }
 
-    /// Runs until `condition` holds, which is looked at every 100 ms, at most for `limit`; whether it came true.
+    /// Runs until `condition` holds, checking every 100 ms, for at most `limit`. Returns whether it holds.
     func run(atMost limit: Interval, until condition: (Lab) -> Bool) -> Bool {
         let end = now + limit
         while now < end {
@@ -499,7 +498,7 @@ final class Lab {
         }
     }
 
-    // MARK: What members say
+    // MARK: The members' views
 
     func legacyMembers(_ id: UInt32) -> [UInt32] { node(id)?.members.filter { $0.state == .member }.map(\.id) ?? [] }
 

@@ -15,8 +15,8 @@ import Testing
         return lab
     }
 
-    /// Fencing gives a node that is no member a few seconds after its own start, by default 6, and 3 in the example of its manual (fenced.8). The
-    /// upgraded nodes have to be members by then, however many there are.
+    /// fenced waits only a few seconds after its start for missing nodes: 6 by default, and 3 in the example of
+    /// fenced.8. All upgraded nodes must be members by then, however many there are.
     @Test(arguments: KilledBridgeTests.profiles) func allProxiesJoinBeforeFencingBegins(profile: CmanConfiguration.Profile) {
         let lab = Lab(nodes: [1, 2, 3, 4, 5, 6])
         lab.startBridge()

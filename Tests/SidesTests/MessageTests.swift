@@ -96,7 +96,7 @@ import Testing
         #expect(lab.received(by: 1, from: 4).isEmpty)
     }
 
-    /// Nobody on the other side listens: what is not carried, or carried for nobody, shows in the status.
+    /// The other side has no listener. Messages that are dropped, or forwarded to no listener, appear in the status.
     @Test func messagesThatNobodyListensToAreCounted() {
         let lab = agreed()
         lab.joinGroup(3, "cman.50")
@@ -113,8 +113,8 @@ import Testing
         #expect(status?.counters.refused == PerSide(both: [:]))
     }
 
-    /// A legacy program has spoken on a port of which nobody knew: who listens there is asked then, and not when the first program on the ring
-    /// speaks, whose first message would be lost.
+    /// A legacy application sends on a previously unknown port. The listeners are queried at that point, not at the
+    /// first message from the ring, which would otherwise be lost.
     @Test func theFirstMessageToAPortArrives() {
         let lab = agreed()
         lab.listen(1, on: 50)
@@ -136,8 +136,8 @@ import Testing
         #expect(processes == Self.all)
     }
 
-    /// A member that passes the barrier before its own COMPLETE has gone out must not send its programs' messages first: the others wait for
-    /// it, in silence, and are taken for dead.
+    /// A member that passes the barrier before it has sent its own COMPLETE must not send application messages first.
+    /// The other members would wait for it in silence, and be declared dead.
     @Test(arguments: 1...10 as ClosedRange<UInt64>) func waitingMessagesDoNotHoldUpTheEndOfATransition(seed: UInt64) {
         let lab = Lab(nodes: [1, 2, 3, 4], seed: seed)
         let members: [UInt32] = [1, 2, 3]

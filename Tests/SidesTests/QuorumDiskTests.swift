@@ -8,7 +8,7 @@ import Testing
 @Suite struct QuorumDiskTests {
     private static let diskVotes: UInt8 = 4
 
-    /// Runs for `seconds`, in which every native legacy member hears of its disk.
+    /// Runs for `seconds`, during which every native legacy member polls its disk.
     private func run(_ lab: Lab, for seconds: Int) {
         for _ in 0..<seconds {
             for id in lab.legacy.keys.sorted() { lab.pollQuorumDisk(votes: Self.diskVotes, onLegacy: id) }
@@ -31,7 +31,7 @@ import Testing
         #expect(lab.legacyMembers(3) == [1, 2, 3, 4, 5] && lab.node(3)?.quorum.totalVotes == 9, "\(lab.description)")
         #expect(lab.bridge?.status(at: lab.now).sides.legacy.quorum?.totalVotes == 9)
 
-        // Proxies wait for acknowledgements of the dead, and notice first.
+        // The proxies are waiting for the dead nodes' acknowledgements, and detect the deaths first.
         for id in [4, 5] as [UInt32] { lab.crash(id) }
         lab.sendFromTotem(1, numbers: 1...20)
         run(lab, for: 60)

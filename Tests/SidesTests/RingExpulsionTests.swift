@@ -4,7 +4,7 @@ import Sides
 import Testing
 import TotemNode
 
-/// Members of the ring believe a proxy's fail list, so a fault of the bridge's link must not put one of them on it.
+/// Ring members accept a proxy's failed list, so a fault of the bridge's link must not put one of them on it.
 @Suite struct RingExpulsionTests {
     private func expectNoLoss(_ lab: Lab, _ what: String) {
         #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(what): \(lab.description)")

@@ -20,7 +20,7 @@ import TotemWire
         lab.run(for: .seconds(60))
         for id in [3, 4] as [UInt32] {
             lab.startTotem(id)
-            // The first cman takes in one node at a time.
+            // The first cman admits one node at a time.
             lab.run(for: .seconds(5))
         }
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
@@ -79,7 +79,7 @@ import TotemWire
         #expect(lab.node(2)?.quorum.expectedVotes == 3)
     }
 
-    /// Whoever comes to it last, and whichever side sees that all wait.
+    /// Regardless of which node arrives last, and of which side sees that all are waiting.
     @Test(arguments: withCman + [.totem2005], [[1, 3, 4], [3, 4, 1], [3, 1, 2]] as [[UInt32]])
     func nodesOfBothSidesWaitForEachOther(_ generation: TotemGeneration, order: [UInt32]) {
         let lab = agreed(generation)
@@ -127,7 +127,8 @@ import TotemWire
         #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
     }
 
-    /// The bridge is cut off from the ring, and found again: members that hold proxies for dead take them back, and harm nobody.
+    /// The bridge is cut off from the ring and reconnected. Members that had declared the proxies dead readmit them,
+    /// and disallow no node.
     @Test(arguments: withCman) func aRingThatComesTogetherAgainDisallowsNobody(_ generation: TotemGeneration) {
         let lab = agreed(generation)
         lab.cutTotem(true)
@@ -141,7 +142,8 @@ import TotemWire
         }
     }
 
-    /// Of two members of RHEL 5 that have lost each other the quorate one kills the other. Proxies must not make the wrong one quorate.
+    /// After a partition between two RHEL 5 members, the quorate one kills the other. Proxies must not make the wrong
+    /// one quorate.
     @Test(arguments: [4, 5] as [UInt32]) func whoComesBackWithItsStateKillsNobody(_ lost: UInt32) {
         let lab = Lab(nodes: [1, 2, 3, 4, 5], isUDPU: false, generation: .openais080)
         lab.startBridge()

@@ -30,7 +30,7 @@ import WireFormat
         #expect(lab.run(atMost: .seconds(90)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
     }
 
-    /// Until it has a record of itself, a kernel takes every message for its own, whatever the target.
+    /// Until it has a record of itself, a kernel accepts every message, whatever its target.
     @Test func requestsGoToTheAddressOfTheirTarget() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.recordsDatagrams = true

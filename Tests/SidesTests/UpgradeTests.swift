@@ -4,9 +4,9 @@ import EngineKit
 import Sides
 import Testing
 
-/// Random upgrades under traffic: nodes leave, die, move and come back, one at a time, while everybody talks.
+/// Random upgrades under traffic: nodes leave, die, are upgraded and rejoin, one at a time, while all nodes send.
 @Suite struct UpgradeTests {
-    /// Traffic that goes on while things happen.
+    /// Background traffic.
     private struct Traffic {
         var random: RandomSource
         var next: [UInt32: UInt32] = [:]
@@ -38,7 +38,7 @@ import Testing
         for id in [4, 5] as [UInt32] { lab.startTotem(id) }
         #expect(lab.run(atMost: .seconds(90)) { $0.agree(on: nodes) }, "seed \(seed): \(lab.description)")
         for round in 1...5 {
-            // The last native legacy member stays: without one its side is formed anew, which takes its own time.
+            // The last native legacy member stays, because re-forming that side takes a long time.
             let candidates = nodes.filter { lab.legacy[$0] == nil || lab.legacy.count > 1 }
             guard let node = candidates.randomElement(using: &traffic.random) else { break }
             traffic.run(lab, for: .seconds(Int64.random(in: 1...12, using: &traffic.random)))

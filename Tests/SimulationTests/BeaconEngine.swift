@@ -3,7 +3,7 @@ import Simulation
 import VirtualNetworking
 import WireFormat
 
-/// The simplest engine there is: it sends a numbered datagram to the group every 100 ms and reports what it hears.
+/// A minimal engine: it sends a numbered datagram to the group every 100 ms, and reports those that it receives.
 struct BeaconEngine: NodeEngine {
     enum Destination: Sendable {
         case group
@@ -44,7 +44,7 @@ struct BeaconEngine: NodeEngine {
     }
 }
 
-/// Beacons on a network, and what each of them heard and when.
+/// Beacons on a network, with the datagrams that each received and their times.
 final class BeaconCluster {
     static let group = Endpoint(IPAddress(ipv4: 0x0A00_00FF), 6809)
 

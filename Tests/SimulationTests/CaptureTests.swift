@@ -7,7 +7,7 @@ import TotemWire
 import WireFormat
 
 @Suite struct CaptureTests {
-    /// What the run sent is in the file, in order and whole, as any reader of captures finds it.
+    /// The file has the run's datagrams, complete and in order, in a form that any capture reader accepts.
     @Test func aRunCanBeReadAsACapture() throws {
         let path = "/tmp/ringbridge-simulation-\(getpid())-\(UInt64.random(in: 0...UInt64.max)).pcap"
         defer { unlink(path) }

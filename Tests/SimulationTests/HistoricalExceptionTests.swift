@@ -4,7 +4,7 @@ import Testing
 
 @testable import Simulation
 
-/// What originals are excused for has to be theirs: clusters without ours show it too.
+/// The original implementations are excused only for their own bugs, which clusters without our nodes must show too.
 @Suite struct HistoricalExceptionTests {
     private static let seeds: [HistoricalException: (family: String, seed: UInt64)] = [
         .lateCopy: ("historical-loss", 11),
@@ -24,7 +24,8 @@ import Testing
         #expect(scenario.run(seed: seed).exceptions.contains(exception), "\(family) \(seed)")
     }
 
-    /// Too rare to wait for: the network falls apart in the second in which a node is let in, with its master on the other side.
+    /// Too rare for random seeds: a partition in the second in which a node is admitted separates the node from its
+    /// master.
     @Test func originalsCountTheJoinerOfADeadMaster() {
         let scenario = LegacyScenario(
             name: "historical-joiner",

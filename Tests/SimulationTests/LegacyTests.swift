@@ -5,7 +5,7 @@ import Testing
 @Suite struct LegacyTests {
     @Test(arguments: LegacyFamilies.all)
     func programsGetWhatTheyMayRelyOn(scenario: LegacyScenario) {
-        // Everybody hears everybody: large clusters cost with the square of their size.
+        // Every node receives every packet, so the cost grows with the square of the cluster size.
         check(scenario, count: scenario.hosts.upperBound > 8 ? 2 : 20)
     }
 

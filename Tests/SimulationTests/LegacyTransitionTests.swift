@@ -4,7 +4,7 @@ import Simulation
 import Testing
 
 @Suite struct LegacyTransitionTests {
-    /// No datagram of a transition among 32 members waits for anything that the protocol does not demand. Originals wait for a second.
+    /// A transition among 32 members has no delay beyond what the protocol requires. The originals stall for a second.
     @Test(arguments: LegacyTransition.Kind.allCases) func aTransitionTakesWhatTheProtocolNeeds(_ kind: LegacyTransition.Kind) throws {
         let ours = try #require(LegacyTransition(kind, members: 32, profile: .ringbridge))
         #expect(ours.span == ours.delay * Int64(kind.chain.count))

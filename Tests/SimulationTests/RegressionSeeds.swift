@@ -2,7 +2,7 @@ import EngineKit
 import Simulation
 import Testing
 
-/// Seeds that once showed a fault, with what they showed. They are run for ever.
+/// Seeds that once exposed a bug, with its description. They always run.
 @Suite struct RegressionSeeds {
     private func check(_ family: String, _ seeds: [UInt64]) throws {
         let scenario = try #require(Families.all.first { $0.name == family })

@@ -7,7 +7,7 @@ import Testing
 enum SeedRange {
     private static func environment(_ name: String) -> String? { ProcessInfo.processInfo.environment[name] }
 
-    /// The seeds to run of a family of which a run by itself takes `count`.
+    /// The seeds to run for a family whose default number is `count`.
     static func seeds(of scenario: String, count: Int) -> [UInt64] {
         if let wanted = environment("SIMULATION_SCENARIO"), wanted != scenario { return [] }
         if let seed = environment("SIMULATION_SEED").flatMap({ UInt64($0) }) { return [seed] }

@@ -9,7 +9,7 @@ import UpgradeModel
     private static let now = StatusTime.fresh
     private static let record = #"{"active":["SBD"],"killed":[{"id":812,"name":"corosync"}],"needsFencing":true,"time":1798258440.5}"#
 
-    /// What the client makes of a relay that saw a healthy ring at `time`, after the guard acted at `actedAt`.
+    /// The client's status for a relay that saw a healthy ring at `time`, after the guard acted at `actedAt`.
     private func status(at time: Double, hasDaemon: Bool, actedAt: Double, active: [String]?) throws -> RelayStatus {
         var status = RelayStatus.sample("uoo")
         (status.time, status.hasDaemon) = (time, hasDaemon)

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import UpgradeModel
 
-/// What the client makes of a relay's answer and the daemons' answers.
+/// How the client combines the answers of a relay and of the daemons.
 @Suite struct StatusClientTests {
     private func ask(_ relay: RelayStatus?, _ observation: ClusterObservation, needsNoRelay: Bool = false) throws -> ProgramStatus {
         let folder = try TemporaryFolder()

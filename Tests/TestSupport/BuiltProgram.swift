@@ -2,7 +2,7 @@ import Foundation
 
 /// The program `ringbridge` that was built with these tests.
 package enum BuiltProgram {
-    /// Its path: the test runner stands beside it. The variable RINGBRIDGE names another.
+    /// Its path, beside the test runner. The variable RINGBRIDGE overrides it.
     package static let path: String = {
         if let other = ProcessInfo.processInfo.environment["RINGBRIDGE"] { return other }
         let runner = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]

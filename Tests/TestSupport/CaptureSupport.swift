@@ -6,7 +6,7 @@ import Glibc
 /// Finds the recorded captures of the repository for tests. Names are paths below `captures/` without `.gz`,
 /// e.g. `cman/02-join3-k.pcap` or `corosync/3.1.7-udp-form.truth.txt`.
 public enum TestSupport {
-    /// The folder `captures/` of this checkout.
+    /// The directory `captures/` of this checkout.
     public static let folder: String = {
         let file = String(describing: #filePath)
         let root = file.split(separator: "/", omittingEmptySubsequences: false).dropLast(3)
@@ -18,7 +18,8 @@ public enum TestSupport {
         names(prefix: prefix).filter { $0.hasSuffix(".pcap") }
     }
 
-    /// The path of the file `name`. Packets and texts are compressed and may also be given with their `.gz`; the rest is as it is.
+    /// The path of the file `name`. Captures and texts are compressed, and may also be named with their `.gz`; other
+    /// files are not.
     public static func path(of name: String) -> String {
         name.hasSuffix(".pcap") || name.hasSuffix(".txt") ? "\(folder)/\(name).gz" : "\(folder)/\(name)"
     }
@@ -39,7 +40,7 @@ public enum TestSupport {
         return String(decoding: content, as: UTF8.self)
     }
 
-    /// `bytes`, compressed as a knet sender does it that compresses with zlib (docs/protocol/knet.md#data).
+    /// `bytes`, compressed with zlib as by a knet sender (docs/protocol/knet.md#data).
     public static func compressed(_ bytes: [UInt8]) -> [UInt8] {
         var count = compressBound(UInt(bytes.count))
         var result = [UInt8](repeating: 0, count: Int(count))

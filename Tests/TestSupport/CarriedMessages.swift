@@ -23,7 +23,7 @@ public struct CarriedRecord: Sendable {
     /// The group where it is a known one.
     public var serviceGroup: ServiceGroup? { group.withUnsafeBytes { ServiceGroup(name: $0) } }
 
-    /// The message as it is read.
+    /// The parsed message.
     public func read() throws -> ServiceMessage? {
         guard let group = serviceGroup else { return nil }
         return try payload.withUnsafeBytes { try ServiceMessage(reading: $0, in: group, of: generation, byteOrder: byteOrder) }
@@ -52,7 +52,7 @@ public struct TotemRecording: Sendable, CustomStringConvertible {
         }
     }()
 
-    /// The keys that lie beside the captures, and those of cman's cluster.
+    /// The keys stored beside the captures, and those of cman's cluster.
     private static let keys: [SecurityKey] = {
         let files = ["authkey-256.bin", "authkey14-128ascii.bin", "authkey14-127ascii-nul.bin"].map { "corosync/keys/\($0)" }
         return [SecurityKey(clusterName: "oacluster")] + files.compactMap { try? key(of: $0) }

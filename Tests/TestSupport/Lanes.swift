@@ -2,10 +2,10 @@ import Foundation
 import Synchronization
 import Testing
 
-/// Runs the tests of a suite side by side although they block, each on a thread of its own, and at most so many at a time.
+/// Runs a suite's blocking tests concurrently, each on its own thread, up to a limit.
 ///
-/// The test library has one thread for each core. A test that sleeps on one of them, until a program has said something, would keep every
-/// other test waiting.
+/// Swift Testing has one thread per core. A test that blocked one of them while it waits for a program would delay all
+/// other tests.
 package struct Lanes: SuiteTrait, TestTrait, TestScoping {
     /// Runs every piece of a task on a new thread.
     private final class Threads: TaskExecutor {
@@ -14,7 +14,8 @@ package struct Lanes: SuiteTrait, TestTrait, TestScoping {
         func enqueue(_ job: consuming ExecutorJob) {
             let job = UnownedJob(job)
             Thread.detachNewThread {
-                // Lanes mostly wait, and what they start has to keep its time beside tests that compute. Only root may do this.
+                // Lanes mostly wait, and the programs that they start must meet their timeouts beside CPU-bound tests.
+                // This requires root.
                 _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, -10)
                 job.runSynchronously(on: self.asUnownedTaskExecutor())
             }
@@ -68,7 +69,7 @@ package struct Lanes: SuiteTrait, TestTrait, TestScoping {
     package func scopeProvider(for test: Test, testCase: Test.Case?) -> Self? { testCase == nil ? nil : self }
 
     package func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        // Also what lies between two tests: the library's own threads are busy.
+        // Also covers the code between two tests, because Swift Testing's own threads are busy.
         try await withTaskExecutorPreference(Threads.shared) {
             await gate.enter()
             defer { gate.leave() }

@@ -13,7 +13,6 @@ public struct RecordedMessage: Sendable {
     /// The sender's byte order.
     public var byteOrder: ByteOrder
 
-    /// A message with all its values.
     public init(sender: UInt32, group: [UInt8], payload: [UInt8], byteOrder: ByteOrder) {
         self.sender = sender
         self.group = group
@@ -22,7 +21,7 @@ public struct RecordedMessage: Sendable {
     }
 }
 
-/// A ring of a capture: who was in it, where they came from, and what was said.
+/// A ring in a capture: its members, their previous rings, and its messages.
 public struct RecordedRing: Sendable {
     /// The ring.
     public var id: RingID
@@ -37,15 +36,15 @@ public struct RecordedRing: Sendable {
     /// Packets of the total order by sequence number.
     fileprivate var packets: [UInt32: (sender: UInt32, payload: [UInt8], byteOrder: ByteOrder)] = [:]
 
-    /// A ring nobody has said anything in.
+    /// A ring without messages.
     public init(id: RingID, representativeAddress: TotemIPAddress? = nil, members: [UInt32] = []) {
         self.id = id
         self.representativeAddress = representativeAddress
         self.members = members
     }
 
-    /// What node `node` delivered in the rings it was a member of, in order. Who is in a ring is known from its commit token. A capture
-    /// may begin in a ring, of `first`; otherwise a ring without a commit token is that of a node which is alone.
+    /// The messages that `node` delivered in its rings, in order. A ring's members come from its commit token. A
+    /// capture may begin inside a ring of `first`; any other ring without a commit token is a singleton ring.
     public static func sequence(
         of name: String,
         asSeenBy node: UInt32,
@@ -63,7 +62,7 @@ public struct RecordedRing: Sendable {
         }
     }
 
-    /// Whether there is a sign that the ring came about: its commit token went round, or something was said in it.
+    /// Whether there is evidence that the ring formed: its commit token completed a rotation, or it carried a message.
     private var hasFormed: Bool { !packets.isEmpty || origins.isEmpty || origins.count == members.count }
 
     /// Every message of the capture `name`, ring by ring.

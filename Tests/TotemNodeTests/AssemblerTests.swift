@@ -3,10 +3,11 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What a receiver delivers of packets that are not whole, by the steps of totempg_deliver_fn (docs/protocol/process-groups.md#reassembly).
+/// The messages that a receiver delivers from an incomplete stream, following totempg_deliver_fn
+/// (docs/protocol/process-groups.md#reassembly).
 @Suite struct AssemblerTests {
-    /// Hands packets to an assembler, each a `continuation`, a `fragmented` and its pieces; gives what is delivered, and per packet
-    /// whether nothing was lost.
+    /// Passes packets to an assembler, each as `continuation`, `fragmented` and its pieces. Returns the delivered
+    /// messages and, for each packet, whether nothing was lost.
     private func deliver(_ packets: [(continuation: UInt8, fragmented: UInt8, pieces: [String])]) -> (messages: [String], whole: [Bool]) {
         var assembler = Assembler()
         var messages: [String] = []
@@ -32,8 +33,9 @@ import WireFormat
         #expect(result.whole == [true, true, true, true])
     }
 
-    /// Who comes in the middle of a stream of full packets gets nothing until one of them ends with a whole message; the whole messages
-    /// in between too are lost, as on every daemon (interop scenario "freeze": corosync dropped them, ours delivered them).
+    /// A member that joins in the middle of a stream of full packets delivers nothing until a packet ends on a message
+    /// boundary. As in the daemons, the complete messages in between are lost too; the interop scenario "freeze"
+    /// compares this.
     @Test func deliversNothingOfABrokenStreamUntilAMessageEndsWithItsPacket() {
         let result = deliver([(7, 8, ["end", "a", "be"]), (8, 9, ["gin", "b", "x"]), (9, 0, ["y", "c"]), (0, 0, ["d"])])
         #expect(result.messages == ["d"])

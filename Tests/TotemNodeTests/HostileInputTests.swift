@@ -4,8 +4,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Feeds a member of a working ring with what its peers sent, changed at random; whatever happens, it must not stop, and once the
-/// flood ends the ring must work again.
+/// Feeds a member of a working ring random mutations of its peers' packets. It must not crash, and the ring must work
+/// again once the flood ends.
 @Test(arguments: 1...8)
 func changedPacketsNeitherStopAProcessorNorBreakItsRingForGood(seed: UInt64) {
     let network = RingNetwork(nodes: [1, 2, 3], seed: seed)
@@ -32,7 +32,7 @@ func changedPacketsNeitherStopAProcessorNorBreakItsRingForGood(seed: UInt64) {
     guard let ring = network.node(1)?.ring.wire, let ringBytes = try? ring.bytes() else { return }
     for _ in 0..<2000 {
         var datagram = samples[Int(random.next() % UInt64(samples.count))]
-        // Most are brought into the present ring, so that they are not refused at once.
+        // Most packets get the current ring id, so that they are not rejected immediately.
         if random.next() % 4 > 0 { put(ringBytes, into: &datagram) }
         for _ in 0..<(random.next() % 4) {
             let place = 3 + Int(random.next() % UInt64(datagram.count - 3))

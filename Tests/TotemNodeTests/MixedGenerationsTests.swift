@@ -5,9 +5,9 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// Rings of two generations: a corosync 1 takes openais 0.80 in, and the other way round (docs/protocol/totem-ring.md#shared-rings).
+/// Rings of two generations: corosync 1 admits openais 0.80, and vice versa (docs/protocol/totem-ring.md#shared-rings).
 struct MixedGenerationsTests {
-    /// openais sends the commit token's second round, and every repeated token, in the name of the one before it.
+    /// openais sends the commit token's second rotation, and every retransmitted token, with its predecessor's id.
     @Test func corosync1FormsARingWithOpenais() {
         let network = VirtualNetwork(seed: 1, start: .zero)
         let one = Self.start(Corosync1.self, as: 1, on: network)

@@ -5,10 +5,10 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A recorded cluster with two networks, and our redundant ring protocol in the place of one of its daemons: it is fed what that daemon
-/// received at the recorded times, and asked for the networks of everything that the daemon sent.
+/// Runs our redundant ring protocol in place of one daemon of a captured cluster with two networks. It receives that
+/// daemon's input at the captured times, and selects the networks for each packet that the daemon sent.
 struct RecordedRedundantRing<Dialect: TotemDialect> {
-    /// What the daemon did, beside what ours would have done.
+    /// The daemon's behaviour, compared with ours.
     struct Replay {
         /// Packets whose network was asked for.
         var packetsSent = 0
@@ -22,7 +22,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         var problems: [String] = []
         var forgotten: [String] = []
 
-        /// Whether ours began the tests that the daemon of `node` began, and answered its own.
+        /// Whether ours started the same ring tests as the daemon of `node`, and answered its own.
         func hasSentItsTests(_ node: UInt32) -> Bool {
             tests.allSatisfy { test in ownTests.contains { $0.test == test } || test.activator != Int32(node) }
         }
@@ -56,7 +56,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         let begin = (0...1).compactMap { interface in packets.first { $0.interface == interface }?.datagram.time }.max() ?? 0
         let end = (0...1).compactMap { interface in packets.last { $0.interface == interface }?.datagram.time }.min() ?? 0
         let common = packets.filter { begin...max(begin, end) ~= $0.datagram.time }.sorted { $0.datagram.time < $1.datagram.time }
-        // It begins when nothing is under way.
+        // Start at a moment when no packet is in flight.
         let quiet = common.indices.dropFirst().first { common[$0].datagram.time - common[$0 - 1].datagram.time > 2_000_000 }
         self.packets = Array(common[(quiet ?? 0)...])
         truth = try TestSupport.text(of: "corosync/\(name).truth.txt").split(separator: "\n")
@@ -64,7 +64,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         self.mode = mode
     }
 
-    /// What the daemons' own logs say behind `[TOTEM ]`, beginning with `text`, and at which second of the day.
+    /// The daemons' log messages after `[TOTEM ]` that begin with `text`, each with its second of the day.
     func log(_ text: String) -> [(text: String, second: Int64)] {
         truth.compactMap { line in
             let parts = line.split(separator: "[TOTEM ] ", maxSplits: 1)
@@ -74,8 +74,8 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         }
     }
 
-    /// When a network of node 3 really was cut: from the first to the last token to or from node 3 that nobody answered in time.
-    /// The recorded actions say which network it was, and about when.
+    /// The actual period in which a network of node 3 was cut: from the first to the last token to or from node 3 that
+    /// was not answered in time. The recorded actions give the network and the approximate time.
     private static func cut(_ packets: [Packet], _ truth: [Substring]) -> (interface: Int, time: ClosedRange<Int64>)? {
         func time(_ line: Substring?) -> Int64? {
             let parts = line?.split(separator: " ").first?.split(separator: ".").compactMap { Int64($0) } ?? []
@@ -106,10 +106,10 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         return (interface, first...last)
     }
 
-    /// Runs ours in the place of `node`.
+    /// Runs our protocol in place of `node`.
     ///
-    /// What the daemon had counted before the recording began is not known: with `lead` more tokens had come over that network.
-    /// Its timers are never early, and late by up to a millisecond, in which the copy of a token may come that is sent again.
+    /// The daemon's counters from before the capture are unknown; `lead` adds tokens to one network's count. Its timers
+    /// are never early, but up to a millisecond late, during which a retransmitted token may arrive.
     func replay(as node: UInt32, lead: (interface: Int, tokens: Int) = (0, 0), timerLateness: Interval = .zero) -> Replay {
         var result = Replay()
         var ring = RedundantRing(
@@ -129,7 +129,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
             }
         }
         var sent: [[UInt8]] = []
-        // What the daemon sent in answer to a packet stands behind it in the recording, and faults are looked for after that.
+        // The daemon's response to a packet follows it in the capture, and the check for faults comes after that.
         var pending: (reception: RingReception, time: Instant)?
         let answerLimit = Interval.milliseconds(5)
         for (index, packet) in packets.enumerated() {
@@ -158,14 +158,15 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
                 let destination = isToken ? TotemDestination.node(node % 3 + 1) : .everyone
                 var chosen = ring.interfaces(for: destination, at: now, into: &effects)
                 if mode == .passive, phases.isFirst(isToken: isToken), chosen != RingInterfaces(packet.interface) {
-                    // Whose turn it is when the recording begins is not known.
+                    // The round-robin position at the start of the capture is unknown.
                     chosen = ring.interfaces(for: destination, at: now, into: &effects)
                 }
                 result.packetsSent += 1
-                // Daemons change the target of tokens network by network, and send the commit token after each change
-                // (docs/protocol/totem-ring.md#commit): the first one goes over the second network to somebody else.
+                // Daemons change the token target one network at a time, and send the commit token after each change
+                // (docs/protocol/totem-ring.md#commit). On the second network, the first one goes to the previous
+                // target.
                 guard mode == .passive || kind != .commitToken else { continue }
-                // The copies of the first and last packets may stand outside the other network's recording.
+                // The copies of the first and last packets may fall outside the other network's capture.
                 guard mode == .passive || packets.indices.contains(index - 10) && packets.indices.contains(index + 10) else { continue }
                 if chosen != interfaces(ofCopiesOf: packet, from: index) { result.differences.append(packet.datagram.time) }
             } else if receives(packet, node) {
@@ -188,7 +189,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
 
     private static func sender(of packet: Packet) -> UInt32 { (packet.datagram.source.address.ipv4Number ?? 0) & 0xFF }
 
-    /// 0 for everybody.
+    /// 0 for all nodes.
     private static func receiver(of packet: Packet) -> UInt32 {
         let destination = packet.datagram.destination.address.ipv4Number ?? 0
         return destination >> 24 == 239 ? 0 : destination & 0xFF
@@ -233,7 +234,7 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
                     "seqid \(sequence) iface 10.77.\(2 + interface).\(ring.configuration.nodeID) to [\(count) of \(threshold)]"
                 )
             case .event(.problemForgotten(let interface, let count)):
-                // Daemons log that a network is without problems in another way.
+                // Daemons log a different message when a network's problem count reaches 0.
                 guard count > 0 else { continue }
                 result.forgotten.append("iface 10.77.\(2 + interface).\(ring.configuration.nodeID) to [\(count) of 10]")
             case .event(.token), .event(.refused):

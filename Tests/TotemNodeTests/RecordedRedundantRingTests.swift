@@ -3,8 +3,8 @@ import Testing
 import TotemNode
 import TotemWire
 
-/// Our redundant ring protocol in the place of every daemon of the captures with two networks: it uses the networks that the daemon
-/// used, and has the troubles that the daemon's own log tells of.
+/// Runs our redundant ring protocol in place of every daemon in the captures with two networks. It must use the same
+/// networks, and detect the faults that the daemon logged.
 @Suite struct RecordedRedundantRingTests {
     private static let nodes: [UInt32] = [1, 2, 3]
 
@@ -28,7 +28,7 @@ import TotemWire
         try checkActive(RecordedRedundantRing<Corosync2>("needle2.4-udpu-rrpactive-\(name)", .active), node)
     }
 
-    /// Every packet went over the network that ours would have chosen, and networks became faulty and useful again when the log says so.
+    /// Every packet used the network that ours selects, and networks became faulty and recovered at the logged times.
     private func checkPassive<Dialect: TotemDialect>(_ recorded: RecordedRedundantRing<Dialect>, _ node: UInt32) throws {
         let leads = [(0, 0)] + (1...4).flatMap { [(0, $0), (1, $0)] }
         let replays = leads.lazy.map { recorded.replay(as: node, lead: $0) }

@@ -105,7 +105,7 @@ struct RedundantProcessor<Dialect: TotemDialect>: NodeEngine {
             guard !membership.isTransitional else { return }
             output.report(.ring(membership.members))
             ring.membersChanged(to: membership.members)
-            // There are no services that had to synchronise.
+            // There are no services to synchronise.
             node.completeSynchronisation()
         case .event(.message(_, _, let payload, _)):
             output.report(.delivered(String(decoding: effects.bytes(payload), as: UTF8.self)))

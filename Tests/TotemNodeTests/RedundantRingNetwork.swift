@@ -56,7 +56,7 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
         }
     }
 
-    /// Makes both networks lose a part of what they carry, 0...1. They are not equally fast, so that packets overtake each other.
+    /// Sets the loss rate of both networks, 0...1. Their delays differ, so packets are reordered.
     func setLoss(_ loss: Double) {
         for interface in 0...1 {
             let delay = Interval.microseconds(20 + 15 * Int64(interface))
@@ -64,12 +64,12 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
         }
     }
 
-    /// Takes the connection to one network from `ids`.
+    /// Disconnects `ids` from one network.
     func disconnect(_ ids: Set<UInt32>, from interface: Int) {
         cluster.network.disconnect(Set(self.ids.indices.filter { ids.contains(self.ids[$0]) }), from: interface)
     }
 
-    /// Connects everybody again.
+    /// Reconnects all nodes.
     func heal() {
         cluster.network.heal()
         setLoss(0)
@@ -78,7 +78,7 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
     /// Whether all form one ring.
     var isRing: Bool { cluster.hosts.allSatisfy { $0.engine?.node.state == .operational && $0.engine?.node.members == ids } }
 
-    /// Who takes network `interface` for faulty.
+    /// The nodes that have marked network `interface` faulty.
     func faulty(_ interface: Int) -> [UInt32] { ids.indices.filter { cluster[$0]?.ring.isFaulty(interface) ?? false }.map { ids[$0] } }
 
     func send(_ text: String, from id: UInt32) {
@@ -86,12 +86,12 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
         cluster.command(host) { processor, now, effects in processor.send(text, at: now, into: &effects) }
     }
 
-    /// Says everywhere that faulty networks are to be used again.
+    /// Re-enables faulty networks on all nodes.
     func reenable() {
         for host in ids.indices { cluster.command(host) { processor, now, effects in processor.reenable(at: now, into: &effects) } }
     }
 
-    /// Runs until `condition` holds or `limit` has passed; says whether it holds.
+    /// Runs until `condition` holds or `limit` has passed, and returns whether it holds.
     func run(_ limit: Interval, until condition: (RedundantRingNetwork) -> Bool = { _ in false }) -> Bool {
         cluster.run(atMost: limit) { condition(self) }
     }

@@ -3,16 +3,16 @@ import Testing
 import TotemNode
 import TotemWire
 
-/// Whole rings over two networks of which one fails: for the processors nothing happens.
+/// Complete rings over two networks, one of which fails without any effect on the processors.
 @Suite struct RedundantRingNetworkTests {
-    /// Messages flow, network 1 fails for `lost`, messages flow on; then it is mended.
+    /// Messages flow, network 1 fails for `lost`, messages continue to flow, and the network is repaired.
     private func survives<Dialect: TotemDialect>(
         _: Dialect.Type,
         _ mode: RedundantRingMode,
         seed: UInt64,
         lost: (Int) -> Set<UInt32>
     ) {
-        // Where a token waits at every hop for its time to be up, five hops take longer than the loss of the token does.
+        // If the token waits for its RRP timeout at every hop, five hops take longer than the token timeout.
         let count = 3 + Int(seed % 2)
         let network = RedundantRingNetwork<Dialect>(count, mode, seed: seed)
         expect(network.run(.seconds(10)) { $0.isRing }, seed)
@@ -28,7 +28,7 @@ import TotemWire
         let rings = network.rings
         network.disconnect(lost(count), from: 1)
         send(20)
-        // Whoever shares the network with a processor that lost it may find it faulty, or not: in passive replication only who lacks tokens.
+        // Other nodes on the network may or may not mark it faulty. In passive mode, only those that miss tokens do.
         expect(network.run(.seconds(60)) { !$0.faulty(1).isEmpty }, seed)
         send(20)
         expect(network.run(.seconds(30)) { network in network.ids.allSatisfy { network.delivered[$0]?.count == sent * count } }, seed)

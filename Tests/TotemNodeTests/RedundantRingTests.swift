@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// One processor's redundant ring protocol, fed by hand.
+/// One processor's redundant ring protocol, with scripted input.
 private final class Harness<Dialect: TotemDialect> {
     var ring: RedundantRing
     var effects = RedundantRing.Output()
@@ -25,7 +25,7 @@ private final class Harness<Dialect: TotemDialect> {
 
     func send(_ destination: TotemDestination) -> RingInterfaces { ring.interfaces(for: destination, at: now, into: &effects) }
 
-    /// Hands in `bytes`; says whether they pass up.
+    /// Receives `bytes`, and returns whether they are passed up.
     func receive(_ bytes: [UInt8], over interface: Int) -> Bool {
         bytes.withUnsafeBytes {
             let reception = ring.receive($0, from: Self.source, over: interface, at: now, into: &effects)
@@ -47,7 +47,7 @@ private final class Harness<Dialect: TotemDialect> {
         now = end
     }
 
-    /// What was reported since the last time, and what was sent.
+    /// The events and ring tests since the last call.
     func take() -> (events: [RedundantRingEvent], tests: [SentTest]) {
         var events: [RedundantRingEvent] = []
         var tests: [SentTest] = []
@@ -90,7 +90,7 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
 @Suite struct RedundantRingTests {
     // MARK: Passive
 
-    /// The first packet of a kind goes over the second network: daemons count on before they send
+    /// The first packet of each kind uses the second network, because daemons increment the counter before they send
     /// (docs/protocol/totem-redundant-ring.md#passive).
     @Test func passiveTakesTurnsForTokensAndMulticastsByThemselves() {
         let harness = Harness<Corosync2>(.passive)
@@ -118,7 +118,7 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
             var message = Mcast<Dialect>()
             message.header.type = TotemMessageKind.mcast.rawValue
             var bytes = try message.bytes()
-            // Its processor's address is that of a network; nobody looks at it here.
+            // Set the address count of the processor's address, which is otherwise unused here.
             if Dialect.generation == .corosync2 { bytes[8] = 1 }
             for count in 1...200 {
                 _ = harness.receive(bytes, over: 1)
@@ -193,12 +193,12 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         if case .token(let range, _, let interface) = events.last { handedUp = (effects.bytes(range), interface) }
         #expect(try handedUp?.bytes == waiting.bytes())
         #expect(handedUp?.interface == 1)
-        // The copy that comes late passes too: the processor knows what it has seen.
+        // The late copy passes too, because the processor detects duplicates.
         #expect(try harness.receive(waiting, over: 0))
         #expect(try !harness.receive(token(8, ring: ring(4), Corosync1.self), over: 0))
     }
 
-    /// Ten problems within the time in which one is forgotten make a network faulty, and tokens no longer wait for it.
+    /// Ten problems within one decrement interval make a network faulty, and tokens no longer wait for it.
     @Test func activeFindsTheNetworkThatMissesTokens() throws {
         let harness = Harness<Corosync2>(.active)
         var counts: [Int] = []
@@ -228,7 +228,8 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         #expect(harness.ring.nextDeadline == nil)
     }
 
-    /// A new ring's tokens begin at 0 again; with a network gone they pass when their time is up, in every ring anew.
+    /// Token sequence numbers restart from 0 in a new ring. With one network down, tokens pass when their timer
+    /// expires, in every ring.
     @Test func tokensOfANewRingAreNewTokens() throws {
         let harness = Harness<Corosync2>(.active)
         for sequence in [500, 501] as [UInt32] {
@@ -283,7 +284,7 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         #expect(harness.send(.node(2)) != harness.send(.node(2)))
     }
 
-    /// The way of a test: round the ring, then the activation round the ring (docs/protocol/totem-redundant-ring.md#faulty-networks).
+    /// A ring test circulates once, and its activation follows (docs/protocol/totem-redundant-ring.md#faulty-networks).
     @Test func aTestGoesRoundAndBringsTheNetworkBack() throws {
         let harness = try faulty(Corosync2.self)
         harness.wait(.seconds(1))
@@ -298,7 +299,7 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         #expect(tests == [])
         harness.wait(.seconds(5))
         #expect(harness.take().tests == [])
-        // Both counters begin anew.
+        // Both counters are reset.
         for sequence in 20..<30 as Range<UInt32> { _ = try harness.receive(token(sequence, ring: ring(1), Corosync2.self), over: 0) }
         #expect(harness.take().events == [])
     }

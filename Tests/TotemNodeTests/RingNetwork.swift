@@ -4,8 +4,9 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// Totem processors, each with a copy of every multicast for every other, and what they delivered. The program above each plays the part
-/// of the services: after a regular configuration it sends one `sync` message, and has synchronised when those of all members are there.
+/// Totem processors and their deliveries. Every multicast is copied to every other processor. Each one's application
+/// simulates the services: after a regular configuration it sends one `sync` message, and is synchronised once those of
+/// all members have arrived.
 final class RingNetwork {
     /// What a processor delivered, in order.
     enum Delivery: Hashable, CustomStringConvertible {
@@ -38,7 +39,7 @@ final class RingNetwork {
     private(set) var storedSequences: [UInt32: UInt64] = [:]
     private(set) var refusals: [TotemRefusal] = []
     private(set) var duplicates: [Endpoint] = []
-    /// Shown every datagram that is sent.
+    /// Called with every datagram that is sent.
     var observer: ([UInt8]) -> Void = { _ in }
     private(set) var datagramsSent = 0
 
@@ -96,7 +97,7 @@ final class RingNetwork {
         crash(id)
     }
 
-    /// Hands a datagram to `target`.
+    /// Delivers a datagram to `target`.
     func inject(_ bytes: [UInt8], from source: UInt32, to target: UInt32) {
         cluster.deliver(bytes, from: Self.endpoint(source), to: host(target))
     }
@@ -112,12 +113,12 @@ final class RingNetwork {
 
     // MARK: Links
 
-    /// Makes all links lose a part of what they carry, 0...1.
+    /// Sets the loss rate of all links, 0...1.
     func setLoss(_ loss: Double) {
         cluster.network.setProfile(LinkProfile(loss: loss, delay: .microseconds(20), jitter: .microseconds(10)))
     }
 
-    /// Lets nothing pass between `ids` and the others.
+    /// Partitions `ids` from the other processors.
     func isolate(_ ids: [UInt32]) { cluster.network.isolate(Set(ids.map(host))) }
 
     /// Lets only those datagrams to `target` pass for which `condition` holds.
@@ -126,7 +127,7 @@ final class RingNetwork {
         cluster.network.rule = { _, receiver, datagram in receiver != host || condition(datagram) }
     }
 
-    /// Lets everything pass everywhere, without loss.
+    /// Heals all partitions and stops packet loss.
     func heal() {
         cluster.network.heal()
         cluster.network.rule = nil
@@ -137,7 +138,7 @@ final class RingNetwork {
 
     var now: Instant { cluster.now }
 
-    /// Runs until `condition` holds or `limit` has passed; says whether it holds.
+    /// Runs until `condition` holds or `limit` has passed, and returns whether it holds.
     @discardableResult
     func run(_ limit: Interval, until condition: (RingNetwork) -> Bool = { _ in false }) -> Bool {
         cluster.run(atMost: limit) { condition(self) }

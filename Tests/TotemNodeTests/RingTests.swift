@@ -62,12 +62,12 @@ func lossIsRepaired(seed: UInt64) {
     expect(network.run(.seconds(30)) { network in network.isRing(ids(3)) })
     network.run(.seconds(5))
     expectExtendedVirtualSynchrony(network, ids(3), seed)
-    // Whoever stayed with the others all the time has everything.
+    // A processor that stayed in the ring throughout has every message.
     let formed = (network.history[1] ?? []).filter { if case .regular(_, ids(3)) = $0 { true } else { false } }
     if formed.count == 1 { #expect(network.messages(of: 1).count == 180) }
 }
 
-/// While a ring lasts, the rounds of its token fill the time; a processor alone has none.
+/// Token rotations account for the whole lifetime of a ring; a singleton ring has none.
 @Test(arguments: [1, 3])
 func roundsOfTheTokenAreMeasured(count: Int) throws {
     let network = network(count)
@@ -204,7 +204,8 @@ func ringsThatWerePartedMerge(seed: UInt64) {
     #expect(timeToNotice(heartbeatFailures: 1) < timers.tokenRetransmit + timers.maxNetworkDelay + .milliseconds(10))
 }
 
-/// Who gets tokens and no messages holds everybody up; after `fail_recv_const` visits of the token it must go (FAILED TO RECEIVE).
+/// A processor that receives tokens but no messages stalls the ring, and must leave after `fail_recv_const` token
+/// visits (FAILED TO RECEIVE).
 @Test func aProcessorThatReceivesNoMessagesIsLeftOut() {
     let network = RingNetwork(nodes: ids(3), seed: 1) { $0.timers.failToReceive = 20 }
     network.start(1, 2, 3)
@@ -229,8 +230,8 @@ func ringsThatWerePartedMerge(seed: UInt64) {
     expect(network.run(.milliseconds(5)) { network in ids(3).allSatisfy { network.messages(of: $0).count == 1 } })
 }
 
-/// Checks what extended virtual synchrony promises about the histories: processors that go together from one regular configuration
-/// to the next deliver the same in between, each sender's messages come in order, and none twice.
+/// Checks extended virtual synchrony: processors that move together from one regular configuration to the next deliver
+/// the same messages in between, in each sender's order and without duplicates.
 private func expectExtendedVirtualSynchrony(_ network: RingNetwork, _ nodes: [UInt32], _ seed: UInt64) {
     struct Step: Hashable {
         var from: TotemRingID?

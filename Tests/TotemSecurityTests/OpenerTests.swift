@@ -5,7 +5,7 @@ import WireFormat
 
 @testable import TotemSecurity
 
-/// What an opener remembers, and what it costs.
+/// An opener's cached state, and the bounds on its work.
 @Suite struct Opener {
     private static let key = Schemes.key
     private static let scheme = SecurityScheme(.knet, cipher: .aes256, hash: .sha256)
@@ -59,7 +59,7 @@ import WireFormat
         var changed = packet
         changed[40] ^= 1
         #expect(opener.outcome(changed) == .damaged(Self.scheme, keyName: "right"))
-        // Somebody else's packet is only unknown.
+        // A packet from another sender is merely unknown.
         guard case .unknownKey = opener.outcome(changed, from: endpoint(1), to: endpoint(2)) else {
             Issue.record("\(opener.outcome(changed, from: endpoint(1), to: endpoint(2)))")
             return
@@ -77,7 +77,7 @@ import WireFormat
         }
     }
 
-    /// What fits nothing is tried a few times and then rarely, in each conversation and over all of them.
+    /// Packets that no key matches are tried a few times and then rarely, both per conversation and overall.
     @Test func hopelessWorkIsBounded() throws {
         let packet = try EnvelopeSealer(Self.scheme, key: Schemes.wrongKey).seal(Schemes.plaintext(of: Self.scheme), salt: Schemes.salt)
         var opener = SecurityOpener(keys: [Self.key])
@@ -92,7 +92,7 @@ import WireFormat
             if case .unknownKey(_, wasTried: true) = opener.outcome(packet, from: endpoint(number), to: endpoint(0)) { triedInNewOnes += 1 }
         }
         #expect(triedInNewOnes < ConversationTable.totalFailureLimit + 4_000 / ConversationTable.retryInterval)
-        // A key that fits is found again, though not at once.
+        // A matching key is still found, though with a delay.
         let right = try EnvelopeSealer(Self.scheme, key: Self.key).seal(Schemes.plaintext(of: Self.scheme), salt: Schemes.salt)
         #expect((0..<ConversationTable.retryInterval).contains { _ in opener.outcome(right).isOpened })
     }
@@ -116,7 +116,7 @@ import WireFormat
         }
     }
 
-    /// Any bytes at all: nothing crashes, and nothing is taken for authentic.
+    /// Random bytes cause no crash, and are never accepted as authentic.
     @Test func anyBytes() {
         var opener = SecurityOpener(keys: [Self.key])
         var state: UInt64 = 42

@@ -4,7 +4,7 @@ import Testing
 import TotemSecurity
 import WireFormat
 
-/// A recorded capture whose packets are in envelopes, and what protects them by its page.
+/// A capture whose packets have envelopes, and its security settings according to its README.
 struct SecuredCapture: Sendable, CustomTestStringConvertible {
     var name: String
     var scheme: SecurityScheme
@@ -29,7 +29,7 @@ struct SecuredCapture: Sendable, CustomTestStringConvertible {
         )
         add(["udp-sober-textkey-form", "udp-sober-textkey-small"].map { flatiron + $0 }, .corosync1, key: text)
         add(["udp-nss-form", "udp-nss-small"].map { flatiron + $0 }, .corosync1NSS, key: ascii)
-        // It takes in the first 32 bytes of its key, `text`, which are those of `ascii` too.
+        // The scheme uses only the first 32 bytes of its key, `text`, which `ascii` shares.
         add(["udp-nss-textkey-form"].map { flatiron + $0 }, .corosync1NSS, key: ascii)
         let needle = "corosync/needle2.4-"
         let aes = SecurityScheme(.corosync23, cipher: .aes256, hash: .sha1)
@@ -65,7 +65,7 @@ struct SecuredCapture: Sendable, CustomTestStringConvertible {
         return key
     }
 
-    /// All keys of all captures, as a user has them who does not know which one fits.
+    /// All keys of all captures, as for a user who does not know which one matches.
     static let allKeys: [SecurityKey] = {
         var keys: [SecurityKey] = []
         for capture in all where !keys.contains(capture.key) && !capture.key.bytes.isEmpty { keys.append(capture.key) }

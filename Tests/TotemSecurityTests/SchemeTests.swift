@@ -3,7 +3,7 @@ import WireFormat
 
 @testable import TotemSecurity
 
-/// Every scheme there is, with packets made here: the captures do not have all of them.
+/// Every scheme, with constructed packets, because the captures do not cover them all.
 @Suite struct Schemes {
     static let key = SecurityKey(name: "right", bytes: (0..<200).map { UInt8(truncatingIfNeeded: $0 &* 151 &+ 7) })
     static let wrongKey = SecurityKey(name: "wrong", bytes: (0..<200).map { UInt8(truncatingIfNeeded: $0 &* 151 &+ 8) })
@@ -13,10 +13,10 @@ import WireFormat
         SecurityCipher.allCases.flatMap { cipher in SecurityHash.allCases.map { SecurityScheme(envelope, cipher: cipher, hash: $0) } }
     }
     static let possible = all.filter(\.isPossible)
-    /// Those that a wrong key or a changed byte is noticed in.
+    /// The schemes that detect a wrong key or a changed byte.
     static let authenticated = possible.filter { $0.hash != .none }
 
-    /// A packet that may stand in the envelope of `scheme`: a token, or a knet packet.
+    /// A valid plaintext for `scheme`: a token, or a knet packet.
     static func plaintext(of scheme: SecurityScheme, count: Int = 70) -> [UInt8] {
         let header: [UInt8] = scheme.envelope == .knet ? [1, 0, 0, 2, 0, 0, 0, 9] : [0, 0, 0x22, 0xFF, 2, 0, 0, 0]
         return (header + (0..<256).map { UInt8($0) }).prefix(count).map { $0 }
@@ -26,7 +26,7 @@ import WireFormat
         try EnvelopeSealer(scheme, key: key).seal(Self.plaintext(of: scheme, count: count), salt: Self.salt)
     }
 
-    /// 2.0, 2.1 and 2.2 sign with an empty key: without a cipher anybody can read and forge them.
+    /// 2.0, 2.1 and 2.2 sign with an empty key, so without a cipher anyone can read and forge their packets.
     private func isKeyless(_ scheme: SecurityScheme) -> Bool {
         scheme.cipher == .none && (scheme.envelope == .corosync20 || scheme.envelope == .corosync22)
     }
@@ -63,7 +63,7 @@ import WireFormat
         case (.corosync20, .none), (.corosync22, .none):
             #expect(outcome.isOpened)
         case (.corosync23, .none):
-            // It can be read, digest and all, but nobody vouches for it.
+            // The packet is readable, including its digest, but is not authenticated.
             guard case .opened(let found, let name, false, _, _) = outcome else {
                 Issue.record("\(outcome)")
                 return
@@ -91,7 +91,7 @@ import WireFormat
             var changed = packet
             changed[index] ^= 1 << UInt8(index % 8)
             let outcome = opener.outcome(changed)
-            // The byte behind a packet of corosync 1 only says how to read it: daemons fall back to reading it as the other kind
+            // The trailing byte of corosync 1 only selects the scheme, and daemons fall back to the other one
             // (docs/protocol/totem-security.md#corosync-1).
             if layout.trailer.range.contains(index) { continue }
             #expect(!outcome.isOpened, "byte \(index): \(outcome)")
@@ -107,12 +107,13 @@ import WireFormat
         for count in 0..<packet.count - (scheme == .corosync1 ? 1 : 0) {
             var opener = fresh
             guard case .opened(let found, _, let isAuthentic, _, _) = opener.outcome(Array(packet.prefix(count))) else { continue }
-            // Without a digest a shorter packet is a packet; with one, corosync 2's header is still a header, for what it is worth.
+            // Without a digest, a truncated packet is still a packet. With one, corosync 2's header can still be
+            // parsed, but is not authentic.
             #expect(!isAuthentic && found.hash == .none, "\(count) bytes")
         }
     }
 
-    /// A recording that cuts packets shows their beginnings all the same, once the conversation is known.
+    /// The start of a packet that the capture truncated is still shown, once the conversation is known.
     @Test(arguments: authenticated)
     func cutPacketsAreReadAsFarAsTheyGo(_ scheme: SecurityScheme) throws {
         let packet = try sealed(scheme, count: 200)
@@ -133,7 +134,8 @@ import WireFormat
         }
     }
 
-    /// Blocks of FIPS 81 in CBC mode, to tell this cipher from one that only agrees with itself: three equal keys make DES of 3DES.
+    /// The CBC vectors of FIPS 81 show that this is the real cipher, not just a self-consistent one. 3DES with three
+    /// equal keys is DES.
     @Test func tripleDESIsTheCipherOfThatName() throws {
         let single: [UInt8] = [0x01, 0x23, 0x45, 0x67, 0x89, 0xAB, 0xCD, 0xEF]
         let cipher = try #require(BlockCipher(.tripleDES, key: single + single + single + single))
@@ -146,7 +148,7 @@ import WireFormat
     }
 
     @Test func whatIsAuthenticAndNoPacketIsCalledThat() throws {
-        // 72 bytes that no cipher makes a packet of, with a right authentication code around them.
+        // 72 bytes that decrypt to no valid packet with any cipher, with a correct HMAC.
         var packet: [UInt8] = [0xFE, 0xFE, 0, 0] + Self.salt + (0..<72).map { UInt8(truncatingIfNeeded: $0 &* 73 &+ 5) }
         let code = try #require(MessageAuthentication(.sha1, key: Self.key.bytes.prefix(128)))
         packet += packet.withUnsafeBytes { code.withCode(of: $0) { Array($0) } }
@@ -185,7 +187,7 @@ import WireFormat
         func opens(_ sender: EnvelopeSealer, _ receiver: EnvelopeSealer) throws -> Bool {
             let packet = try sender.seal(Self.plaintext(of: .openais), salt: Self.salt)
             let opener = EnvelopeOpener(for: receiver)
-            // What it opens lies in memory of its own.
+            // The plaintext is in the opener's own buffer.
             return withExtendedLifetime(opener) {
                 packet.withUnsafeBytes { opener.open($0).map(Array.init) } == Self.plaintext(of: .openais)
             }

@@ -20,7 +20,7 @@ extension EnvelopeSealer {
     }
 }
 
-/// What an opener made of a datagram, with copies of the bytes.
+/// An opener's result for a datagram, with copies of the bytes.
 enum Outcome: Equatable {
     case plain
     case opened(SecurityScheme, keyName: String?, isAuthentic: Bool, salt: [UInt8], plaintext: [UInt8])

@@ -5,7 +5,7 @@ import Testing
 @testable import TotemSecurity
 
 @Suite struct KeyFiles {
-    /// Runs `body` with a folder of its own, which is removed afterwards.
+    /// Runs `body` with a temporary directory.
     private func withFolder(_ body: (String) throws -> Void) throws {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("ringbridge-keys-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// Who can write a key file chooses the key.
+    /// Anyone who can write a key file controls the key.
     @Test(arguments: [(0o400, "used"), (0o600, "used"), (0o440, "warned"), (0o644, "warned"), (0o620, "refused"), (0o602, "refused")])
     func whoMayReadAKeyInUse(mode: Int, outcome: String) throws {
         try withFolder { folder in
@@ -72,7 +72,7 @@ import Testing
         try withFolder { folder in
             #expect(failure("\(folder)/none") == "\(folder)/none: No such file or directory")
             #expect(failure(folder) == "\(folder): is not a regular file")
-            // A pipe would be waited for.
+            // Reading a pipe would block.
             let pipe = "\(folder)/pipe"
             #expect(mkfifo(pipe, 0o600) == 0)
             #expect(failure(pipe) == "\(pipe): is not a regular file")

@@ -3,7 +3,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// The bytes of `message`, written again; what is no field is taken from `payload`, from which it was read.
+/// Re-encodes `message`. Bytes that belong to no field are copied from `payload`, from which it was read.
 func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrder) throws -> [UInt8] {
     var message = message
     var output = [UInt8](repeating: 0xEE, count: payload.count + 64)
@@ -36,7 +36,7 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
         #expect(messages.isEmpty == capture.isSilent)
     }
 
-    /// The captures' page tells how many messages of which service and function there are, counted by another program.
+    /// The captures' README has the message counts by service and function, from another program.
     @Test func countsAreThoseOfThePage() throws {
         let page = try TestSupport.text(of: "openais/README.md")
         var compared = 0
@@ -108,7 +108,8 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
 }
 
 extension TotemRecording {
-    /// Whether nobody said anything above totempg: nothing happened, a single node had been there before, or what was tried was refused.
+    /// Whether the capture has no message above totempg: nothing happened, a single node was already running, or the
+    /// attempt was refused.
     fileprivate var isSilent: Bool {
         ["-idle", "inquorate-send", "cman0-06267550e-leave-remove", "cman0-06267550e-death"].contains { name.contains($0) }
     }

@@ -2,8 +2,8 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Where fields are: message, field, offset, size, as docs/protocol/totem-messages.md has them; those of totem-2005 without the 36 bytes of
-/// security that the tables there count. Lists have their elements at the offset of the first.
+/// Field positions (message, field, offset, size) from docs/protocol/totem-messages.md. Those of totem-2005 exclude the
+/// 36-byte envelope that its tables count. A list has the offset of its first element.
 private let layouts: [TotemGeneration: [(message: TotemMessageKind, fields: [(name: String, offset: Int, size: Int)], size: Int)]] = [
     .totem2005: [
         (
@@ -124,7 +124,7 @@ private func old(address size: Int) -> [(message: TotemMessageKind, fields: [(na
     ]
 }
 
-/// Field names with their places.
+/// Field names with their offsets.
 private struct Places: FieldSink {
     var path: [String] = []
     var found: [String: ByteRange] = [:]

@@ -4,11 +4,11 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// The captures of the dialects before corosync 3 whose packets are not encrypted, and what stands in front of every packet.
+/// The unencrypted captures of the dialects before corosync 3, and the size of each packet's envelope.
 private struct PlainCapture: CustomTestStringConvertible, Sendable {
     var name: String
     var generation: TotemGeneration
-    /// Bytes of security in front of the message.
+    /// The size of the envelope header before the message.
     var envelope = 0
 
     var testDescription: String { name }
@@ -29,7 +29,7 @@ private struct PlainCapture: CustomTestStringConvertible, Sendable {
         }
     }()
 
-    /// How many packets there are of each message, by the table of the captures' page, which another program made.
+    /// The packet counts by message, from the table in the captures' README, which another program produced.
     func recordedCounts() throws -> [TotemMessageKind: Int] {
         let parts = name.split(separator: "/")
         let page = try TestSupport.text(of: "\(parts[0])/README.md")
@@ -40,7 +40,7 @@ private struct PlainCapture: CustomTestStringConvertible, Sendable {
         ]
         var counts: [TotemMessageKind: Int] = [:]
         let column = try #require(line.split(separator: "|").first { $0.lowercased().contains("merge_detect ") })
-        // Behind `//` stands what the mcasts carry.
+        // The messages that the mcasts carry follow `//`.
         for part in column.split(separator: "/")[0].split(separator: ",") {
             let words = part.lowercased().split(separator: " ")
             guard words.count == 2, let kind = names[String(words[0])], let count = Int(words[1]) else { continue }
@@ -50,7 +50,7 @@ private struct PlainCapture: CustomTestStringConvertible, Sendable {
     }
 }
 
-/// Counts packets of a dialect after comparing each with what is written of what was read.
+/// Counts the packets of a dialect, and checks that each round-trips.
 private struct RoundTrip<Dialect: TotemDialect> {
     var kinds: [TotemMessageKind: Int] = [:]
     var trailing = 0
@@ -123,7 +123,7 @@ private func roundTrip<Dialect: TotemDialect>(_ capture: PlainCapture, _ dialect
         #expect(try capture.recordedCounts() == kinds)
     }
 
-    /// Rings that were cut and healed: the page's program took the tests for encrypted packets.
+    /// Rings that were cut and healed. The README counts their ring tests as encrypted packets.
     @Test(arguments: ["flatiron1.4-udp-rrppassive-cutring0.pcap", "flatiron1.4-udp-rrppassive-ring.ring1.pcap"])
     func ringTestsAreWrittenAsTheyWereRead(_ file: String) throws {
         var kinds: [RingTestKind: Int] = [:]

@@ -3,7 +3,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// What programs, tools and daemons of the openais captures said of themselves while they were recorded.
+/// The output of the applications, tools and daemons during the openais captures.
 private struct Report {
     /// A line of a section, and the node whose program or daemon wrote it; nil for the actions.
     struct Line {
@@ -26,7 +26,7 @@ private struct Report {
         }
     }
 
-    /// The words of the lines of `node`, or of all, that have `word` behind the time.
+    /// The words of those lines of `node`, or of all nodes, that have `word` after the time.
     func words(after word: String, node: UInt32? = nil) -> [(node: UInt32, words: [Substring])] {
         lines.compactMap { line in
             guard let owner = line.node, node == nil || owner == node, line.words.count > 2, line.words[1] == word else { return nil }
@@ -50,8 +50,8 @@ private func hash31(_ bytes: some Sequence<UInt8>) -> UInt32 {
     bytes.reduce(0) { $0 &* 31 &+ UInt32($1) }
 }
 
-/// Whether what is in both lists has the same order in both, up to what is missing: programs start after a recording, recordings lose
-/// packets, and what a node says that is alone is never on the wire.
+/// Whether the elements common to both lists are in the same order. Either may lack some: applications start after the
+/// capture, captures lose packets, and a singleton ring's messages never reach the wire.
 private func areInTheSameOrder(_ one: [Received], _ other: [Received]) -> Bool {
     let (first, second) = (one.filter(Set(other).contains), other.filter(Set(one).contains))
     return isSubsequence(first, of: second) || isSubsequence(second, of: first)
@@ -269,7 +269,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
             let logged = try Report(of: capture).lines.compactMap { line in
                 line.node == node && line.text.contains("got nodejoin message") ? line.words.last.map(String.init) : nil
             }
-            // A node that is alone does not send what it says.
+            // A singleton ring's messages do not reach the wire.
             #expect(logged.count > 2 && isSubsequence(logged.dropFirst(), of: addresses), "node \(node)")
         }
     }
@@ -312,7 +312,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
         #expect(compared > 500)
     }
 
-    /// A node with an older configuration says so, as the daemons' maps show.
+    /// A node with an older configuration announces its version, as the daemons' cmap shows.
     @Test func configurationVersionsAreThoseOfTheMaps() throws {
         let capture = try #require(TotemRecording.all.first { $0.name == "corosync/needle2.4-udpu-confver.pcap" })
         var versions: [UInt32: Set<UInt64>] = [:]

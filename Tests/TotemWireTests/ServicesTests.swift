@@ -103,7 +103,7 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         .init(.evt(.eventData), .openais080, 672), .init(.ckpt(.checkpointOpen), .openais080, 304),
         .init(.ckpt(.checkpointUnlink), .openais080, 296), .init(.ckpt(.checkpointRetentionDurationExpire), .openais080, 288),
         .init(.ckpt(.sectionCreate), .openais080, 312), .init(.ckpt(.syncCheckpoint), .openais080, 320),
-        // docs/protocol/cman-on-totem.md, behind the header of 16 bytes
+        // docs/protocol/cman-on-totem.md, after the 16-byte header
         .init(.cman(.portOpened), .openais080, 18), .init(.cman(.barrier), .openais080, 54), .init(.cman(.barrier), .totem2005, 64),
         .init(.cman(.transition), .corosync1, 81), .init(.cman(.killNode), .openais080, 24), .init(.cman(.killNode), .totem2005, 24),
         .init(.cman(.leave), .totem2005, 20), .init(.cman(.reconfigure), .corosync1, 28), .init(.cman(.portEnquiry), .openais080, 17),
@@ -123,7 +123,7 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         #expect(consumed == expected.size)
     }
 
-    /// Whatever a header can say is either a message of the generation or unknown, and no message is out of reach.
+    /// Every header value maps to a message of the generation or to unknown, and every message is reachable.
     @Test(arguments: TotemGeneration.allCases) func everyKindOfAServiceIsFoundByItsHeader(_ generation: TotemGeneration) {
         var found: Set<ServiceMessageKind> = []
         for service: UInt32 in 0..<100 {
@@ -179,7 +179,7 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         }
     }
 
-    /// Collects the names of fields that are no padding.
+    /// Collects the names of all fields except padding.
     private struct FieldCounter: LayoutSink {
         var names: [String] = []
         private var path: [String] = []

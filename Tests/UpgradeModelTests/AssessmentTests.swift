@@ -1,7 +1,7 @@
 import Testing
 import UpgradeModel
 
-/// What `ringbridge status` makes of the daemons' answers.
+/// How `ringbridge status` assesses the daemons' answers.
 @Suite struct AssessmentTests {
     /// A healthy cluster with Pacemaker, whose nodes are `o`ld, `u`pgraded or not heard (`-`).
     private struct Cluster {

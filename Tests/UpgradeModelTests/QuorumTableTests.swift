@@ -2,7 +2,8 @@ import Foundation
 import Testing
 import UpgradeModel
 
-/// The model against what `corosync-quorumtool` said of generated configurations (docs/internals/laboratory.md).
+/// Compares the model with the output of `corosync-quorumtool` for generated configurations
+/// (docs/internals/laboratory.md).
 @Suite struct QuorumTableTests {
     struct Row: Decodable {
         struct Node: Decodable {

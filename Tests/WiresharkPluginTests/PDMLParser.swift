@@ -3,11 +3,11 @@ import Glibc
 /// A field of a cluster's protocol in PDML.
 struct ShownField: Equatable, CustomStringConvertible {
     var name: String
-    /// Where it stands, and how many bytes it has; nil when that is not compared.
+    /// Its offset and size; nil if they are not compared.
     var place: String?
-    /// Its bytes; empty where they are shown taken apart elsewhere.
+    /// Its bytes; empty if they are dissected elsewhere.
     var value: String
-    /// What it means.
+    /// Its displayed value.
     var show: String
 
     static func == (left: ShownField, right: ShownField) -> Bool {
@@ -24,7 +24,7 @@ struct PDMLParser {
     var packets: [[ShownField]] = []
     private var packet: [ShownField] = []
 
-    /// What is below clusters' protocols, what packets say of themselves, and Wireshark's own names.
+    /// The layers below the cluster protocols, the packets' own metadata, and Wireshark's own names.
     private static let others: Set<String> = [
         "geninfo", "frame", "eth", "sll", "vlan", "ip", "ipv6", "udp", "tcp", "icmp", "icmpv6", "data", "ringbridge", "corosync_totemsrp",
         "_ws",

@@ -5,13 +5,13 @@ import TestSupport
 import Testing
 import WiresharkPlugin
 
-/// Every field of the committed captures as tshark shows it with the plugin, against our own decode.
+/// Compares every field of the committed captures, as tshark shows it with the plugin, with our own decoder.
 ///
-/// Both write PDML, and say of a field what it is called, where it stands, which bytes it has and what they mean. Left out are:
-/// - encrypted packets, because Lua has no ciphers, also those that an empty key opens;
-/// - packets inside errors of ICMP, which Wireshark takes apart and our decode tells in a line;
-/// - the kernel DLM over TCP and SCTP, which Wireshark reads by itself;
-/// - places in datagrams that came in fragments, which tshark counts from the UDP header and we from its end.
+/// Both write PDML, with each field's name, position, bytes and displayed value. The comparison omits:
+/// - encrypted packets, even those with an empty key, because Lua has no ciphers;
+/// - packets inside ICMP errors, which Wireshark dissects and our decoder summarises in one line;
+/// - the kernel DLM over TCP and SCTP, which Wireshark dissects itself;
+/// - offsets in reassembled datagrams, which tshark counts from the start of the UDP header and we from its end.
 @Suite(.enabled(if: TsharkWithPlugin.isInstalled, "tshark is not installed"))
 struct PluginAgreementTests {
     @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "constructed/cman"))
@@ -89,7 +89,7 @@ struct PluginAgreementTests {
         }
     }
 
-    /// People compare what they have installed with what a new version writes.
+    /// Users compare their installed plugin with the output of a new version.
     @Test func sameEveryTime() {
         #expect(WiresharkPlugin.lua() == TsharkWithPlugin.text)
     }

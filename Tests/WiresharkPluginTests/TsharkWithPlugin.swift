@@ -11,12 +11,12 @@ enum TsharkWithPlugin {
     /// The plugin.
     static let text = WiresharkPlugin.lua()
 
-    /// The fields of clusters' protocols in each packet of a capture, and what tshark complains of.
+    /// The fields of the cluster protocols in each packet of a capture, and tshark's error messages.
     static func packets(of capture: String) throws -> (packets: [[ShownField]], complaints: [String]) {
         let folder = try TemporaryFolder()
         let plugin = try folder.write("ringbridge.lua", text)
         let errors = "\(folder.path)/errors"
-        // Other plugins of this user stay out of it.
+        // A separate HOME keeps this user's other plugins from loading.
         let command = "HOME=\(folder.path) \(path) -n -X lua_script:\(plugin) -r \(capture) -T pdml 2>\(errors)"
         let packets = try read(command)
         let complaints = try String(contentsOfFile: errors, encoding: .utf8).split(separator: "\n").map(String.init)

@@ -1,4 +1,4 @@
-/// What captures/cman/README.md says about a capture: how each node was started.
+/// How each node of a capture was started, according to captures/cman/README.md.
 public struct CmanActions: Sendable {
     /// Options of a `cman_tool join`.
     public struct Join: Sendable, Hashable {
@@ -31,7 +31,7 @@ public struct CmanActions: Sendable {
             guard isInside, line.hasPrefix("- t=") else { continue }
             let words = line.split(separator: " ").map(String.init)
             if words.contains("cman_tool"), words.contains("join") { joins += Self.joins(words) }
-            // The node is named behind the option, or the action names several.
+            // The node's name follows the option, or the action names several nodes.
             if words.contains("-9") {
                 killed.formUnion(words.filter { $0.hasPrefix("node") }.map { String($0.prefix { $0.isLetter || $0.isNumber }) })
             }

@@ -4,32 +4,32 @@ import WireFormat
 
 /// Why a replay with the rules of another profile differs from the recording.
 public struct CmanProfileOutcome: Sendable {
-    /// One reason.
     public struct Cause: Sendable, Hashable {
-        /// The rules; more than one when the differences go away only with all of them.
+        /// The rules; more than one if the differences disappear only when all of them are withheld.
         public var deviations: [CmanDeviation]
-        /// Differences in messages that only this makes.
+        /// The number of differing messages that only this cause explains.
         public var count: Int
-        /// The frame of the capture in which the first one is; nil when the daemon sent nothing there.
+        /// The frame of the first difference; nil if the daemon sent nothing there.
         public var frame: Int?
-        /// Whether the recording may be left from there on: the peers answer the daemon.
+        /// Whether the replay may diverge from the capture from there on, because the peers answer the daemon and not
+        /// the engine.
         public var leavesRecording: Bool
     }
 
-    /// Packets of the daemon in which nothing differs.
+    /// The number of the daemon's packets that match.
     public var equal = 0
-    /// The reasons, in the order in which they show.
+    /// The causes, in order of first appearance.
     public var causes: [Cause] = []
-    /// Differences without such a reason in a life whose replay with the daemon's own rules differs too.
+    /// Unattributed differences in a life whose replay also differs with the daemon's own rules.
     public var known = 0
-    /// Differences without a reason, in words.
+    /// Descriptions of the differences that have no cause.
     public var unexplained: [String] = []
 }
 
 extension CmanReplay {
-    /// Replays `life` with the rules of `profile` and finds the reason of everything in which it differs from the recording: the rule
-    /// without which the difference is gone. `isKnown` says that the replay with the daemon's own rules differs: what it does not copy is not
-    /// copied here either.
+    /// Replays `life` with the rules of `profile`, and attributes each difference from the capture to the rule without
+    /// which it disappears. `isKnown` means that the replay differs even with the daemon's own rules, so those
+    /// differences are expected here too.
     public func run(_ life: Life, as profile: Profile, isKnown: Bool = false) -> CmanProfileOutcome {
         var outcome = CmanProfileOutcome()
         var withheld: Set<CmanDeviation> = []
@@ -70,7 +70,7 @@ extension CmanReplay {
         return outcome
     }
 
-    /// The rule without which a difference is gone, or the fewest that have to be withheld together.
+    /// The rule without which a difference disappears, or the smallest set of rules that must be withheld together.
     private func cause(
         of difference: (key: Differences.Key, value: Discrepancy),
         in life: Life,
@@ -118,7 +118,7 @@ extension CmanReplay {
     }
 }
 
-/// The differences of one replay, in order of time, with names by which they are found in another replay of the same recording.
+/// The differences of one replay in time order, with keys that identify them in another replay of the same capture.
 struct Differences: Sendable {
     struct Key: Hashable, Sendable {
         /// The recorded frame, or 0.
@@ -146,7 +146,7 @@ struct Differences: Sendable {
                 if let packet = discrepancy.packet, case .ack = packet.body {
                     key.place = "ack \(packet.header.acknowledgement) \(discrepancy.replayed?.destination?.description ?? "")"
                 } else {
-                    // Port, command and what it says.
+                    // Port, command and body.
                     key.place = "\(bytes.prefix(1)) \(bytes.dropFirst(CmanHeader.size).prefix(12))"
                 }
                 while keys.contains(key) { key.occurrence += 1 }
@@ -167,7 +167,7 @@ struct Differences: Sendable {
         elements.filter(isIncluded)
     }
 
-    /// Keeps what `other` has too, as it is there.
+    /// Keeps only the differences that `other` also has, with `other`'s values.
     mutating func keep(_ other: Differences) {
         let kept = keys
         elements = other.elements.filter { kept.contains($0.key) }

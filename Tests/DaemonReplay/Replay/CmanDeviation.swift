@@ -2,22 +2,23 @@ import CmanNode
 import CmanWire
 import EngineKit
 
-/// In what a profile does not do as a recorded daemon, one case for each rule (`CmanProfileRules`) that differs. docs/internals/replay.md says
-/// why.
+/// The ways in which a profile deviates from a captured daemon, one case for each differing rule of `CmanProfileRules`.
+/// docs/internals/replay.md lists them.
 ///
-/// A difference between a replay and a recording has this reason when it is there with the rule and is gone when the rule is the daemon's.
+/// A difference between a replay and a capture is attributed to a rule if it disappears when the rule has the daemon's
+/// setting.
 public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
-    // What messages look like, and when they are acknowledged
+    // Message format, and the timing of acknowledgements
     case startTransExpectsReply, startAckExpectsReply, acknowledgesBeforeReply, invertsAckStatus, acknowledgesWithoutListener
     case acknowledgesFirst, acknowledgesUnknownCommands, repeatsAcknowledgements, marksImmediateMessages, marksImmediateBarriers
     case listsNewestFirst, fitsViews, leaveSourcePort, answerToIDZero
-    // What is sent more, or less
+    // Additional or omitted messages
     case copiesPerInterval, copiesInTime, asksSilentNodes, isSilentWhileJoining, greetsWithoutID, announcesWhenForming
     case saysLeaveToAnybody, saysLeaveWhenKilled, servesServiceManager
-    // What is taken from whom
+    // Which messages are accepted, and from which senders
     case checksAcknowledgements, readsSwappedFlags, verifiesAddressFirst, refusesLateCopies, refusesStrangers, checksConfirmation
     case refusesNewAddress, givesWayToDouble
-    // How membership goes on
+    // Membership transitions
     case forgetsDeadNodes, sendsQueuedBeforeDeaths, actsOnNodeDown, resolvesStuckTransitions, checkLosesElection, abandonsBarrier
     case keepsHellos, excusesStaleHellos, excusesOwnPauses, joinsPersistently, leaveUnderWay, countsWholeSeconds
     case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease, completesFirst
@@ -25,7 +26,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     case overrunsOnReceive, resetsOpenBarrier, saysDownWhenKilled, sleepsWhileJoining
     case saysLeaveToMaster, blocksOnSend, countsAnswers, keepsGeneration
 
-    /// Makes the rule that of `daemon`.
+    /// Gives the rule the setting of `daemon`.
     package func withhold(from rules: inout CmanProfileRules, as daemon: CmanProfileRules) {
         switch self {
         case .startTransExpectsReply: rules.startTransExpectsReply = daemon.startTransExpectsReply
@@ -86,8 +87,8 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         }
     }
 
-    /// Whether the rule changes what the node does later, so that the recording, in which its peers answer the daemon, cannot be
-    /// followed any further. Otherwise it shows in single messages, and only in the way that `isShown(by:)` describes.
+    /// Whether the rule changes the node's later behaviour, so that the replay cannot follow the capture, in which the
+    /// peers answer the daemon. Otherwise the rule affects only single messages, as `isShown(by:)` describes.
     var leavesRecording: Bool {
         switch self {
         case .startTransExpectsReply, .startAckExpectsReply, .acknowledgesBeforeReply, .invertsAckStatus, .acknowledgesWithoutListener,
@@ -99,13 +100,14 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         }
     }
 
-    /// Whether this difference can follow from what the rule shows in: what an ACK has acknowledged at once no header acknowledges again.
+    /// Whether this difference can be a side effect of the rule: no header repeats an acknowledgement that an ACK has
+    /// already sent.
     func isFollowed(by discrepancy: CmanReplay.Discrepancy) -> Bool {
         guard self == .acknowledgesBeforeReply, case .field(let field) = discrepancy.kind else { return false }
         return field.field == "cman.ack" && field.replayed == "0"
     }
 
-    /// Whether the rule can be what makes this difference.
+    /// Whether the rule can cause this difference.
     func isShown(by discrepancy: CmanReplay.Discrepancy) -> Bool {
         guard let packet = discrepancy.packet else { return false }
         switch (self, discrepancy.kind, packet.body) {
@@ -141,7 +143,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case (.countsWholeSeconds, .time, _), (.countsWholeSeconds, .missing, _), (.countsWholeSeconds, .additional, _): return true
         case (_, .field, .hello): return leavesRecording
         case (.guardsDecrease, .field(let field), .endTrans): return field.field == "cman.quorum"
-        // What was received before is something else after the recording was left.
+        // Once the replay has diverged, the last received message differs too.
         case (_, .field(let field), _) where field.field == "cman.ack": return leavesRecording
         case (_, .field, _): return false
         default: return leavesRecording && self != .copiesPerInterval && self != .asksSilentNodes

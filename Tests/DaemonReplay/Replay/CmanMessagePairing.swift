@@ -2,30 +2,30 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Which message of the engine stands for which message of the recorded daemon, when the engine follows other rules: it leaves out some
-/// messages and sends others, so that its numbers run differently. What the peers acknowledged is translated into its numbers.
+/// Pairs the engine's messages with the captured daemon's. Under other rules, the engine omits some messages and adds
+/// others, so its sequence numbers differ, and the peers' acknowledgements must be translated.
 struct CmanMessagePairing: Sendable {
-    /// An acknowledgement that waits until the engine has sent what it is for.
+    /// An acknowledgement that is held until the engine has sent the message that it refers to.
     struct Waiting: Sendable {
         var source: Endpoint
         var bytes: [UInt8]
     }
 
-    /// A message of the daemon, its copies not counted.
+    /// A message of the daemon, excluding retransmissions.
     struct Message: Sendable {
         var packet: CmanRecording.Packet
         var identity: CmanMessageIdentity
-        /// Position of the engine's among what it sent.
+        /// The position of the matching message among those that the engine sent.
         var pair: Int?
-        /// Copies that the daemon sent.
+        /// The daemon's number of retransmissions.
         var copies = 0
     }
 
-    /// What the daemon sent, acknowledgements not counted, in order.
+    /// The daemon's messages in order, excluding acknowledgements.
     private(set) var messages: [Message] = []
-    /// Positions of messages of the engine that stand for none of the daemon's, in order.
+    /// The positions of the engine's messages that match none of the daemon's, in order.
     private(set) var additional: [Int] = []
-    /// How often the engine repeated the message with its number.
+    /// The engine's number of retransmissions, by sequence number.
     private(set) var copies: [UInt16: Int] = [:]
     private var positions: [UInt16: Int] = [:]
     private var numbers: [UInt16: UInt16] = [:]
@@ -35,7 +35,8 @@ struct CmanMessagePairing: Sendable {
     private var offset: UInt16 = 0
     private var waiting: [UInt16: [Waiting]] = [:]
 
-    /// How far apart in time the same message may be sent; requests to join and their answers follow HELLOs, one like the other.
+    /// The maximum time between two matching messages. Join requests and their replies follow HELLOs, and all look
+    /// alike.
     private static func reach(_ identity: CmanMessageIdentity) -> Interval {
         identity.isRepeated ? CmanReplay.timeBound : .seconds(40)
     }
@@ -54,10 +55,11 @@ struct CmanMessagePairing: Sendable {
         }
     }
 
-    /// The engine's number of what the daemon numbered `recorded`, once the engine has sent it.
+    /// The engine's sequence number for the daemon's message `recorded`, once the engine has sent it.
     func number(of recorded: UInt16) -> UInt16? { numbers[recorded] }
 
-    /// The number that the engine gives to what the daemon numbered `recorded` if nothing but that comes between them and the last pair.
+    /// The sequence number that the engine will use for the daemon's message `recorded`, if the offset of the last pair
+    /// still holds.
     func expectedNumber(of recorded: UInt16) -> UInt16 { numbers[recorded] ?? recorded &+ offset }
 
     /// Whether the engine has not sent some message that the daemon sent before `sequence`, at `time` or later.
@@ -67,7 +69,7 @@ struct CmanMessagePairing: Sendable {
         }
     }
 
-    /// Takes note of what the engine sent, as number `position`. Returns acknowledgements that came before.
+    /// Records the engine's packet at `position`. Returns the acknowledgements that were waiting for it.
     mutating func pair(_ packet: CmanReplayPlayer.Sent, at position: Int) -> [Waiting] {
         let parsed = packet.bytes.withUnsafeBytes { try? CmanPacket(reading: $0) }
         guard let parsed, let identity = CmanMessageIdentity(parsed, packet.bytes, to: packet.destination) else { return [] }
@@ -102,11 +104,12 @@ struct CmanMessagePairing: Sendable {
         }
     }
 
-    /// Puts the engine's number in place of the daemon's in an acknowledgement; false when the packet is nothing else and has to wait.
+    /// Replaces the daemon's sequence number in an acknowledgement with the engine's. Returns false if the packet is a
+    /// pure ACK that must wait.
     mutating func translate(_ bytes: inout [UInt8], of packet: CmanRecording.Packet) -> Bool {
         let recorded = packet.packet.header.acknowledgement
-        // One that comes before the daemon has used the number is a left-over, which the daemon counts all the same
-        // (docs/protocol/cman-membership.md#b7).
+        // An acknowledgement that arrives before the daemon has used the number is stale, but the daemon still counts
+        // it (docs/protocol/cman-membership.md#b7).
         guard recorded != 0, let position = positions[recorded], messages[position].packet.time <= packet.time else { return true }
         if let number = numbers[recorded] {
             Self.write(number, into: &bytes)
@@ -130,18 +133,18 @@ struct CmanMessagePairing: Sendable {
     }
 }
 
-/// What makes two messages the same one, whatever their numbers and flags are.
+/// Identifies a message regardless of its sequence number and flags.
 struct CmanMessageIdentity: Sendable, Hashable {
     private var name: String
     private var values: [Int64] = []
     private var bytes: [UInt8] = []
     private var target: Endpoint?
-    /// It is a periodic HELLO.
+    /// Whether it is a periodic HELLO.
     private(set) var isHello = false
-    /// It is the same many times over.
+    /// Whether the same message is sent many times.
     private(set) var isRepeated = false
 
-    /// Nil for acknowledgements, which a thread of their own sends. `target` is nil for the group.
+    /// Nil for acknowledgements, which a separate thread sends. `target` is nil for the group.
     init?(_ packet: CmanPacket, _ datagram: [UInt8], to target: Endpoint?) {
         name = packet.body.name.description
         switch packet.body {

@@ -10,16 +10,16 @@ public struct CmanPacketDifference: Sendable, Hashable {
     /// The value that the engine sent.
     public var replayed: String
 
-    /// A difference with all its values.
     public init(field: String, recorded: String, replayed: String) {
         self.field = field
         self.recorded = recorded
         self.replayed = replayed
     }
 
-    /// Compares two packets, except for what is chance in a daemon (docs/protocol/cman.md#byte-order, docs/protocol/cman-membership.md#b9):
-    /// bytes that it does not set (padding, what follows the NUL of a text), the value of NEWCLUSTER and whether the last one has an id
-    /// already, and the flag MSG_DONTWAIT, which tells whether a message had to queue for a moment.
+    /// Compares two packets, ignoring what is nondeterministic in a daemon (docs/protocol/cman.md#byte-order,
+    /// docs/protocol/cman-membership.md#b9): uninitialised bytes (padding, bytes after a string's NUL), the value of
+    /// NEWCLUSTER and whether the last one already has an id, and MSG_DONTWAIT, which shows whether a message was
+    /// queued.
     static func first(recorded: [UInt8], replayed: [UInt8]) -> CmanPacketDifference? {
         all(recorded: recorded, replayed: replayed).first
     }

@@ -6,20 +6,20 @@ import WireFormat
 extension CmanReplay {
     /// Whose rules the engine follows in a replay.
     public enum Profile: String, Sendable, Hashable, CaseIterable {
-        /// Those of the recorded daemon, the switch of `-k` included.
+        /// The captured daemon's rules, including the `-k` switch.
         case recorded = "daemon"
-        /// Those of the kernel module.
+        /// The kernel module's rules.
         case kernel
-        /// Ours.
+        /// Ringbridge's rules.
         case ringbridge
 
-        /// Whether the profile does something in this respect that the daemon of a recording does not.
+        /// Whether the profile differs from the capture's daemon in this rule.
         func has(_ deviation: CmanDeviation, in recording: CmanRecording) -> Bool {
             if deviation == .copiesInTime { return self == .ringbridge }
             return rules(for: recording, withholding: []) != rules(for: recording, withholding: [deviation])
         }
 
-        /// The rules for a recording; in what is `withheld` they are those of its daemon.
+        /// The rules for a capture. Those in `withheld` have the daemon's setting.
         func rules(for recording: CmanRecording, withholding withheld: Set<CmanDeviation>) -> CmanProfileRules {
             let daemon = recording.isKernelLike ? CmanProfileRules.recordedKernelLike : CmanProfileRules(.daemon)
             var rules: CmanProfileRules
@@ -33,18 +33,18 @@ extension CmanReplay {
         }
     }
 
-    /// A place in which the engine does not do what the daemon did.
+    /// A difference between the engine's behaviour and the daemon's.
     struct Discrepancy: Sendable {
         enum Kind: Sendable {
             /// A field of a message, or of an acknowledgement.
             case field(CmanPacketDifference)
-            /// Sent so much later than by the daemon, or earlier.
+            /// The engine sent it later than the daemon by this interval, or earlier.
             case time(Interval)
             /// Sent by the daemon only.
             case missing
             /// Sent by the engine only.
             case additional
-            /// Copies of a message, of the daemon and of the engine.
+            /// The daemon's and the engine's number of retransmissions.
             case copies(recorded: Int, replayed: Int)
         }
 
@@ -53,13 +53,13 @@ extension CmanReplay {
         var recorded: CmanRecording.Packet?
         var replayed: CmanReplayPlayer.Sent?
 
-        /// The message it is about.
+        /// The affected message.
         var packet: CmanPacket? {
             recorded?.packet ?? replayed.flatMap { sent in sent.bytes.withUnsafeBytes { try? CmanPacket(reading: $0) } }
         }
     }
 
-    /// Everything in which a replay with the rules of another profile differs from the recording, in order of time.
+    /// All differences between the capture and a replay with another profile's rules, in time order.
     func discrepancies(of player: CmanReplayPlayer) -> [Discrepancy] {
         var result: [Discrepancy] = []
         for message in player.pairing.messages {
@@ -68,7 +68,7 @@ extension CmanReplay {
                 continue
             }
             let sent = player.sent[pair]
-            // One that acknowledges nothing does not do so by chance.
+            // A message without any acknowledgement is not the result of a race.
             let isRacing = sent.bytes[4..<6].contains { $0 != 0 } && isRacing(message.packet, sent)
             result += fields(message.packet, sent, ignoring: isRacing ? ["cman.sequence", "cman.ack"] : ["cman.sequence"])
             let copies = player.pairing.copies[Self.sequence(of: sent.bytes)] ?? 0
@@ -96,7 +96,7 @@ extension CmanReplay {
     private func fields(_ recorded: CmanRecording.Packet, _ replayed: CmanReplayPlayer.Sent, ignoring: Set<String>) -> [Discrepancy] {
         var result: [Discrepancy] = []
         let time = min(recorded.time, replayed.time)
-        // Most are equal but for their number.
+        // Most messages differ only in their sequence number.
         let isEqual = recorded.bytes.prefix(2) == replayed.bytes.prefix(2) && recorded.bytes.dropFirst(4) == replayed.bytes.dropFirst(4)
         for difference in isEqual ? [] : CmanPacketDifference.all(recorded: recorded.bytes, replayed: replayed.bytes)
         where !ignoring.contains(difference.field) {
@@ -118,7 +118,7 @@ extension CmanReplay {
         return result
     }
 
-    /// Acknowledgements, receiver by receiver: those of the same number are the same one.
+    /// Compares the acknowledgements for each receiver, matching them by sequence number.
     private func acknowledgements(of player: CmanReplayPlayer) -> [Discrepancy] {
         let isAck = { (bytes: [UInt8]) in bytes[0] == CmanPort.protocol && bytes[CmanHeader.size] == CmanMessageKind.ack.command }
         var recorded = player.life.life.sent.map { recording.packets[$0] }.filter { isAck($0.bytes) }
@@ -133,7 +133,7 @@ extension CmanReplay {
                 continue
             }
             let own = recorded.remove(at: match)
-            // The thread that acknowledges and the one that learns the node's id run side by side.
+            // The thread that acknowledges races with the thread that learns the node's id.
             result += fields(own, sent, ignoring: ["cman.source_id"])
         }
         return result + recorded.map { Discrepancy(time: $0.time, kind: .missing, recorded: $0) }

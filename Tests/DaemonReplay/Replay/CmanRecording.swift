@@ -5,7 +5,6 @@ import WireFormat
 
 /// The cman packets of a capture.
 public struct CmanRecording: Sendable {
-    /// One packet.
     struct Packet: Sendable {
         var frame: Int
         var time: Instant
@@ -18,10 +17,10 @@ public struct CmanRecording: Sendable {
     /// Name of the capture.
     public let name: String
     let packets: [Packet]
-    /// Addresses that stand for everybody.
+    /// Broadcast and multicast addresses.
     let groups: Set<Endpoint>
 
-    /// The cman packets among `datagrams`; what cannot be read is left out, for the daemons did not act upon it.
+    /// The cman packets among `datagrams`. Unparsable ones are omitted, because the daemons did not act on them.
     public init(name: String, datagrams: [CapturedDatagram]) {
         self.name = name
         packets = datagrams.compactMap { datagram in
@@ -48,14 +47,14 @@ public struct CmanRecording: Sendable {
     /// Whether the daemons ran with the switch that restores behaviour of the kernel module (captures/cman/README.md).
     public var isKernelLike: Bool { name.contains("-k.") }
 
-    /// The life of one process: what it sent from its first message to its end.
+    /// The lifetime of one process: the packets that it sent, from first to last.
     struct Life: Sendable {
         var address: Endpoint
-        /// Positions in `packets` of what it sent.
+        /// The positions of its packets in `packets`.
         var sent: [Int]
     }
 
-    /// The lives in the order in which they begin. A process that starts again counts its messages from 1 again.
+    /// The lives in order of their start. A restarted process numbers its messages from 1 again.
     var lives: [Life] {
         var lives: [Life] = []
         for (position, packet) in packets.enumerated() {

@@ -3,23 +3,25 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Our engine in the role of a recorded cman daemon: it is fed what the daemon received at the recorded times, and has to send what the
-/// daemon sent.
+/// Runs our engine in place of a captured cman daemon. It receives the daemon's input at the captured times, and must
+/// send the same output.
 ///
-/// A daemon is two threads: one numbers and sends messages, the other acknowledges what comes in. How their packets interleave is chance,
-/// so the two are compared as streams of their own, each in its order and in all fields but garbage.
+/// A daemon has two threads: one numbers and sends messages, and the other acknowledges incoming ones. Their packets
+/// interleave nondeterministically, so they are compared as two separate streams, each in order and in all initialised
+/// fields.
 public struct CmanReplay: Sendable {
     /// How the replay of one life ended.
     public struct Outcome: Sendable, Hashable {
         /// Packets that the daemon sent.
         public var sent = 0
-        /// Those of them that the engine sent too: in each stream all before its first difference.
+        /// The number of those that the engine also sent: in each stream, all before its first difference.
         public var equal = 0
-        /// The first difference of each stream that has one; of the messages, then of the acknowledgements to each receiver.
+        /// The first difference of each stream: that of the messages, then that of the acknowledgements to each
+        /// receiver.
         public var differences: [Difference] = []
     }
 
-    /// Where a replay leaves the recording.
+    /// The point at which a replay diverges from the capture.
     public struct Difference: Sendable, Hashable, CustomStringConvertible {
         /// Name of the capture.
         public var capture: String
@@ -39,7 +41,7 @@ public struct CmanReplay: Sendable {
         }
     }
 
-    /// The largest distance between a packet of the daemon and the engine's. Timers of the daemon run up to this late.
+    /// The maximum time between a packet of the daemon and the engine's. The daemon's timers expire up to this late.
     public static let timeBound = Interval.milliseconds(250)
 
     let recording: CmanRecording
@@ -67,7 +69,7 @@ public struct CmanReplay: Sendable {
         var ordinal: String { number == 1 ? "started" : "started \(number)" }
     }
 
-    /// All processes that can be told apart.
+    /// All processes that can be distinguished.
     public var lives: [Life] {
         var count: [String: Int] = [:]
         return recording.lives.compactMap { life in
@@ -82,7 +84,8 @@ public struct CmanReplay: Sendable {
                 join?.nodeID = request.wantedNodeID
                 join?.configVersion = request.configVersion
             } else {
-                // A founder does not say its name; it is the first that was started, or the node of its number.
+                // A node that forms a cluster never sends its name. It is the first node that was started, or the one
+                // with its id.
                 let own = life.sent.map { recording.packets[$0].packet.header.sourceID }.first { $0 != 0 }
                 let cluster = recording.packets[first].packet.header.cluster
                 join = actions.joins.last {
@@ -112,7 +115,8 @@ public struct CmanReplay: Sendable {
             if let difference { outcome.differences.append(difference) }
         }
         add(recorded.filter { !isAck($0.bytes) }, replayed.filter { !isAck($0.bytes) })
-        // Packets of two nodes may be read in another order than they passed the capture; those of one node not.
+        // Packets from different nodes may be read in another order than they were captured, but not those from one
+        // node.
         let targets = Set(recorded.map(\.destination)).union(replayed.compactMap(\.destination))
         for target in targets.sorted() {
             let ours = recorded.filter { isAck($0.bytes) && $0.destination == target }
@@ -122,8 +126,8 @@ public struct CmanReplay: Sendable {
         return outcome
     }
 
-    /// The thread that acknowledges and the one that learns the node's id from ENDTRANS run side by side: an acknowledgement without id is
-    /// equal to one with it.
+    /// The thread that acknowledges races with the thread that learns the node's id from ENDTRANS, so an
+    /// acknowledgement without an id matches one with it.
     private func matchingIDs(_ replayed: [CmanReplayPlayer.Sent], _ recorded: [CmanRecording.Packet]) -> [CmanReplayPlayer.Sent] {
         var result = replayed
         for index in result.indices.prefix(recorded.count) {
@@ -134,8 +138,8 @@ public struct CmanReplay: Sendable {
         return result
     }
 
-    /// A message says what was last received when it is sent: the daemon's may acknowledge what came in between the moments at which
-    /// the engine and the daemon sent it.
+    /// A message acknowledges the last message received before it is sent. The daemon's may therefore acknowledge one
+    /// that arrived after the engine had sent its own.
     func isRacing(_ recorded: CmanRecording.Packet, _ replayed: CmanReplayPlayer.Sent) -> Bool {
         recording.packets.contains {
             $0.source != recorded.source && $0.packet.header.sequence == recorded.packet.header.acknowledgement
@@ -144,7 +148,7 @@ public struct CmanReplay: Sendable {
         }
     }
 
-    /// How many packets of one stream are equal, and what is the first difference behind them.
+    /// The number of matching packets in one stream, and the first difference after them.
     private func compare(
         _ life: Life,
         _ recorded: [CmanRecording.Packet],

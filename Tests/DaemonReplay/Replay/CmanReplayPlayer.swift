@@ -3,13 +3,13 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Runs the engine through one life of a recorded daemon.
+/// Runs the engine through one life of a captured daemon.
 ///
-/// Inputs are the packets that reached the daemon. What programs and administrators did (messages, closed ports, probes, leaving) is
-/// taken from the packets that it caused, and from nothing else. Timers are moved to the recorded moment when the daemon's ran out
-/// close to it.
+/// The inputs are the packets that reached the daemon. Actions of applications and administrators (messages, closed
+/// ports, probes, leaves) are inferred only from the packets that they caused. A timer is moved to the captured time if
+/// the daemon's expired close to it.
 struct CmanReplayPlayer {
-    /// A packet that the engine sent; without destination it went to the group.
+    /// A packet that the engine sent; without a destination, it went to the group.
     struct Sent {
         var time: Instant
         var bytes: [UInt8]
@@ -19,25 +19,25 @@ struct CmanReplayPlayer {
     let recording: CmanRecording
     let life: CmanReplay.Life
     private(set) var sent: [Sent] = []
-    /// What the engine reported.
+    /// The engine's events.
     private(set) var events: [(time: Instant, event: CmanEvent)] = []
-    /// Which message of the engine stands for which of the daemon.
+    /// Pairs the engine's messages with the daemon's.
     private(set) var pairing: CmanMessagePairing
     private var node: CmanNode
     private var effects = CmanEffects()
     private let profile: CmanReplay.Profile
-    /// Copies are made when the engine's own timer runs out, whenever the daemon's did.
+    /// Whether retransmissions follow the engine's own timer, regardless of when the daemon's expired.
     private let copiesInTime: Bool
     private let isKernelLike: Bool
     private let ownPositions: Set<Int>
     /// When each packet of the life was sent, ascending.
     private let sentTimes: [Instant]
-    /// Positions of packets that were handed in before their turn.
+    /// The positions of packets that were delivered ahead of their turn.
     private var received: Set<Int> = []
-    /// Sequence numbers of messages that the daemon sent so far, to tell copies.
+    /// The sequence numbers that the daemon has sent so far, to detect retransmissions.
     private var recordedSequences: Set<UInt16> = []
 
-    /// Plays `life` with the rules of `profile`, but for `withheld`, in which it does as the daemon.
+    /// Replays `life` with the rules of `profile`, except that those in `withheld` have the daemon's setting.
     init(
         recording: CmanRecording,
         life: CmanReplay.Life,
@@ -68,14 +68,14 @@ struct CmanReplayPlayer {
         configuration.timers.newCluster = Self.newCluster(sent) ?? configuration.timers.joinWait
         let rules = profile.rules(for: recording, withholding: withheld)
         if !rules.countsWholeSeconds {
-            // What the daemon's rounding makes of 16 s.
+            // The daemon's rounding turns 16 s into 15 s.
             configuration.timers.joinWait = configuration.timers.joinWait == .seconds(16) ? .seconds(15) : configuration.timers.joinWait
             configuration.timers.newCluster = Self.announcing(sent) ?? configuration.timers.newCluster
         }
         node = CmanNode(configuration: configuration, seed: 1, rules: rules)
     }
 
-    /// Founders ran with 5 s or with the default; their NEWCLUSTERs are a fifth of it apart, in whole seconds.
+    /// The first node ran with 5 s or with the default. Its NEWCLUSTERs are a fifth of that apart, in whole seconds.
     private static func joinWait(_ sent: [CmanRecording.Packet]) -> Interval {
         let announcements = sent.filter { if case .newCluster = $0.packet.body { true } else { false } }
         guard announcements.count > 1 else { return .seconds(16) }
@@ -123,12 +123,12 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Packets of different threads, and of the daemon's two sockets, that are this close to each other may be handled in another order
-    /// than they were recorded in.
+    /// Packets of different threads, or on the daemon's two sockets, may be handled out of capture order if they are
+    /// this close.
     private static var race: Interval { .milliseconds(5) }
 
-    /// The daemon reads its group socket before its own. A HELLO that it must have seen before an answer, for it asked the HELLO's
-    /// sender too, comes first.
+    /// The daemon reads its group socket before its unicast socket. If it also sent a request to a HELLO's sender, it
+    /// must have read that HELLO before the reply.
     private mutating func receiveEarlier(than position: Int) {
         let packet = recording.packets[position]
         if case .joinReq = packet.packet.body {
@@ -146,7 +146,7 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Whether a recorded HELLO says what `node` would say.
+    /// Whether a captured HELLO matches the one that `node` would send.
     private func says(_ packet: CmanRecording.Packet, _ node: CmanNode) -> Bool {
         guard case .hello(let hello) = packet.packet.body else { return false }
         let others = node.members.filter { $0.state == .member && $0.id != node.id }.count
@@ -154,7 +154,7 @@ struct CmanReplayPlayer {
             && (hello.flags & CmanHello.quorateFlag != 0) == node.quorum.isQuorate
     }
 
-    /// Positions in the recording of what the daemon sent at `time` or later.
+    /// The positions in the capture of the packets that the daemon sent at `time` or later.
     private func sent(since time: Instant) -> ArraySlice<Int> {
         var low = 0
         var high = sentTimes.count
@@ -185,8 +185,8 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// What a program sent while another message was outstanding waited in the daemon's queue; it is given to the engine before that
-    /// message's end frees the way.
+    /// An application message that was sent while another was outstanding waited in the daemon's queue. The engine must
+    /// get it before the outstanding one completes.
     private mutating func queueEarly(before time: Instant) {
         guard node.outstandingSequence != nil else { return }
         for position in sent(since: time - Self.race) {
@@ -199,8 +199,8 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// A timer that ran out in the daemon just after a packet arrived did so before the packet was handled, if what it caused is the
-    /// next thing that the daemon sent.
+    /// If the daemon's next packet comes from a timer that expired just after a packet arrived, the timer ran before
+    /// that packet was handled.
     private mutating func fireRacingTimers(before packet: CmanRecording.Packet) {
         let time = packet.time
         for timer in [CmanTimer.hello, .retransmit, .transition, .membership] {
@@ -208,7 +208,7 @@ struct CmanReplayPlayer {
                 let next = nextMessage(after: time),
                 next.time == deadline, isCaused(next, by: timer)
             else { continue }
-            // What would happen if the packet came first: would it take the number, or spare the copy?
+            // Try handling the packet first, to see whether that uses the sequence number or avoids the retransmission.
             var trial = node
             var ignored = CmanEffects()
             packet.bytes.withUnsafeBytes {
@@ -233,7 +233,7 @@ struct CmanReplayPlayer {
 
     private var startTime = Instant.zero
     private var clock = Instant.zero
-    /// The deadline that was moved because nothing was recorded at it.
+    /// The deadline that was postponed because the capture shows nothing at that time.
     private var postponed: Instant?
     private var newClusterValue: UInt32?
 
@@ -244,7 +244,7 @@ struct CmanReplayPlayer {
             let joinWait = node.configuration.timers.joinWait
             startTime = packet.time - (joinWait == .seconds(16) ? .seconds(18) : joinWait)
         } else {
-            // It asked the sender of the HELLO just before.
+            // The request went to the sender of the preceding HELLO.
             let hello = recording.packets[..<first].last {
                 if case .hello = $0.packet.body { $0.source == packet.destination } else { false }
             }
@@ -277,7 +277,7 @@ struct CmanReplayPlayer {
         for waiting in acknowledged { receiveAcknowledgement(waiting, at: time) }
     }
 
-    /// An acknowledgement of the recording came before the engine had sent what it is for.
+    /// Delivers a captured acknowledgement that arrived before the engine had sent the corresponding message.
     private mutating func receiveAcknowledgement(_ waiting: CmanMessagePairing.Waiting, at time: Instant) {
         run(at: time) { node, effects in
             waiting.bytes.withUnsafeBytes {
@@ -309,7 +309,7 @@ struct CmanReplayPlayer {
 
     // MARK: Programs
 
-    /// Whether a program listens is told by the daemon's own answer.
+    /// The daemon's own reply shows whether an application was listening.
     private mutating func followPort(of packet: CmanRecording.Packet) {
         let header = packet.packet.header
         let packets = recording.packets
@@ -343,7 +343,8 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Programs register a barrier before the first of them waits at it. As many as later say COMPLETE had to come.
+    /// Applications register a barrier before the first of them waits at it. Its size is the number of nodes that later
+    /// send COMPLETE.
     private mutating func followBarrier(of packet: CmanRecording.Packet) {
         guard case .barrier(let message) = packet.packet.body else { return }
         let name = String(decoding: message.name, as: UTF8.self)
@@ -363,7 +364,7 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Does what made the daemon send a packet, when it was not the protocol itself.
+    /// Repeats the external action, if any, that made the daemon send a packet.
     private mutating func cause(_ packet: CmanRecording.Packet, at moment: Instant? = nil) {
         let time = moment ?? packet.time
         let header = packet.packet.header
@@ -404,7 +405,7 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Whether the engine has sent what stands for `packet`.
+    /// Whether the engine has sent its counterpart of `packet`.
     private func hasSent(number packet: CmanRecording.Packet) -> Bool {
         guard profile == .recorded else { return pairing.number(of: packet.packet.header.sequence) != nil }
         return sent.contains { isMessage($0.bytes) && $0.bytes[2..<4] == packet.bytes[2..<4] }
@@ -434,25 +435,25 @@ struct CmanReplayPlayer {
         }
     }
 
-    /// Moves the timers that are due next to where the daemon's ran out.
+    /// Moves the next timers to the times at which the daemon's expired.
     private mutating func align(at time: Instant) {
         for timer in CmanTimer.allCases {
             guard let deadline = node.deadline(of: timer) else { continue }
             if timer == .retransmit, copiesInTime { continue }
             if timer == .retransmit, !isKernelLike {
-                // The daemon looks at this timer only when something else wakes it (docs/protocol/cman-membership.md#b2).
+                // The daemon checks this timer only when another event wakes it (docs/protocol/cman-membership.md#b2).
                 node.setDeadline(of: timer, to: retransmission(after: deadline) ?? deadline + .seconds(1000))
                 continue
             }
             guard let moment = recordedMoment(of: timer, near: deadline) else {
-                // The daemon sent no copy: an acknowledgement that came in just then may have spared it.
+                // The daemon did not retransmit, perhaps because an acknowledgement arrived at that moment.
                 if timer == .retransmit, deadline != postponed, isSpared(at: deadline) {
                     postponed = deadline + Self.race
                     node.setDeadline(of: timer, to: deadline + Self.race)
                 }
                 continue
             }
-            // A HELLO whose number says that other messages went out before it waits for what causes them.
+            // If a HELLO's sequence number shows that other messages preceded it, it waits for their causes.
             let isEarly = timer == .hello && moment.time <= time && isEarly(moment)
             node.setDeadline(of: timer, to: isEarly ? moment.time + Self.race : moment.time)
         }
@@ -487,7 +488,7 @@ struct CmanReplayPlayer {
         let later = self.sent(since: deadline - CmanReplay.timeBound).lazy.map { packets[$0] }.filter {
             isMessage($0.bytes) && !$0.packet.header.flags.contains(.noAck) && !hasSent($0)
         }
-        // With no copy left, the next message of its kind shows when the daemon gave up.
+        // After the last retransmission, the next message of the same kind shows when the daemon gave up.
         return (later.first { $0.packet.header.sequence == sequence } ?? later.first)?.time
     }
 
@@ -495,7 +496,7 @@ struct CmanReplayPlayer {
         sent.contains { $0.time == packet.time && $0.bytes[2] == packet.bytes[2] && $0.bytes[3] == packet.bytes[3] }
     }
 
-    /// When the daemon sent what `timer` causes, next to `deadline`.
+    /// When, near `deadline`, the daemon sent the packet that `timer` causes.
     private func recordedMoment(of timer: CmanTimer, near deadline: Instant) -> (time: Instant, sequence: UInt16)? {
         var best: (distance: Int64, packet: CmanRecording.Packet)?
         for position in sent(since: deadline - CmanReplay.timeBound) {

@@ -1,6 +1,6 @@
 extension CmanReplay {
-    /// What the replays of `life` give: with the daemon's own rules, with the kernel module's for captures made with the kernel switch, and
-    /// with ours. `role` names the life.
+    /// The results of replaying `life` with the daemon's rules, with ours and, for captures with the kernel switch,
+    /// with the kernel module's. `role` names the life.
     func results(of life: Life, as role: ReplayResult.Role) -> [ReplayResult] {
         let outcome = run(life)
         var daemon = ReplayResult(role)

@@ -21,17 +21,17 @@ public struct KernelReplay: Sendable {
     public enum Race: Sendable {
         /// It read the first frame after the second, which came on its other socket.
         case read(Int, after: Int)
-        /// Its membership thread did not get the processor while these frames passed.
+        /// Its membership thread got no CPU time while these frames arrived.
         case stalled(ClosedRange<Int>)
     }
 
-    /// What the engine did in the place of a kernel.
+    /// The engine's behaviour in place of a kernel.
     public struct Outcome: Sendable {
         /// The line for the table of results.
         public var result: ReplayResult
         /// Every difference, in the order of the frames.
         public var differences: [String]
-        /// What the engine reported.
+        /// The engine's events.
         public var events: [CmanEvent]
         /// Its state at the end of the capture.
         public var state: CmanState
@@ -67,7 +67,7 @@ public struct KernelReplay: Sendable {
         return lives
     }
 
-    /// Replays one life, and goes on to the time of frame `last` if that is later.
+    /// Replays one life, and continues until the time of frame `last` if that is later.
     public func run(_ life: Life, until last: Int = 0, races: [Race] = []) -> Outcome {
         var player = KernelReplayPlayer(replay: self, life: life, races: races)
         player.play(until: last)
@@ -85,7 +85,7 @@ public struct KernelReplay: Sendable {
         }
     }
 
-    /// Whether the first sign of `node` is that of a member; nil if there is none.
+    /// Whether the first packet of `node` is that of a member; nil if there is none.
     private func wasMember(_ node: UInt32) -> Bool? {
         for packet in recording.packets {
             if packet.source == Self.address(of: node) { return packet.packet.header.sourceID != 0 }
@@ -94,8 +94,9 @@ public struct KernelReplay: Sendable {
         return nil
     }
 
-    /// The nodes that `node` knew, oldest first, as far as views and packets show them. Each node has its own order. If it sends no view, only
-    /// its LEAVE, KILL and NODEDOWN messages tell anything: each picks the newest node that qualifies.
+    /// The node table of `node`, oldest first, as far as views and packets show it. Each node has its own order. If it
+    /// sends no view, only its LEAVE, KILL and NODEDOWN messages reveal the order, because each selects the newest
+    /// eligible node.
     func table(of node: UInt32) -> [CmanMember] {
         let members = (1...8 as ClosedRange<UInt32>).filter { wasMember($0) == true }
         let own = views.filter { $0.source == Self.address(of: node) }
@@ -104,7 +105,7 @@ public struct KernelReplay: Sendable {
         let unlisted = members.filter { !listed.contains($0) }
         var order = listed + unlisted
         if !own.isEmpty {
-            // Its views leave out a node that is joining. That one is older than a node that it picked first.
+            // Its views omit a joining node, which must be older than any node that it selected first.
             let picks = choices(of: node)
             let older = unlisted.filter { picks.contains($0) && picks.first != $0 }
             order = older + order.filter { !older.contains($0) }
@@ -133,7 +134,8 @@ public struct KernelReplay: Sendable {
         }
     }
 
-    /// The generation that the kernel had before `life`, unless its host was rebooted in between and counts its messages from 1 again.
+    /// The kernel's generation before `life`, unless its host was rebooted in between and numbers its messages from 1
+    /// again.
     func generation(before life: Life) -> UInt32? {
         guard let first = life.sent.first, life.sent.prefix(2).allSatisfy({ $0.packet.header.sequence != 1 }) else { return nil }
         for packet in recording.packets.reversed() where packet.frame < first.frame && packet.source == first.source {
@@ -142,7 +144,7 @@ public struct KernelReplay: Sendable {
         return nil
     }
 
-    /// The expected votes of the first node that tells them.
+    /// The expected votes of the first node that announces them.
     var expectedVotes: UInt32? {
         for packet in recording.packets {
             if case .joinReq(let request) = packet.packet.body { return request.expectedVotes }

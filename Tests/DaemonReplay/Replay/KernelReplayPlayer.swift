@@ -3,16 +3,17 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Runs the engine through one life of a recorded kernel.
+/// Runs the engine through one life of a captured kernel.
 ///
-/// The kernels ran in emulation, with clocks that were up to a third slow and with four threads that race. So messages are paired by what they say,
-/// not by their order or number, and a timer expires when the capture shows its effect, within `lateness`.
+/// The kernels ran in emulation, with clocks up to a third slow and four racing threads. Messages are therefore paired
+/// by content, not by order or sequence number, and a timer expires when the capture shows its effect, within
+/// `lateness`.
 struct KernelReplayPlayer {
     /// A message of the kernel, without its retransmissions.
     private struct Message {
         var packet: CmanRecording.Packet
         var identity: CmanMessageIdentity
-        /// What the engine sent for it.
+        /// The engine's matching message.
         var replayed: [UInt8]?
         var sequence: UInt16?
         /// Acknowledgements that came before the engine had sent it.
@@ -68,13 +69,13 @@ struct KernelReplayPlayer {
             configuration.expectedVotes = request.expectedVotes
             configuration.configVersion = request.configVersion
         }
-        // The first node of most captures was told to wait less.
+        // In most captures, the first node was configured with a shorter wait.
         let announcements = life.sent.prefix { if case .newCluster = $0.packet.body { true } else { false } }
         if let first = announcements.first, life.sent.count > announcements.count {
             configuration.timers.newCluster = life.sent[announcements.count].time - first.time
             configuration.timers.joinWait = configuration.timers.newCluster / Int64(announcements.count) * 5 + .milliseconds(5)
         }
-        // The service manager is a program here: its groups are not part of the engine.
+        // The service manager counts as an application here, because its groups are not part of the engine.
         configuration.listeningPorts = [CmanPort.serviceManager]
         var rules = CmanProfileRules(.kernel)
         rules.servesServiceManager = false
@@ -137,7 +138,8 @@ struct KernelReplayPlayer {
     private mutating func begin(with first: CmanRecording.Packet) -> Int {
         let packets = replay.recording.packets
         guard life.name == "running" else {
-            // It asked the sender of the HELLO just before. ARP can delay its first request until after the second.
+            // The request went to the sender of the preceding HELLO. ARP can delay the first request until after the
+            // second.
             let requests = life.sent.prefix { $0.packet.header.sourceID == 0 }.filter {
                 if case .joinReq = $0.packet.body { true } else { false }
             }
@@ -179,7 +181,8 @@ struct KernelReplayPlayer {
         if case .endpoint(let endpoint, _) = destination { endpoint } else { nil }
     }
 
-    /// Finds the kernel's message for one of the engine. Returns the acknowledgements that have waited for it.
+    /// Finds the kernel's message that matches one of the engine's. Returns the acknowledgements that were waiting for
+    /// it.
     private mutating func pair(_ bytes: [UInt8], to destination: Endpoint?) -> [CmanRecording.Packet] {
         guard let packet = bytes.withUnsafeBytes({ try? CmanPacket(reading: $0) }) else { return [] }
         guard let identity = CmanMessageIdentity(packet, bytes, to: destination) else {
@@ -217,7 +220,7 @@ struct KernelReplayPlayer {
         let getsReply = flags.contains(.replyExpected) && packet.packet.header.targetPort != CmanPort.protocol
         guard !flags.contains(.noAck), !getsReply else { return true }
         guard let answer = acknowledgement(of: packet) else { return false }
-        // The acknowledgement may be for a later copy.
+        // The acknowledgement may be for a later retransmission.
         return !replay.recording.packets.contains {
             $0.frame > packet.frame && $0.frame < answer.frame && $0.source == packet.source
                 && $0.packet.header.sequence == packet.packet.header.sequence
@@ -245,7 +248,8 @@ struct KernelReplayPlayer {
         }
     }
 
-    /// The kernel's answers tell whether a program listened, and its own WAIT whether one had registered a barrier.
+    /// The kernel's replies show whether an application was listening, and its own WAIT whether one had registered a
+    /// barrier.
     private mutating func followPrograms(_ packet: CmanRecording.Packet) {
         switch packet.packet.body {
         case .data:
@@ -266,7 +270,8 @@ struct KernelReplayPlayer {
         }
     }
 
-    /// A program's barrier was for as many nodes as said COMPLETE. If only some did, it was for all members, and they came one by one.
+    /// An application's barrier was for as many nodes as sent COMPLETE. If only some did, it was for all members, which
+    /// arrived one at a time.
     private mutating func register(_ name: [UInt8]) {
         guard !name.starts(with: "TRANSITION.".utf8) else { return }
         let packets = replay.recording.packets.filter {
@@ -284,7 +289,7 @@ struct KernelReplayPlayer {
         )
     }
 
-    // MARK: What made the kernel send
+    // MARK: Causes of the kernel's packets
 
     private mutating func expireOverdueTimers(before time: Instant) {
         while true {
@@ -298,7 +303,7 @@ struct KernelReplayPlayer {
 
     private mutating func expire(_ timer: CmanTimer, at time: Instant) { run(at: time) { $0.expire(timer, at: time, into: &$1) } }
 
-    /// Looks for a timer or a program behind a packet of the kernel that the engine has not sent by itself.
+    /// Looks for the timer or application that caused a kernel's packet which the engine has not sent on its own.
     private mutating func bringAbout(_ packet: CmanRecording.Packet) {
         if case .ack = packet.packet.body { return }
         guard let index = bySequence[packet.packet.header.sequence] else { return }
@@ -326,7 +331,7 @@ struct KernelReplayPlayer {
         }
     }
 
-    /// Does what a program or an administrator did.
+    /// Repeats the action of an application or administrator.
     private mutating func act(as packet: CmanRecording.Packet) {
         let (header, time) = (packet.packet.header, packet.time)
         let target = UInt32(bitPattern: header.targetID)

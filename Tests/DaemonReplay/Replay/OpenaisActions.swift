@@ -1,27 +1,27 @@
 import EngineKit
 
-/// What was done during a recording of openais or cman on Totem, by the section of its truth file that reads
-/// `# actions (local clock = pcap time, UTC)`, with lines like `10:08:39.509 start node 1`.
+/// The actions during a capture of openais or cman on Totem, from the truth file's section `# actions (local clock =
+/// pcap time, UTC)`, with lines like `10:08:39.509 start node 1`.
 struct OpenaisActions {
-    /// Something that decides over the life of a daemon; nodes by their numbers.
+    /// An action that starts or ends a daemon. Nodes are identified by number.
     enum Action: Hashable {
         case start([UInt32])
-        /// Killed at once.
+        /// Killed with SIGKILL.
         case kill(UInt32)
-        /// Told to stop.
+        /// Stopped cleanly.
         case stop(UInt32)
         case partition([UInt32])
         case heal
         case loss
         case lossEnd
-        /// The node is none of the daemons that are replayed.
+        /// The node is not one of the replayed daemons.
         case stranger(UInt32)
     }
 
     /// The actions with their times.
     private(set) var actions: [(Instant, Action)] = []
 
-    /// Reads `truth`; `first` is when the first packet was recorded, which tells the day.
+    /// Parses `truth`. `first` is the time of the first packet, which provides the date.
     init(truth: String, first: Instant) {
         let day: Int64 = 86_400_000_000_000
         let midnight = first.nanoseconds / day * day
@@ -60,7 +60,7 @@ struct OpenaisActions {
         if line.hasPrefix("SIGINT"), let target = numbers.last { return [.stop(target)] }
         if line.hasPrefix("stop corosync"), let target = numbers.last { return [.stop(target)] }
         guard line.hasPrefix("start") else { return [] }
-        // Numbers of versions stand in front of `on`.
+        // Skip version numbers, which precede `on`.
         if let range = line.firstRange(of: " on ") { return [.start(read(numbersIn: line[range.upperBound...]))] }
         return [.start(numbers)]
     }

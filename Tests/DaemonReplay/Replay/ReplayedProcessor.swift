@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What a replay needs of the engine that plays the daemon.
+/// The interface that a replay needs from the engine that replaces the daemon.
 protocol ReplayedProcessor {
     /// Its ring.
     var totem: any TotemProcessor { get set }
@@ -12,7 +12,7 @@ protocol ReplayedProcessor {
     /// When `advance` must be called next.
     var nextDeadline: Instant? { mutating get }
 
-    /// Does what a program must have done before it gave the daemon `message`, and what no message tells.
+    /// Performs the steps that an application must have taken before it submitted `message`, and that no message shows.
     mutating func prepare(for message: TotemLocalMessage)
 
     mutating func start(at now: Instant)
@@ -20,19 +20,19 @@ protocol ReplayedProcessor {
     mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant)
     mutating func advance(to now: Instant)
 
-    /// Gives the engine a message of the recorded daemon that it does not say of itself.
+    /// Submits a message of the captured daemon that the engine does not generate itself.
     mutating func give(_ message: TotemLocalMessage, at now: Instant)
 
-    /// Gives the engine a message that nobody saw.
+    /// Submits a message that never appeared on the wire.
     mutating func giveUnseen(at now: Instant)
 
     /// Something in the daemon waits for the token.
     mutating func awaitToken(at now: Instant)
 
-    /// Whether every message must be given, those of the services too.
+    /// Whether every message must be submitted, including those of the services.
     var needsEverything: Bool { get }
 
-    /// Whether `message` must be given.
+    /// Whether `message` must be submitted.
     func needs(_ message: TotemLocalMessage) -> Bool
 
     /// What it has sent since the last call.
@@ -55,7 +55,7 @@ extension TotemReplayEngine {
     }
 }
 
-/// The ring alone: what services and clients said is taken from the recording.
+/// The ring protocol alone: the messages of services and clients are taken from the capture.
 struct RingAlone: ReplayedProcessor {
     var totem: any TotemProcessor
     private var effects = TotemEffects()
@@ -100,7 +100,7 @@ struct RingAlone: ReplayedProcessor {
 
     mutating func takeTransmissions() -> [(bytes: [UInt8], destination: TotemDestination)] {
         defer { effects.removeAll() }
-        // The recording says what the services sent and when; the ring need not know that they synchronise.
+        // The capture determines what the services send and when, so the ring need not wait for their synchronisation.
         if totem.state == .operational { totem.completeSynchronisation() }
         return effects.effects.compactMap { effect in
             guard case .transmit(let range, let destination) = effect else { return nil }

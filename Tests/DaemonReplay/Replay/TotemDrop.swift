@@ -1,6 +1,6 @@
 import EngineKit
 
-/// A rule by which the switch dropped packets behind the point where they were recorded.
+/// A rule by which the switch dropped packets after the capture point.
 public struct TotemDrop: Sendable, Hashable {
     /// Which packets it drops.
     public enum Rule: Sendable, Hashable {
@@ -14,16 +14,16 @@ public struct TotemDrop: Sendable, Hashable {
 
     /// Which packets it drops.
     public var rule: Rule
-    /// When it came into force.
+    /// When the rule was added.
     public var begin: Instant
-    /// When it was taken back.
+    /// When the rule was removed.
     public var end: Instant
 
     func applies<Dialect>(to packet: TotemRecording<Dialect>.Packet, from sender: UInt32, to receiver: UInt32) -> Bool {
         packet.time >= begin && packet.time < end && concerns(packet, from: sender, to: receiver)
     }
 
-    /// Whether it would drop `packet` while it is in force.
+    /// Whether the rule drops `packet` while it is active.
     func concerns<Dialect>(_ packet: TotemRecording<Dialect>.Packet, from sender: UInt32, to receiver: UInt32) -> Bool {
         switch rule {
         case .partition(let side): side.contains(sender) != side.contains(receiver)

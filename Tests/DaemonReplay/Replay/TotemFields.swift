@@ -14,8 +14,8 @@ struct TotemFields<Dialect: TotemDialect> {
     /// The messages that end in it, with their group headers.
     private(set) var messages: [[UInt8]] = []
 
-    /// Reads `bytes`; what cannot be read is a field of its own. `open` holds the beginning of the sender's message that this packet
-    /// continues, and then of the one that the next packet will continue.
+    /// Parses `bytes`; an unparsable remainder becomes a field of its own. On entry, `open` holds the incomplete
+    /// message that this packet continues, and on exit the one that the next packet will continue.
     init(of bytes: [UInt8], continuing open: inout [UInt8]) {
         bytes.withUnsafeBytes { readPacket($0, continuing: &open) }
     }
@@ -28,7 +28,7 @@ struct TotemFields<Dialect: TotemDialect> {
         }
     }
 
-    /// A JOIN or commit token of 2005 with nothing in the slots that are not in use; nil for other packets.
+    /// A JOIN or commit token of 2005 with its unused slots cleared; nil for other packets.
     private static func withoutUnusedSlots(_ bytes: UnsafeRawBufferPointer) -> [UInt8]? {
         guard var packet = try? TotemPacket<Dialect>(reading: bytes) else { return nil }
         switch packet.message {
@@ -49,9 +49,9 @@ struct TotemFields<Dialect: TotemDialect> {
             return
         }
         fields.append(Field(name: "message", value: kind.name.description))
-        // Over udp and udpu the daemons send in `target_nodeid` what the memory held (docs/protocol/totem.md#common-header).
+        // Over udp and udpu, `target_nodeid` is uninitialised (docs/protocol/totem.md#common-header).
         var ignored: Set<String> = ["target_nodeid", "payload"]
-        // A hold cancel of openais 0.80 left the field as it found it.
+        // openais 0.80 leaves this field uninitialised in a hold cancel.
         if kind == .holdCancel { ignored.insert("encapsulated") }
         let isBare = Dialect.generation == .corosync3
         var message = TotemMessage<Dialect>(kind)
@@ -71,7 +71,7 @@ struct TotemFields<Dialect: TotemDialect> {
     }
 
     private mutating func readPieces(_ payload: UnsafeRawBufferPointer, continuing open: inout [UInt8]) {
-        // Nobody wrote the version before corosync 1, and the type in all that were recorded before corosync 3.
+        // The version is uninitialised before corosync 1, and the type in all captures from before corosync 3.
         var ignored: Set<String> = ["data"]
         if Dialect.generation < .corosync3 { ignored.insert("type") }
         if Dialect.generation < .corosync1 { ignored.insert("version") }

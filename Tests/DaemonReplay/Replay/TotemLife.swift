@@ -3,20 +3,18 @@ import TotemNode
 
 /// One life of a daemon, and what is known about it.
 public struct TotemLife: Sendable, Hashable {
-    /// A time in which it is not known what reached the daemon.
+    /// A period in which the daemon's input is unknown.
     public struct Obscurity: Sendable, Hashable {
-        /// Why.
         public enum Reason: String, Sendable, Hashable, CaseIterable {
             case capture = "the capture lacks packets"
             case loss = "packets were dropped at random behind the capture point"
             case stop = "it was stopped by a signal, and what its sockets still held afterwards is not recorded"
         }
 
-        /// When the last packet was recorded that is known to have reached it, or not to.
+        /// The time of the last packet whose arrival or loss is known.
         public var begin: Instant
-        /// From when on everything is known again.
+        /// The time from which the input is known again.
         public var end: Instant
-        /// Why.
         public var reason: Reason
     }
 
@@ -28,9 +26,9 @@ public struct TotemLife: Sendable, Hashable {
     public var end: Instant?
     /// The version of its configuration, if that has one.
     public var configurationVersion: UInt64?
-    /// What did not reach it.
+    /// The rules that dropped packets on their way to the daemon.
     public var drops: [TotemDrop] = []
-    /// When it is not known what reached it.
+    /// The periods in which its input is unknown.
     public var obscurities: [Obscurity] = []
     /// Why it cannot be replayed at all.
     public var obstacle: String?
@@ -45,11 +43,10 @@ public struct TotemLife: Sendable, Hashable {
 
 /// How a replay ended.
 public struct TotemReplayOutcome: Sendable, Hashable {
-    /// Where the engine sent something else than the daemon.
+    /// A point at which the engine's output differs from the daemon's.
     public struct Difference: Sendable, Hashable {
         /// The frame that differs.
         public var frame: Int
-        /// In what.
         public var difference: TotemPacketDifference
     }
 
@@ -57,7 +54,7 @@ public struct TotemReplayOutcome: Sendable, Hashable {
     public var sent = 0
     /// Those of them that the engine sent too.
     public var equal = 0
-    /// Where it sent something else; the replay went on with the next rest of the ring.
+    /// The differences. After each, the replay resumed when the ring was next idle.
     public var differences: [Difference] = []
     /// Why packets were left out.
     public var reasons: [String] = []
@@ -65,8 +62,8 @@ public struct TotemReplayOutcome: Sendable, Hashable {
 
 /// Which engine plays the daemon.
 public enum TotemReplayEngine: String, Sendable, Hashable, CaseIterable {
-    /// `TotemNode`: what services and clients said is taken from the recording.
+    /// `TotemNode`: the messages of services and clients are taken from the capture.
     case ring
-    /// `ClusterProcessor`: only what clients did is taken from the recording.
+    /// `ClusterProcessor`: only the clients' actions are taken from the capture.
     case whole
 }

@@ -1,11 +1,10 @@
 import EngineKit
 import WireFormat
 
-/// The lives of the daemons of a capture, as its truth file tells: what was started, killed and stopped, and what was dropped on the
-/// way to them.
+/// The lives of a capture's daemons, according to its truth file: starts, kills, stops and dropped packets.
 ///
-/// The lines of `ACTIONS` read `<seconds> start co1`, `... restart co3`, `... kill -9 corosync co3`, `... SIGTERM corosync co3 (leave)`,
-/// `... co3 exited`, `... partition {1,2} / {3}`, `... heal` and the like; node `coI` has id I.
+/// The lines of `ACTIONS` read `<seconds> start co1`, `... restart co3`, `... kill -9 corosync co3`, `... SIGTERM
+/// corosync co3 (leave)`, `... co3 exited`, `... partition {1,2} / {3}`, `... heal` and the like; node `coI` has id I.
 public struct TotemLives: Sendable {
     private var begins: [UInt32: Instant] = [:]
     private var ended: [TotemLife] = []
@@ -15,7 +14,7 @@ public struct TotemLives: Sendable {
     private var obscurities: [UInt32: [TotemLife.Obscurity]] = [:]
     private var versions: [UInt32: UInt64] = [:]
     private let nodes: [UInt32]
-    /// What the node that a truth file calls by this number is called on the wire.
+    /// Maps the truth file's node numbers to node ids on the wire.
     private let numbers: [UInt32: UInt32]
 
     /// The lives of the daemons of `recording` by the truth file `truth`.
@@ -54,7 +53,7 @@ public struct TotemLives: Sendable {
         self.numbers = numbers
     }
 
-    /// The node on the wire that the truth file calls number `number`.
+    /// The node id on the wire for the truth file's node `number`.
     private func wire(_ number: UInt32) -> UInt32 { numbers[number] ?? number }
 
     private mutating func take(_ action: Substring, at time: Instant) {
@@ -72,7 +71,7 @@ public struct TotemLives: Sendable {
         } else if let node = node(behind: "corosync", in: words) {
             switch words.first {
             case "kill": end(node, at: time)
-            // A daemon that stops still sends; its LEAVE is the last of it.
+            // A stopping daemon continues to send until its LEAVE.
             case "SIGTERM": end(node, at: time + .seconds(1))
             case "SIGSTOP": begin(.stop, of: [node], at: time)
             default: break
@@ -107,7 +106,7 @@ public struct TotemLives: Sendable {
         for node in words.compactMap({ nodeID($0) }) { versions[node] = version }
     }
 
-    /// The node that stands behind `word`.
+    /// The node that follows `word`.
     private func node(behind word: Substring, in words: [Substring]) -> UInt32? {
         guard let position = words.firstIndex(of: word), position + 1 < words.count else { return nil }
         return nodeID(words[position + 1])
@@ -139,7 +138,7 @@ public struct TotemLives: Sendable {
                 dead.remove(node)
             }
         case .kill(let number): end(wire(number), at: time)
-        // A daemon that is told to stop still sends.
+        // A stopping daemon continues to send for a while.
         case .stop(let number): end(wire(number), at: time + .seconds(2))
         case .partition(let numbers): drops.append(TotemDrop(rule: .partition(Set(numbers.map(wire))), begin: time, end: time))
         case .heal: if let last = drops.indices.last { drops[last].end = time }

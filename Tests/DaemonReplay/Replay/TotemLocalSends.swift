@@ -1,7 +1,7 @@
 import TotemWire
 import WireFormat
 
-/// A message that was given to process groups.
+/// A message that was submitted to totempg.
 struct TotemLocalMessage: Sendable {
     /// Its group.
     var group: [UInt8]
@@ -11,7 +11,7 @@ struct TotemLocalMessage: Sendable {
     var packet: Int
     /// Index of the packet in which it ends.
     var lastPacket: Int
-    /// What it is; nil for what is not known.
+    /// The kind of message; nil if unknown.
     var kind: ServiceMessageKind?
 
     /// A message of a daemon of `generation`.
@@ -24,7 +24,7 @@ struct TotemLocalMessage: Sendable {
         kind = payload.withUnsafeBytes { try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: .little).kind }
     }
 
-    /// Whether it is a barrier, or what is said before the first.
+    /// Whether it is a barrier, or a message that precedes the first barrier.
     var isOfSynchronisation: Bool {
         switch kind {
         case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine: true
@@ -32,8 +32,8 @@ struct TotemLocalMessage: Sendable {
         }
     }
 
-    /// Length of the first of the two pieces in which corosync gives a CPG message to totempg: the header, then what the client sent
-    /// (docs/protocol/cpg.md#mcast); 0 when there is one piece.
+    /// The length of the first of the two buffers in which corosync passes a CPG message to totempg: the header, then
+    /// the client's data (docs/protocol/cpg.md#mcast). 0 for a single buffer.
     var firstPiece: Int {
         switch kind {
         case .cpgMulticast: min(CPGMulticast.prefixCount, payload.count)
@@ -43,8 +43,8 @@ struct TotemLocalMessage: Sendable {
     }
 }
 
-/// What a recorded daemon's services and clients gave to their ring, taken from the packets that it sent, and when it must have been
-/// given at the latest: the token says how many packets waited at each of its visits (`backlog`).
+/// The messages that a captured daemon's services and clients submitted, reconstructed from its packets, and the latest
+/// time at which each was submitted. The token's `backlog` shows how many packets were queued at each visit.
 struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
     /// A numbered packet of a ring: a message, or a hop of the token.
     struct Place: Hashable {
@@ -58,12 +58,12 @@ struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
     private(set) var firstCounter: Int32?
     private var packetIndex: [Place: Int] = [:]
     private var backlogAfter: [Place: UInt32] = [:]
-    /// 2005, whose tokens tell no backlog: how many packets had been sent when the token was passed on.
+    /// For 2005, whose tokens have no backlog: the number of packets sent when the token was forwarded.
     private var packetsAfter: [Place: Int] = [:]
-    /// By ring: the last packet that the daemon sent at its next visit of the token behind its last word in the synchronisation.
+    /// By ring: the last packet that the daemon sent on the first token visit after its last synchronisation message.
     private var firstPacketsAfterSynchronisation: [Dialect.Ring: Int] = [:]
 
-    /// Collects what daemon `node` sent in `events`.
+    /// Collects the messages that daemon `node` sent in `events`.
     init(of node: UInt32, in events: ArraySlice<TotemRecording<Dialect>.Event>) throws(WireError) {
         var open: [UInt8] = []
         var openPacket = 0
@@ -135,9 +135,9 @@ struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
         return (sentSoFar + Int(backlog), backlog)
     }
 
-    /// Index of the last packet with what clients had given the daemon before `ring` was formed; nil when there was nothing. While its
-    /// services synchronise a daemon takes nothing from clients (docs/protocol/totem-sync.md), so what it sends with the next token had
-    /// waited.
+    /// The index of the last packet with messages that clients submitted before `ring` formed; nil if there were none.
+    /// A daemon accepts nothing from clients while its services synchronise (docs/protocol/totem-sync.md), so the
+    /// messages that it sends with the next token were already queued.
     func lastPacket(givenBefore ring: Dialect.Ring) -> Int? { firstPacketsAfterSynchronisation[ring] }
 
     /// Index of the packet that `mcast` is, among those with messages of the daemon.

@@ -5,7 +5,8 @@ import TotemWire
 /// The timers that daemons wrote into their logs when they started:
 /// `Token Timeout (1000 ms) retransmit timeout (238 ms)`, `token hold (180 ms) ...`, `join (50 ms) ... consensus (800 ms) merge (200 ms)`.
 enum TotemLogTimers {
-    /// The timers of the daemons of `generation` whose logs stand in `truth`; where they say nothing, those of its recordings.
+    /// The timers of the daemons of `generation`, from their logs in `truth`, or else the values used in that
+    /// generation's captures.
     static func timers(of generation: TotemGeneration, in truth: String) -> TotemTimers {
         // Test programs that take part in the ring log their timers too.
         let logs = truth.place(of: "log of node").map { String(truth[$0...]) } ?? truth
@@ -37,8 +38,8 @@ enum TotemLogTimers {
         return timers
     }
 
-    /// corosync 3 was recorded with `token: 1000` and three nodes, cman 3 with token 3000 and what its JOINs show, the first cman with
-    /// what its library had.
+    /// corosync 3 was captured with `token: 1000` and three nodes, cman 3 with token 3000 and the interval that its
+    /// JOINs show, and the first cman with its library's fixed timers.
     private static func unlogged(_ generation: TotemGeneration, underCman: Bool) -> TotemTimers {
         switch generation {
         case .totem2005, .openais080, .corosync2: return TotemTimers(generation, nodes: 3)
@@ -52,7 +53,7 @@ enum TotemLogTimers {
         }
     }
 
-    /// The milliseconds behind the first `word`, and behind `other` in the same line.
+    /// The milliseconds after the first `word`, and after `other` on the same line.
     private static func numbers(behind word: String, _ other: String?, in text: String) -> (Interval, Interval)? {
         guard let start = text.place(of: word) else { return nil }
         let line = text[start...].prefix { $0 != "\n" }

@@ -1,7 +1,8 @@
 import TotemWire
 import WireFormat
 
-/// The fields of a message above totempg that its sender set: a daemon also sends what its memory, or its clients' memory, held.
+/// The initialised fields of a message above totempg. A daemon also sends uninitialised memory, its own or its
+/// clients'.
 struct TotemMessageFields: FieldSink {
     /// Names and values, in order.
     private(set) var fields: [(name: String, value: String)] = []
@@ -9,7 +10,7 @@ struct TotemMessageFields: FieldSink {
     private let generation: TotemGeneration
     private let bytes: UnsafeRawBufferPointer
     private let kind: ServiceMessageKind?
-    /// How many more entries of a list of fixed room are used; the others hold those of earlier lists.
+    /// The number of remaining used entries in a fixed-size list; the others hold stale data.
     private var usedEntries = 0
 
     /// The fields of `message` of a daemon of `generation`, which begins with the names of its groups, except in 2005; nil when it cannot
@@ -63,9 +64,9 @@ struct TotemMessageFields: FieldSink {
         fields.append(("\(kind?.name ?? "message").\(name)", text))
     }
 
-    /// Fields that the daemons send without setting them: the pointer to a connection in CPG, the result in a joinlist
-    /// (docs/protocol/cpg.md#joinlist), what a checkpoint that is none would be (docs/protocol/openais-services.md#ckpt), whose number goes
-    /// on from before the recording, the version of the configuration in votequorum of corosync 1.
+    /// Fields that the daemons send uninitialised or that cannot be reproduced: CPG's connection pointer, the result in
+    /// a joinlist (docs/protocol/cpg.md#joinlist), the pseudo-checkpoint (docs/protocol/openais-services.md#ckpt),
+    /// whose number continues from before the capture, and the configuration version in corosync 1's votequorum.
     private func isUnset(_ name: String) -> Bool {
         switch kind {
         case .cpgJoinList: name == "error"

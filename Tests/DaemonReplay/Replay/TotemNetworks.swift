@@ -3,11 +3,11 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Daemons with two networks: what the processor above them is handed, and what it sent. Which network each packet took, and which were
-/// faulty when, is compared in `RecordedRedundantRingTests`.
+/// Daemons with two networks: the input and output of the processor above the RRP layer. `RecordedRedundantRingTests`
+/// compares the choice of network and the detection of faults.
 extension TotemRecording {
-    /// `events` of `node` as its processor saw them, above active replication: one copy of what it sent, and tokens when they had come
-    /// over all networks, or when that had taken too long.
+    /// The `events` of `node` as its processor saw them above active replication: one copy of each packet sent, and
+    /// each token once it had arrived on all networks or timed out.
     func events(_ events: [Event], behindActiveReplicationOf node: UInt32, _ timers: TotemTimers) -> [Event] {
         var ring = RedundantRing(
             configuration: RedundantRingConfiguration(
@@ -46,8 +46,8 @@ extension TotemRecording {
         return seen.events
     }
 
-    /// When every network was recorded. The recordings of one cluster begin and end some moments apart; a network that failed is silent for
-    /// longer.
+    /// The period in which all networks were captured. The captures of one cluster start and end a moment apart,
+    /// whereas a failed network is silent for longer.
     private var timeOfAllNetworks: ClosedRange<Instant> {
         var spans: [Int: (first: Instant, last: Instant)] = [:]
         for packet in packets { spans[packet.network] = (spans[packet.network]?.first ?? packet.time, packet.time) }
@@ -58,7 +58,7 @@ extension TotemRecording {
     }
 }
 
-/// What a processor saw and sent above two networks that carry the same.
+/// The input and output of a processor above two networks that carry the same packets.
 private struct EventsAboveNetworks<Dialect: TotemDialect> {
     typealias Packet = TotemRecording<Dialect>.Packet
 
@@ -72,7 +72,8 @@ private struct EventsAboveNetworks<Dialect: TotemDialect> {
         guard packet.network == 0 || !events.suffix(20).contains(where: { $0.isSending(packet.bytes) }) else { return }
         switch packet.message {
         case .token:
-            // The processor hears its own hold cancel over both networks; as representative it sends the token again for each.
+            // The processor receives its own hold cancel on both networks. As representative, it retransmits the token
+            // for each.
             if let last = events.last, last.isSending(packet.bytes), packet.time - last.packet.time < .milliseconds(1),
                 case .sent(let cancel)? = events.dropLast().last, cancel.message.kind == .holdCancel
             {
@@ -82,15 +83,16 @@ private struct EventsAboveNetworks<Dialect: TotemDialect> {
             events.append(.sent(packet))
         case .commitToken(var commit) where wasAlone && Int(commit.memberIndex) == commit.addresses.count:
             events.append(.sent(packet))
-            // It is sent when the first network has the new target. The second still has the old one, in a ring of one the processor itself,
-            // which takes the token for one that has gone round.
+            // The commit token is sent as soon as the first network has the new target. The second still has the old
+            // target, which in a singleton ring is the processor itself, so it treats the token as having completed a
+            // rotation.
             if var own = completeCommit {
                 own.time = packet.time
                 events.append(.received(own))
                 wasAlone = false
             }
             completeCommit = packet
-            // Engines refuse what others send in their name.
+            // Engines refuse packets from others that carry their own id.
             commit.header.setSender(commit.ring.representativeNodeID)
             if let bytes = try? commit.bytes() { completeCommit?.bytes = bytes }
         default: events.append(.sent(packet))

@@ -9,7 +9,7 @@ public struct TotemPacketDifference: Sendable, Hashable {
     /// The value that the engine sent.
     public var replayed: String
 
-    /// The beginnings of the messages that a daemon and its replay have not finished.
+    /// The incomplete messages of a daemon and of its replay.
     struct OpenMessages {
         var recorded: [UInt8] = []
         var replayed: [UInt8] = []
@@ -39,7 +39,7 @@ public struct TotemPacketDifference: Sendable, Hashable {
         return TotemPacketDifference(field: "messages", recorded: "\(left.messages.count)", replayed: "\(right.messages.count)")
     }
 
-    /// Compares two messages above totempg by what their senders set.
+    /// Compares two messages above totempg by their initialised fields.
     private static func first(message recorded: [UInt8], replayed: [UInt8], _ generation: TotemGeneration) -> TotemPacketDifference? {
         guard let left = TotemMessageFields.fields(of: recorded, generation),
             let right = TotemMessageFields.fields(of: replayed, generation)

@@ -2,25 +2,25 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// A stretch of a daemon's life in which it is known what reached it.
+/// A period of a daemon's life in which its input is known.
 struct TotemPassage<Dialect: TotemDialect> {
-    /// How the daemon stood when it began.
+    /// The daemon's state at the start of the passage.
     enum Beginning {
         /// It was started.
         case start
-        /// It was in a ring that rested, whose representative had the token at `visit` and let it go as `token`.
+        /// It was in an idle ring, whose representative received the token at `visit` and released it as `token`.
         case rest(visit: Instant, token: OrfToken<Dialect>)
     }
 
-    /// How the daemon stood when it began.
     var beginning: Beginning
-    /// What the daemon received and sent.
+    /// The packets that the daemon received and sent.
     var events: ArraySlice<TotemRecording<Dialect>.Event>
-    /// Whether a daemon that started had formed a ring with itself, of which nothing is on the wire, before it heard others.
+    /// Whether a starting daemon formed a singleton ring, which leaves no trace on the wire, before it received packets
+    /// from others.
     var isAloneFirst = false
 
-    /// The same passage with the last `count` packets that came before event `index`, something that the daemon sent, read behind it; nil when
-    /// there are not as many in the time `delay` before.
+    /// The same passage, with the last `count` packets received before the send event `index` moved after it. Nil if
+    /// fewer arrived within `delay` before that event.
     func reading(_ count: Int, behind index: Int, within delay: Interval) -> TotemPassage? {
         guard case .sent(let packet) = events[index] else { return nil }
         var waiting: [Int] = []
@@ -38,7 +38,7 @@ struct TotemPassage<Dialect: TotemDialect> {
         return passage
     }
 
-    /// The last `count` events up to `index` that the daemon sent, the last one first.
+    /// The daemon's last `count` send events up to `index`, newest first.
     func sendings(_ count: Int, upTo index: Int) -> [Int] {
         var found: [Int] = []
         var position = index

@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A recorded ring of the daemons of one generation: what each of them received and sent, in order.
+/// A captured ring of one generation: the packets that each daemon received and sent, in order.
 public struct TotemRecording<Dialect: TotemDialect>: Sendable {
     /// A recorded datagram.
     public struct Packet: Sendable {
@@ -41,7 +41,8 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
 
     /// Ids of the daemons, ascending.
     public let nodes: [UInt32]
-    /// How each of them names itself, as far as it does; the last bytes of an address are its memory's.
+    /// The address by which each daemon identifies itself, if any. The last bytes of an address are uninitialised
+    /// memory.
     let names: [UInt32: Dialect.Address]
     /// The addresses that they sent from.
     let addresses: [UInt32: IPAddress]
@@ -52,11 +53,11 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
     let packets: [Packet]
     let identities: [IPAddress: UInt32]
 
-    /// Reads the Totem packets among the datagrams of each of the daemons' networks, which are outside any security envelope. A daemon is
-    /// known by the addresses that its tokens, JOINs and merge detects come from.
+    /// Reads the Totem packets among each network's datagrams, which must already be decrypted. A daemon is identified
+    /// by the source addresses of its tokens, JOINs and merge detects.
     public init(_ networks: [[CapturedDatagram]]) throws(WireError) {
-        // A token that is sent again may name the one before its sender (openais 0.80), so JOINs and merge detects decide, or the name
-        // that comes most often.
+        // A retransmitted token may carry the predecessor's id (openais 0.80), so JOINs and merge detects decide, or
+        // else the most frequent id.
         var counts: [IPAddress: [UInt32: Int]] = [:]
         var names: [UInt32: Dialect.Address] = [:]
         var listed: [UInt32: Dialect.Address] = [:]
@@ -110,7 +111,7 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
         return try result.get()
     }
 
-    /// The daemons that passed the token of `ring` on, ascending.
+    /// The daemons that forwarded the token of `ring`, in ascending order.
     func members(of ring: Dialect.Ring) -> [UInt32] {
         var members: Set<UInt32> = []
         for packet in packets {
@@ -120,8 +121,8 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
         return members.sorted()
     }
 
-    /// The members of `ring` that said nothing in it, though it was formed within the recording. Every daemon says something to
-    /// synchronise its services, except in 2005.
+    /// The members of `ring` that sent no message in it, although it formed during the capture. Except in 2005, every
+    /// daemon sends messages to synchronise its services.
     func silentMembers(of ring: Dialect.Ring) -> [UInt32] {
         var speakers: Set<UInt32> = []
         var isFormed = false
@@ -154,7 +155,8 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
         return end - last.packet.time > .seconds(1)
     }
 
-    /// The longest totempg packet of a message in several packets, whose length the security envelope decides; nil when there is none.
+    /// The longest totempg packet of a fragmented message, which depends on the security envelope; nil if there is
+    /// none.
     private var packetLimit: Int? {
         let limits = packets.compactMap { packet -> Int? in
             guard case .mcast(let mcast) = packet.message, mcast.header.encapsulated != Mcast<Dialect>.encapsulatedInRecovery,
@@ -167,8 +169,8 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
         return limits.max()
     }
 
-    /// What daemon `node` received and sent from `begin` until `end`, without what was dropped behind the capture point. The copies
-    /// that udpu sends of one multicast count as one.
+    /// The packets that daemon `node` received and sent from `begin` until `end`, without those dropped after the
+    /// capture point. The udpu copies of one multicast count once.
     public func events(of node: UInt32, from begin: Instant?, until end: Instant?, without drops: [TotemDrop] = []) -> [Event] {
         var events: [Event] = []
         var copies: (bytes: [UInt8], targets: Set<UInt32?>) = ([], [])
@@ -178,7 +180,7 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
             if identities[packet.source.address] == node {
                 let isMulticast = packet.message.kind != .token && packet.message.kind != .commitToken
                 if isMulticast, copies.bytes == packet.bytes, copies.targets.insert(packet.target).inserted { continue }
-                // A token may be recorded between the copies of what was sent before it.
+                // A token may be captured between the copies of a preceding multicast.
                 if isMulticast { copies = (packet.bytes, [packet.target]) }
                 events.append(.sent(packet))
             } else if packet.target == nil || packet.target == node {

@@ -3,19 +3,19 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Plays a recorded daemon: `TotemNode` is given what the daemon received, when it received it, and must send what the daemon sent.
+/// Replays a captured daemon: `TotemNode` receives the daemon's input at the captured times, and must send the same
+/// output.
 ///
-/// Compared are the kind of each packet in its place, every field but the documented garbage, and the target of tokens. Time is
-/// compared with a tolerance: a timer may run out at any time within it, because a daemon's timers run late and, not being reset at
-/// the same instants, drift.
+/// The comparison covers the kind and order of packets, all fields except the documented uninitialised ones, and the
+/// target of tokens. A timer may expire at any time within a tolerance, because a daemon's timers run late, and drift
+/// as they are not reset at the same instants.
 ///
-/// Where it is not known what reached the daemon, and where the engine sent something else, the replay goes on with the next rest of the
-/// daemon's ring.
+/// After a period of unknown input, and after a difference, the replay resumes when the daemon's ring is next idle.
 public struct TotemReplay<Dialect: TotemDialect>: Sendable {
     public typealias Life = TotemLife
     public typealias Outcome = TotemReplayOutcome
     public typealias Engine = TotemReplayEngine
-    /// How many packets were equal, the event behind the last that was looked at, and in what that one differed.
+    /// The number of matching packets, the index after the last event examined, and that event's difference.
     typealias PassageResult = (equal: Int, end: Int, difference: Outcome.Difference?)
 
     /// Which engine plays the daemon.
@@ -43,7 +43,8 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         losses = recording.losses()
     }
 
-    /// Says which daemons were started within the recording, so that what they say there of their start was not so before.
+    /// Marks the daemons that were started during the capture, so that their announced start times are not applied to
+    /// the time before.
     mutating func remember(started nodes: Set<UInt32>) { cluster.remember(started: nodes) }
 
     /// Plays one life of one daemon.
@@ -55,13 +56,14 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         }
         let drops = life.drops.map { recording.corrected($0, patience: timers.tokenRetransmit) }
         var events = recording.events(of: life.node, from: life.begin, until: life.end, without: drops)
-        // A daemon that was killed lived at least until it sent its last packet; whether it still read what came then is not known. One that
-        // has become silent died of itself.
+        // A killed daemon ran at least until its last packet; whether it read later packets is unknown. A daemon that
+        // fell silent has crashed.
         if life.end != nil || recording.isSilent(events) {
             while case .received = events.last { events.removeLast() }
         }
         if isActivelyReplicated { events = recording.events(events, behindActiveReplicationOf: life.node, timers) }
-        // The first token of a daemon that ran already answers one that the recording lacks, unless the daemon had held it.
+        // The first token of a daemon that was already running answers one that is not in the capture, unless the
+        // daemon had been holding it.
         if life.begin == nil, case .sent(let packet)? = events.first, case .token(let token) = packet.message,
             token.ring.representativeNodeID != life.node
         {
@@ -101,7 +103,7 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         return TotemPassage(beginning: .rest(visit: visit, token: token), events: known)
     }
 
-    /// From the first rest of the daemon's ring behind event `index`.
+    /// Starts when the daemon's ring is first idle after event `index`.
     private func nextPassage(
         of life: Life,
         _ events: [TotemRecording<Dialect>.Event],
@@ -120,7 +122,7 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         return nil
     }
 
-    /// Where what is known from `begin` on ends.
+    /// The end of the known input that starts at `begin`.
     private func end(from begin: Instant, _ events: [TotemRecording<Dialect>.Event], _ obscurities: [Life.Obscurity]) -> Int {
         guard let obscurity = obscurities.first(where: { $0.begin >= begin }) else { return events.count }
         return events.firstIndex { $0.packet.time > obscurity.begin } ?? events.count
@@ -131,7 +133,8 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         return nil
     }
 
-    /// When the representative had the token last before the capture begins: an idle ring's merge detects and tokens tell.
+    /// The representative's last token visit before the capture, inferred from the idle ring's merge detects and
+    /// tokens.
     private func lastVisit(before events: ArraySlice<TotemRecording<Dialect>.Event>) -> Instant? {
         for event in events {
             switch event.packet.message {
@@ -146,8 +149,9 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         return nil
     }
 
-    /// Plays a passage. A capture has a packet before the daemon reads it, and what the daemon did meanwhile stands behind the packet though
-    /// it came before. Where the engine sent something else, the passage is played again with the packets that had just come read later.
+    /// Replays a passage. A packet is captured before the daemon reads it, so the daemon's actions in between appear
+    /// after the packet although they preceded it. After a difference, the passage is replayed with the most recent
+    /// packets read later.
     private func search(
         _ life: Life,
         _ passage: TotemPassage<Dialect>,
@@ -191,7 +195,7 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
     /// How often a passage is played at most.
     private static var attemptLimit: Int { 20 }
 
-    /// The resting ring in which `passage` begins; nil when it begins with the daemon's start.
+    /// The idle ring in which `passage` begins; nil if it begins with the daemon's start.
     private func start(
         of passage: TotemPassage<Dialect>,
         _ life: Life,

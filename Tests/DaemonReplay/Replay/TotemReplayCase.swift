@@ -7,28 +7,27 @@ import WireFormat
 
 /// A capture of Totem daemons with what is known about it, to be replayed.
 public struct TotemReplayCase: Sendable {
-    /// What the replay of one life gives, by engine.
+    /// The results of replaying one life, by engine.
     public struct Row: Sendable {
-        /// Whose life.
         public var life: TotemLife
-        /// What each engine of the case gives.
+        /// The outcome for each engine of the case.
         public var outcomes: [TotemReplayOutcome]
     }
 
     /// The daemons' generation.
     public var generation: TotemGeneration
-    /// Generations of nodes that are of another one.
+    /// The nodes that have a different generation.
     public var exceptions: [UInt32: TotemGeneration] = [:]
     /// The engines that play the daemons: above rings before corosync 3 the services are not compared.
     public var engines: [TotemReplayEngine]
     /// The datagrams of each network, outside any envelope.
     private let networks: [[CapturedDatagram]]
-    /// Why the datagrams are not all known.
+    /// Why some datagrams are unknown.
     private let obstacle: String?
     private let truth: String
 
-    /// The captures `networks`, one of each network, of daemons of `generation`, whose actions and logs are `truth`; `keys` open what is
-    /// encrypted.
+    /// `networks` has one capture per network, of daemons of `generation` whose actions and logs are in `truth`. `keys`
+    /// decrypt the packets.
     public init(_ generation: TotemGeneration, networks: [[CapturedDatagram]], truth: String, keys: [SecurityKey] = []) {
         self.generation = generation
         engines = TotemReplayEngine.allCases

@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The course of one replay.
+/// The state of one replay.
 struct TotemReplayPlayer<Dialect: TotemDialect> {
     private struct Sent {
         var bytes: [UInt8]
@@ -21,7 +21,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
     /// How long an idle ring takes for a rotation.
     private let rotation: Interval
     private var processor: any ReplayedProcessor
-    /// What the engine sent and the recording has not yet shown.
+    /// The engine's packets that have not yet been matched in the capture.
     private var waiting: [Sent] = []
     private var now: Instant
     private var nextMessage = 0
@@ -34,8 +34,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
     private var openMessages = TotemPacketDifference.OpenMessages()
     private var matched = 0
 
-    /// A player of `passage`, which begins with a start of the daemon or in the ring `start`. Nil when the recording does not tell the state
-    /// in which the passage begins.
+    /// A player for `passage`, which begins with a start of the daemon or in the ring `start`. Nil if the capture does
+    /// not show the initial state.
     init?(
         _ life: TotemLife,
         _ passage: TotemPassage<Dialect>,
@@ -65,7 +65,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             now = start.visit
             origin = visit - start.visit
             skip(to: first - origin - tolerance)
-            // The timer that runs in a resting ring brings the first merge detect; when that comes later, it had just run out.
+            // In an idle ring, the running timer causes the first merge detect. If that comes later, the timer had just
+            // expired.
             if let detect = Self.firstMergeDetect(in: events) {
                 self.processor.totem.expectMergeDetection(at: detect - first > cluster.timers.merge ? nil : detect - origin)
             }
@@ -75,22 +76,22 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         processor.totem.messageCounter = (sends.firstCounter ?? 0) &- Int32(truncatingIfNeeded: unseen.countBeforeFirst)
     }
 
-    /// Goes on to the beginning of the capture; what is sent until then was not recorded.
+    /// Advances to the start of the capture, and discards the packets sent until then.
     private mutating func skip(to time: Instant) {
         while let deadline = processor.nextDeadline, deadline < time { advance(to: deadline) }
         waiting.removeAll()
     }
 
-    /// What the daemon said while it was alone.
+    /// The messages that the daemon sent in a singleton ring.
     private var unseen: TotemUnseenMessages<Dialect>
-    /// What came while a daemon was starting and did not yet read its sockets.
+    /// Packets that arrived while a starting daemon was not yet reading its sockets.
     private var unread: [TotemRecording<Dialect>.Packet] = []
     private var isStarting = false
     private var startTime = Instant.zero
-    /// Index of the event that is being dealt with.
+    /// The index of the current event.
     private var position = 0
 
-    /// What lies between the capture's clock and the engine's.
+    /// The offset between the capture's clock and the engine's.
     private var origin = Interval.zero
 
     private static func firstJoin(in events: ArraySlice<TotemRecording<Dialect>.Event>) -> MemberJoin<Dialect>? {
@@ -115,8 +116,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             catchUp(to: time)
             switch event {
             case .received(let packet):
-                // Whether the timer of merge detection runs again from one visit of the token or from the next is a matter of a moment, and who
-                // is alone has visits that nobody saw.
+                // Which token visit restarts the merge detect timer depends on tiny timing differences, and a singleton
+                // ring has visits that are not on the wire.
                 let leeway = tolerance + rotation * (processor.totem.members.count == 1 ? 3 : 2)
                 if let extra = waiting.first, extra.time + (extra.isMergeDetect ? leeway : tolerance) < time {
                     return (matched, index + 1, .init(frame: packet.frame, difference: Self.tooMuch(extra)))
@@ -132,8 +133,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         return (matched, events.endIndex, nil)
     }
 
-    /// A daemon until openais 0.80 joins first and then initialises its services, which takes a while, before it reads even its own JOIN.
-    /// That it reads is seen when it sends something again.
+    /// Up to openais 0.80, a daemon sends its JOIN and then spends a while initialising its services before it reads
+    /// any packet, even its own JOIN. Its next packet shows that it has begun to read.
     private mutating func endStart(before index: Int, at time: Instant) {
         let begin = events[index].packet.time
         var end: Instant?
@@ -161,7 +162,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         return TotemPacketDifference(field: "message", recorded: "nothing", replayed: kind ?? "unreadable")
     }
 
-    /// Lets timers run out that are late by more than the tolerance; a token to oneself has no tolerance.
+    /// Fires the timers that are overdue by more than the tolerance. A token to the processor itself has no tolerance.
     private mutating func catchUp(to time: Instant) {
         while let deadline = processor.nextDeadline,
             deadline + tolerance < time || processor.totem.isPassingTokenToItself && deadline <= time
@@ -179,7 +180,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
 
     private mutating func receive(_ packet: TotemRecording<Dialect>.Packet, at time: Instant) {
         if case .token(let token) = packet.message {
-            // The token takes along what was packed, so whatever shares a packet with it had been given too.
+            // The token flushes the packer, so all messages that share the packet had been submitted too.
             if nextMessage > 0 {
                 let packed = sends.messages[nextMessage - 1].lastPacket
                 give { $0.packet == packed }
@@ -192,11 +193,11 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         {
             advance(to: deadline)
         }
-        // What goes out with the next token had been given by a program that waits for it.
+        // Messages that go out with the next token were submitted by an application that is waiting for it.
         if packet.message.kind == .mcast, nextMessage < sends.messages.count, hasMessageBeforeToken {
             processor.prepare(for: sends.messages[nextMessage])
         }
-        // What a service answers at once may end the idleness while the token waits already.
+        // A service's immediate reply may end the idle period while the token is already waiting.
         if Dialect.generation == .openais080, packet.message.kind == .mcast, isTokenWaiting(within: .microseconds(100)) {
             processor.totem.ownHoldCancel = .never
         }
@@ -205,7 +206,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         collect()
     }
 
-    /// Gives the engine what the daemon's services and clients had given when it handled `token`.
+    /// Submits the messages that the daemon's services and clients had submitted when it handled `token`.
     private mutating func giveMessages(for token: OrfToken<Dialect>) {
         guard processor.totem.ring == TotemRingID(token.ring), lastToken != token.tokenSequence || lastRing != token.ring else { return }
         lastToken = token.tokenSequence
@@ -218,8 +219,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         give { $0.packet < known.packets }
     }
 
-    /// Gives the engine what clients had given the daemon before `ring` was formed. The ring alone is given all messages in the order
-    /// in which they go out, those of the services before these.
+    /// Submits the messages that clients had submitted before `ring` formed. The engine without services gets all
+    /// messages in sending order, so the services' come first.
     private mutating func giveWaitingMessages(before ring: Dialect.Ring) {
         guard !processor.needsEverything, let last = sends.lastPacket(givenBefore: ring),
             sends.messages[nextMessage...].contains(where: { $0.packet <= last && processor.needs($0) })
@@ -234,7 +235,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
     private mutating func giveNext() {
         guard nextMessage < sends.messages.count else { return }
         let message = sends.messages[nextMessage]
-        // What the daemon sent in packets of their own, though one would have held them, it had packed at different visits.
+        // Messages that the daemon sent in separate packets, although they would have fitted in one, were packed on
+        // different visits.
         if nextMessage > 0, sends.messages[nextMessage - 1].lastPacket != message.packet { processor.totem.flushPacker() }
         nextMessage += 1
         guard processor.needs(message) else { return }
@@ -242,7 +244,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         collect()
     }
 
-    /// Takes what the engine wants done.
+    /// Collects the engine's effects.
     private mutating func collect() {
         for (bytes, destination) in processor.takeTransmissions() {
             waiting.append(Sent(bytes: bytes, destination: destination, time: now))
@@ -252,7 +254,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         saySoon()
     }
 
-    /// In 2005 nothing tells when a processor that is alone was given a message; what was sent soon after its ring was formed was there.
+    /// In 2005, nothing shows when a message was submitted in a singleton ring. Messages sent soon after the ring
+    /// formed are assumed to have been queued.
     private mutating func saySoon() {
         guard Dialect.hasLayoutOf2005, processor.totem.state == .operational, processor.totem.members.count == 1,
             nextMessage < sends.messages.count
@@ -267,19 +270,20 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         }
     }
 
-    /// Gives the engine as many messages as the daemon sent while it was alone and nobody saw them.
+    /// Submits as many messages as the daemon sent, off the wire, in its singleton ring.
     private mutating func sayUnseen() {
         guard processor.needsEverything, processor.totem.state == .operational, processor.totem.members.count == 1 else { return }
         for _ in 0..<unseen.take(in: processor.totem.ring) { processor.giveUnseen(at: now) }
     }
 
-    /// Whether the daemon reads a token next that had come by now, or comes within `delay`.
+    /// Whether the daemon's next input is a token that has arrived, or arrives within `delay`.
     private func isTokenWaiting(within delay: Interval = .zero) -> Bool {
         guard position + 1 < events.endIndex, case .received(let next) = events[position + 1] else { return false }
         return next.message.kind == .token && next.time - events[position].packet.time <= delay
     }
 
-    /// Whether the daemon was given a message before it had the token next; otherwise something in it waited for the token alone.
+    /// Whether a message was submitted before the daemon's next token visit. Otherwise, something was merely waiting
+    /// for the token.
     private var hasMessageBeforeToken: Bool {
         guard nextMessage < sends.messages.count else { return false }
         for case .received(let packet) in events[position...] {
@@ -298,7 +302,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         }
     }
 
-    /// Takes the next packet of the engine, letting a timer run out when that is what it takes, and compares.
+    /// Compares `packet` with the engine's next packet, and fires a timer if that is needed to produce one.
     private mutating func expect(_ packet: TotemRecording<Dialect>.Packet, at time: Instant) -> TotemPacketDifference? {
         if case .join(let join) = packet.message, join.isLeave {
             // The daemon left before it handled what had just arrived.
@@ -306,7 +310,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             processor.leave(at: now)
             collect()
         }
-        // A merge detect may come earlier or later than the others, and not at all when the ring is left before.
+        // A merge detect may come before or after the other packets, or not at all if the ring breaks up first.
         var detects: [Sent] = []
         if packet.message.kind != .mergeDetect {
             while let first = waiting.first, first.isMergeDetect { detects.append(waiting.removeFirst()) }
@@ -318,8 +322,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         }
         // The first of two may have gone over a network that still had the old target, and is not in the recording then.
         if packet.message.kind == .commitToken, waiting.count > 1, waiting[1].bytes == packet.bytes { waiting.removeFirst() }
-        // The timer of the token that was held when the ring broke sends the commit token again, but only from RECOVERY on, where a daemon that
-        // was busy had not come yet.
+        // The timer of a token that was held when the ring broke retransmits the commit token, but only from RECOVERY
+        // on, which a busy daemon had not yet reached.
         if packet.message.kind == .token, waiting.count > 1, waiting[0].bytes == lastCommitToken { waiting.removeFirst() }
         if packet.message.kind == .commitToken { lastCommitToken = packet.bytes }
         let sent = waiting.removeFirst()
@@ -331,7 +335,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         return nil
     }
 
-    /// A daemon reads its own hold cancel from a socket; the timer of merge detection may run out before.
+    /// A daemon reads its own hold cancel from a socket, and the merge detect timer may expire first.
     private mutating func detectMergeFirst(_ packet: TotemRecording<Dialect>.Packet, at time: Instant) {
         guard packet.message.kind == .mergeDetect, let deadline = processor.totem.mergeDetectionDeadline, deadline <= time + tolerance
         else {
@@ -352,7 +356,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             }
             return .first(Dialect.self, recorded: packet.bytes, replayed: sent.bytes, continuing: &openMessages)
         }
-        // A message that is sent again does not continue the one that was sent last.
+        // A retransmitted packet does not continue the last message sent.
         var unknown = TotemPacketDifference.OpenMessages()
         return .first(Dialect.self, recorded: packet.bytes, replayed: sent.bytes, continuing: &unknown)
     }
@@ -376,7 +380,7 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             processor.totem.expectConsensus(at: time + tolerance, failed: join.failed.count)
         case .holdCancel:
             if isTokenWaiting() { processor.totem.ownHoldCancel = Dialect.generation == .openais080 ? .never : .afterPacket }
-            // Only what a client did can have ended the idleness.
+            // Only a client's action can have ended the idle period.
             while nextMessage < sends.messages.count, !processor.needs(sends.messages[nextMessage]) { nextMessage += 1 }
             if processor.totem.members.count == 1, unseen.isAnnounced(in: processor.totem.ring) {
                 processor.giveUnseen(at: now)
@@ -388,10 +392,10 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
                 collect()
             }
         case .mcast(let mcast):
-            // Alone in its ring a processor's tokens are not seen, so nothing else tells when it was given its messages.
+            // A singleton ring's tokens are not on the wire, so nothing else shows when its messages were submitted.
             if let index = sends.packet(of: mcast), processor.totem.members.count == 1 { give { $0.packet <= index } }
         case .mergeDetect:
-            // Of two timers that are due at about the same time either may run out first.
+            // If two timers are due at about the same time, either may expire first.
             if let deadline = processor.totem.mergeDetectionDeadline, deadline <= time + tolerance {
                 processor.totem.expectMergeDetection(at: .zero)
                 advance(to: now)

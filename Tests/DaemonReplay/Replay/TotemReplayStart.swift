@@ -4,20 +4,20 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Brings processors into the state that the daemons of a capture have when it begins in the middle of an idle ring: they form that
-/// ring among themselves and let its token rest. Where a member has been silent since the ring was formed, the services of the others still
-/// wait for it: those form a ring first.
+/// Puts processors into the state of a capture that begins in an idle ring: they form that ring, and run until its
+/// token is held. If a member has been silent since the ring formed, the other members' services are still waiting for
+/// it, so those members form a ring first.
 struct TotemReplayStart<Dialect: TotemDialect> {
     /// The processors, by node id.
     private(set) var processors: [UInt32: any ReplayedProcessor] = [:]
-    /// When the representative last had the token in its hands.
+    /// The representative's last token visit.
     private(set) var visit = Instant.zero
 
     private let members: [UInt32]
     private let addresses: [UInt32: IPAddress]
     private var flights: [(due: Instant, source: UInt32, target: UInt32, bytes: [UInt8])] = []
 
-    /// Forms the ring that `token`, the first recorded one, belongs to. `history` is what clients of `node` had done.
+    /// Forms the ring of `token`, the first captured token. `history` has the earlier actions of the clients of `node`.
     init(
         token: OrfToken<Dialect>,
         in cluster: TotemReplayedCluster<Dialect>,
@@ -28,7 +28,7 @@ struct TotemReplayStart<Dialect: TotemDialect> {
         let members = cluster.recording.members(of: token.ring)
         var taken: UInt32 = 0
         if engine != .ring {
-            // What the services say when a ring is new takes message numbers, how many is seen when it is done once.
+            // The services' messages on a new ring consume sequence numbers. A trial run shows how many.
             let trial = try Self(nil, from: 0, token.ring, members, cluster, engine, configurationVersion, history)
             taken = trial.processors.values.first?.totem.highestMessageSequence ?? 0
         }
@@ -51,7 +51,8 @@ struct TotemReplayStart<Dialect: TotemDialect> {
         let speaking = members.filter { !silent.contains($0) }
         for id in members {
             var configuration = cluster.configuration(of: id, version: configurationVersion, isRunning: true)
-            // A ring's number is the highest of its members' and 4: first each processor forms a ring of its own, then all of them one.
+            // A ring's sequence number is the highest of its members' plus 4. Each processor first forms a singleton
+            // ring, and then all form one ring.
             let rings: UInt64 = silent.isEmpty || silent.contains(id) ? 2 : 3
             configuration.processor.totem.storedRingSequence = ring.sequence &- 4 * rings &- TotemNode<Dialect>.ringsCountedAtStart
             let engine = silent.contains(id) ? .ring : engine
@@ -83,7 +84,7 @@ struct TotemReplayStart<Dialect: TotemDialect> {
     }
 
     private mutating func perform(_ id: UInt32, _ body: (inout any ReplayedProcessor, Instant) -> Void) {
-        // Taken out, or its memory would be copied with every call.
+        // Removed from the dictionary to avoid a copy on every call.
         guard var processor = processors.removeValue(forKey: id) else { return }
         body(&processor, visit)
         for (bytes, destination) in processor.takeTransmissions() {
@@ -123,7 +124,7 @@ struct TotemReplayStart<Dialect: TotemDialect> {
         perform(target) { $0.receive(packet, at: $1) }
     }
 
-    /// Gives the representative the token that it will let go as `token`.
+    /// Gives the representative the token that it will release as `token`.
     private mutating func holdToken(_ token: OrfToken<Dialect>, representative: UInt32) throws(WireError) {
         var arriving = token
         let last = processors[representative]?.totem.members.last ?? representative

@@ -4,20 +4,19 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What a recorded daemon was told.
+/// The configuration of a captured daemon.
 struct TotemReplayedConfiguration {
-    /// Its configuration.
     var processor: ProcessorConfiguration
     /// The number of its first ring, where that was before the recording.
     var firstRing: UInt64?
 }
 
-/// The configurations of recorded daemons, as far as what they said and the truth file tell.
+/// The configurations of captured daemons, as far as their messages and the truth file show them.
 struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
     let recording: TotemRecording<Dialect>
     let timers: TotemTimers
     private let truth: Truth
-    /// What each daemon said of itself first.
+    /// The first announcements of each daemon about itself.
     private var words: [UInt32: Words] = [:]
 
     private struct Truth {
@@ -47,7 +46,7 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
         for node in recording.nodes { try listen(to: node, in: recording.events(of: node, from: nil, until: nil)) }
     }
 
-    /// Takes what `node` said of itself first in `events`.
+    /// Records the first announcements of `node` about itself in `events`.
     mutating func listen(to node: UInt32, in events: [TotemRecording<Dialect>.Event]) throws(WireError) {
         guard Dialect.generation <= .corosync1 else { return }
         var words = Words()
@@ -67,12 +66,13 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
         self.words[node] = words
     }
 
-    /// `nodes` were started within the recording: before, they had joined at another time.
+    /// `nodes` were started during the capture, so their earlier lives had a different join time.
     mutating func remember(started nodes: Set<UInt32>) {
         for node in nodes { words[node]?.transition?.joinTime = 1 }
     }
 
-    /// What clients of `node`, which was started at `begin` or before the recording, had done until `end` that still holds.
+    /// The client actions on `node` up to `end` that still have an effect. The node was started at `begin`, or before
+    /// the capture.
     func history(of node: UInt32, from begin: Instant?, until end: Instant) throws(WireError) -> [TotemLocalMessage] {
         let events = recording.events(of: node, from: begin, until: end)
         let done = try TotemLocalSends<Dialect>(of: node, in: events[...]).messages.filter { message in
@@ -84,7 +84,8 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
         return try begin == nil ? earlierJoins(of: node) + done : done
     }
 
-    /// How those clients of `node` joined their groups who had done so before the recording: they speak, leave or are listed without it.
+    /// The joins of those clients of `node` that joined before the capture: they send, leave or are listed without a
+    /// captured join.
     private func earlierJoins(of node: UInt32) throws(WireError) -> [TotemLocalMessage] {
         var known: Set<CPGJoinList.Entry> = []
         var joins: [TotemLocalMessage] = []
@@ -109,7 +110,7 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
         return joins
     }
 
-    /// What `node` was told, whose configuration has `version`. `isRunning` says that it began before the recording.
+    /// The configuration of `node`, with `version`. `isRunning` means that it started before the capture.
     func configuration(of node: UInt32, version: UInt64?, isRunning: Bool) -> TotemReplayedConfiguration {
         var configuration = ProcessorConfiguration(nodeID: node, nodes: recording.nodes)
         configuration.totem = recording.configuration(of: node, timers: timers)
@@ -132,7 +133,7 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
         case .openais080, .corosync1:
             if truth.hasCman || !truth.hasVoteQuorum || Dialect.generation == .openais080 { configuration.quorum = nil }
             guard truth.hasCman else { break }
-            // cman 2 tells the highest node id in its configuration.
+            // cman 2 announces the highest node id in its configuration.
             let highest = words.transition.map { $0.hasVotes ? .max : UInt32(clamping: $0.votesOrHighNodeID) } ?? .max
             var cman = CmanOnTotemConfiguration(
                 Dialect.generation == .corosync1 ? .cman3 : .cman2,

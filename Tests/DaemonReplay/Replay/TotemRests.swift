@@ -3,20 +3,21 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Where a recorded ring rested: its representative held the token, and everyone had every message. A replay can begin there.
+/// A point at which a captured ring was idle: its representative held the token, and all members had all messages. A
+/// replay can begin there.
 struct TotemRest<Dialect: TotemDialect>: Sendable {
-    /// When the token came that was held.
+    /// When the held token arrived.
     var visit: Instant
-    /// The token as it was let go.
+    /// The token as it was released.
     var token: OrfToken<Dialect>
 }
 
 extension TotemRecording {
-    /// Every rest of every ring, in order. `hold` is the daemons' timer for it.
+    /// All idle points of all rings, in order. `hold` is the daemons' token hold time.
     func rests(hold: Interval) -> [TotemRest<Dialect>] {
         var found: [TotemRest<Dialect>] = []
         var last: [Dialect.Ring: (time: Instant, token: OrfToken<Dialect>)] = [:]
-        // A busy representative is slow once; an idle ring rests at every rotation.
+        // A busy representative is slow only once, whereas an idle ring holds the token in every rotation.
         var isResting = false
         for packet in packets {
             switch packet.message {
@@ -39,7 +40,8 @@ extension TotemRecording {
         return found
     }
 
-    /// The times in which the capture lacks packets, in order: hops of a token, and messages, are numbered.
+    /// The periods in which the capture lacks packets, in order, detected by gaps in token and message sequence
+    /// numbers.
     func losses() -> [TotemLife.Obscurity] {
         var losses: [TotemLife.Obscurity] = []
         var hops: [Dialect.Ring: Set<UInt32>] = [:]
@@ -69,9 +71,9 @@ extension TotemRecording {
         return losses
     }
 
-    /// `drop` as it was carried out: its beginning and its end were written down before the orders were given, so that tokens still came
-    /// through, which is seen by the answer, or did not yet. `patience` is the time after which a token is sent again: what is passed on later
-    /// had come again, over another network or when all was well.
+    /// `drop` with its actual times. Its start and end were logged before the commands ran, so some tokens still got
+    /// through, as their successors show, or were still dropped. `patience` is the token retransmit interval: a token
+    /// that is forwarded later than that had arrived again, over another network or after the drop ended.
     func corrected(_ drop: TotemDrop, patience: Interval) -> TotemDrop {
         var drop = drop
         for (time, isAnswered) in tokens(crossing: drop, from: drop.begin, to: drop.begin + .milliseconds(500), patience) where isAnswered {
@@ -92,7 +94,7 @@ extension TotemRecording {
         return drop
     }
 
-    /// The tokens between `begin` and `end` that `drop` concerns, and whether the one they went to passed them on.
+    /// The tokens between `begin` and `end` that `drop` matches, and whether their receiver forwarded them.
     private func tokens(
         crossing drop: TotemDrop,
         from begin: Instant,
@@ -104,7 +106,7 @@ extension TotemRecording {
         var last: [Dialect.Ring: (index: Int, sequence: UInt32, target: UInt32)] = [:]
         for packet in packets where packet.time >= begin && packet.time < end + patience {
             guard case .token(let token) = packet.message, let sender = identities[packet.source.address], let target = packet.target,
-                // A token that is sent again answers nothing.
+                // A retransmitted token does not show that another one arrived.
                 highest[token.ring].map({ $0 < token.tokenSequence }) ?? true
             else { continue }
             highest[token.ring] = token.tokenSequence
@@ -122,7 +124,7 @@ extension TotemRecording {
 }
 
 extension OrfToken {
-    /// Whether everyone has everything and nobody wants to say anything.
+    /// Whether all members have all messages, and none has any to send.
     fileprivate var isIdle: Bool {
         allReceivedUpTo == sequence && backlog == 0 && retransmitList.isEmpty && retransmitFlag == 0
     }

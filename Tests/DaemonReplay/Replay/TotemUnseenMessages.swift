@@ -1,13 +1,13 @@
 import TotemNode
 import TotemWire
 
-/// How many messages a daemon sent while it was alone in its ring, until corosync 2: they stayed with it, but the commit token of its next
-/// ring tells their number.
+/// The number of messages that a daemon up to corosync 2 sent in a singleton ring. They never reach the wire, but the
+/// next ring's commit token reveals their number.
 struct TotemUnseenMessages<Dialect: TotemDialect> {
     private var counts: [TotemRingID: Int] = [:]
     private var announced: [TotemRingID: Int] = [:]
 
-    /// Those that were sent before the first message that was seen.
+    /// The number sent before the first captured message.
     private(set) var countBeforeFirst = 0
 
     /// Those of daemon `node`, which sent and received `events`.
@@ -31,7 +31,7 @@ struct TotemUnseenMessages<Dialect: TotemDialect> {
             default: break
             }
         }
-        // Before each hold cancel one of them was given.
+        // Each hold cancel follows the submission of one such message.
         for (ring, count) in cancels {
             guard let all = counts[ring] else { continue }
             announced[ring] = min(count, all)
@@ -39,10 +39,10 @@ struct TotemUnseenMessages<Dialect: TotemDialect> {
         }
     }
 
-    /// How many messages were sent in `ring` while its token went round; each is told once.
+    /// The number of messages sent in `ring` while its token circulated. Each is returned only once.
     mutating func take(in ring: TotemRingID) -> Int { counts.removeValue(forKey: ring) ?? 0 }
 
-    /// Whether a message was given in `ring` when its token was held.
+    /// Whether a message was submitted in `ring` while its token was held.
     mutating func isAnnounced(in ring: TotemRingID) -> Bool {
         guard let count = announced[ring], count > 0 else { return false }
         announced[ring] = count - 1

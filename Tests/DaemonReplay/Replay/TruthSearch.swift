@@ -1,7 +1,8 @@
 import Glibc
 
 extension StringProtocol {
-    /// Where `word` stands first, byte by byte. Truth files hold whole logs, in which a comparison of characters takes long.
+    /// The first occurrence of `word`, by bytewise search. Truth files contain whole logs, for which comparing
+    /// characters is slow.
     func place(of word: String) -> Index? {
         let sought = Array(word.utf8)
         guard let first = sought.first else { return startIndex }
@@ -18,6 +19,6 @@ extension StringProtocol {
         return offset?.map { utf8.index(startIndex, offsetBy: $0) }
     }
 
-    /// Whether `word` stands somewhere.
+    /// Whether `word` occurs.
     func holds(_ word: String) -> Bool { place(of: word) != nil }
 }

@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A whole processor: only what clients and administrators did is taken from the recording.
+/// A processor with its services: only the actions of clients and administrators are taken from the capture.
 struct WholeProcessor: ReplayedProcessor {
     private var processor: ClusterProcessor
     private var effects = ProcessorEffects()
@@ -43,7 +43,7 @@ struct WholeProcessor: ReplayedProcessor {
     var needsEverything: Bool { false }
 
     mutating func giveUnseen(at now: Instant) {
-        // What a client said, only the daemon itself knows.
+        // The contents of the client's message are unknown.
         withUnsafeBytes(of: UInt8(0)) { processor.send($0, of: .services, at: now, into: &effects) }
     }
 
@@ -78,8 +78,8 @@ struct WholeProcessor: ReplayedProcessor {
         return if case .cman(let order)? = message?.body { order } else { nil }
     }
 
-    /// Registers a barrier as the recorded program did, and says what it is called. For how many nodes it is, its messages do not tell; the
-    /// program has a name that ends in 0 for all members.
+    /// Registers a barrier as the captured application did, and returns its name. Its messages do not carry the node
+    /// count; the application uses a name that ends in 0 for all members.
     @discardableResult
     private mutating func register(_ barrier: CmanOnTotemBarrier) -> String {
         let name = String(decoding: (0..<33).prefix { barrier.name.bytes[$0] != 0 }.map { barrier.name.bytes[$0] }, as: UTF8.self)
@@ -87,7 +87,7 @@ struct WholeProcessor: ReplayedProcessor {
         return name
     }
 
-    /// Does what a program or an administrator did on this node, as cman's message tells.
+    /// Repeats the local action of an application or administrator that caused this cman message.
     private mutating func carryOut(_ order: CmanOnTotemMessage, _ bytes: UnsafeRawBufferPointer, at now: Instant) {
         let target = UInt32(clamping: order.header.tgtid)
         switch order.body {
@@ -118,7 +118,8 @@ struct WholeProcessor: ReplayedProcessor {
 }
 
 extension ServiceMessageKind {
-    /// Whether services say it by themselves, not for a client or an administrator; `payload` is all of it.
+    /// Whether a service sends this message on its own behalf, not for a client or administrator. `payload` is the
+    /// whole message.
     fileprivate func isOfServices(_ payload: [UInt8]) -> Bool {
         switch self {
         case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine, .cmapMulticast, .cpgDownList,
@@ -126,7 +127,7 @@ extension ServiceMessageKind {
             return true
         case .cman(.transition), .cman(.portStatus), .cman(.fenceStatus), .cman(.joinRequest), .cman(.joinConfirmation): return true
         case .cman(.barrier), .cman(.killNode):
-            // Both are said by programs and by cman itself.
+            // Both applications and cman itself send these two messages.
             let message = payload.withUnsafeBytes { try? ServiceMessage(reading: $0, in: .cman, of: .openais080, byteOrder: .little) }
             guard case .cman(let order)? = message?.body else { return false }
             return switch order.body {

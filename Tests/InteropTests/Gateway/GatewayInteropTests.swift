@@ -80,7 +80,7 @@ struct GatewayInteropTests {
         try expect(["a", "b", "c"], at: clients)
         #expect(try sites.daemons[1][0].quorum() == rings[1])
 
-        // What the far ring sends during a clean restart waits in its gateway's queue.
+        // During a clean restart, the remote ring's messages wait in its gateway's queue.
         east.process.stop(within: 60)
         try clients[1][0].client.burst(Self.burst, prefix: Array("d".utf8), to: "orders")
         try west.wait(for: "queue") { $0.sides[0].queued >= Self.burst }

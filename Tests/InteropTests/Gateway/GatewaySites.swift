@@ -6,7 +6,7 @@ import Testing
 /// Two rings of two real daemons each: `east` is this machine's corosync over knet, `west` is `DaemonInstallation.ofRings` over udpu.
 /// In both, the daemons are nodes 1 and 2, and gateways follow.
 final class GatewaySites {
-    /// What the tests read of `ringbridge status --json`.
+    /// The fields of `ringbridge status --json` that the tests use.
     struct Status: Decodable {
         struct Ring: Decodable {
             var members: [UInt32]
@@ -59,7 +59,7 @@ final class GatewaySites {
     private var cable: TestProcess?
     private let pinsSites: Bool
 
-    /// With one gateway in the nodelists, `east` has `two_node`. With `pinsSites`, each site has one processor to itself.
+    /// With one gateway in the nodelists, `east` has `two_node`. With `pinsSites`, each site has one CPU to itself.
     init(gateways: Int, pinsSites: Bool = false) throws {
         self.pinsSites = pinsSites
         testbed = try Testbed()
@@ -153,7 +153,7 @@ final class GatewaySites {
         try testbed.addHost(10 * rings[0] + node, addresses: rings.map { Self.address($0, node) })
     }
 
-    /// Connects two hosts, as 10.99.0.1 and 10.99.0.2, by a line with a round trip of 100 ms.
+    /// Connects two hosts, as 10.99.0.1 and 10.99.0.2, over a link with a round trip of 100 ms.
     func layCable(between hosts: [Testbed.Host]) throws {
         let middle = try testbed.addHost(30, addresses: ["10.77.3.1"])
         let holder = try middle.start("holder", ["sleep", "infinity"])

@@ -1,6 +1,6 @@
-/// The links of knet to other nodes, as a member's lines tell of them.
+/// The state of the knet links to other nodes, from a member's log.
 struct KnetLinks {
-    /// By node, and by number, whether they work.
+    /// Whether each link is up, by node and link number.
     private var links: [Int: [Int: Bool]] = [:]
 
     /// Reads `link node=2 number=1 up=no` of ours, and `host: 2 link: 1 is down` of libknet.
@@ -19,7 +19,8 @@ struct KnetLinks {
         links[node, default: [:]][number] = isUp
     }
 
-    /// Numbers of links that do not work to a node that others reach. Where none does the node is down, and no network need be at fault.
+    /// The numbers of the links that are down to a node that other links reach. If all are down, the node is down, and
+    /// no network need be faulty.
     var faulty: Set<Int> {
         Set(links.values.filter { $0.values.contains(true) }.flatMap { $0.filter { !$0.value }.keys })
     }

@@ -1,10 +1,10 @@
 import Compat
 
-/// The configuration files of a ring, as the daemons of each generation want them.
+/// The configuration files of a ring, in the format of each generation.
 struct RingConfiguration {
     let scenario: RingScenario
     let dialect: DaemonInstallation.Dialect
-    /// The key of those who encrypt.
+    /// The key for encrypted scenarios.
     let keyFile: String
     /// The port of the daemons.
     var port = 5405
@@ -20,7 +20,8 @@ struct RingConfiguration {
 
     private var networks: Range<Int> { 0..<(scenario.extra.isRedundant ? 2 : 1) }
     private var nodes: ClosedRange<Int> { 1...scenario.kinds.count }
-    /// Seconds after which a ring of corosync 2 or 3 loses its token: what is written, and 650 ms for each node from the third on.
+    /// The token timeout of corosync 2 or 3 in seconds: the configured value, plus 650 ms for each node beyond the
+    /// second.
     var token: Double { Double(scenario.token) / 1000 + 0.65 * Double(max(0, scenario.kinds.count - 2)) }
     /// Before corosync 2 every node has a file of its own, which does not name the others.
     private var hasNodeList: Bool { dialect >= .corosync2 }
@@ -28,12 +29,12 @@ struct RingConfiguration {
     /// Whether members count votes.
     var hasQuorum: Bool { dialect > .openais080 || scenario.extra == .cman }
 
-    /// What the daemon of `node` reads, and ours.
+    /// The configuration file for `node`, whether it runs a daemon or our member.
     func text(_ node: Int) -> String {
         scenario.extra == .cman ? clusterConf : corosyncConf(node)
     }
 
-    /// Nodes are called by their addresses, so that nobody has to resolve names.
+    /// Nodes are named by address, so that no name resolution is needed.
     private var clusterConf: String {
         """
         <?xml version="1.0"?>
@@ -68,7 +69,7 @@ struct RingConfiguration {
         """
     }
 
-    /// What tells ours who is in the ring where `text` does not; `file` is the one that has it.
+    /// The file that gives our member the node list if `text` has none. `file` is the path of `text`.
     func nodes(for node: Int, besides file: String) -> String? {
         guard !hasNodeList else { return nil }
         let list = nodes.map { other in

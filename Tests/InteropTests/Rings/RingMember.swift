@@ -2,27 +2,27 @@ import Compat
 import Foundation
 import LaboratorySupport
 
-/// A node of a ring under test with one process in the group, whatever it runs.
+/// A node of the ring under test, of any implementation, with one process in the group.
 protocol RingMember: AnyObject {
     /// Its node id.
     var node: UInt32 { get }
 
-    /// What its process was told so far.
+    /// The deliveries and membership changes that its process has received.
     var log: DeliveryLog { get }
 
-    /// Members of the ring that it counts with their votes, and quorum. openais has none without cman.
+    /// The ring members that it counts, with their votes, and quorum. openais has no quorum without cman.
     func ringView() throws -> RingView
 
-    /// Networks that it holds for faulty.
+    /// The networks that it has marked faulty.
     var faultyNetworks: Set<Int> { get }
 
     /// Sends a load.
     func send(_ load: Load) throws
 
-    /// Tells everyone to expect so many votes.
+    /// Sets the expected votes on all members.
     func expect(votes: Int) throws
 
-    /// Leaves in order and ends.
+    /// Leaves cleanly and exits.
     func leave()
 
     /// kill -9.
@@ -34,13 +34,13 @@ protocol RingMember: AnyObject {
     /// SIGCONT.
     func thaw()
 
-    /// Lines of its own log that tell of a faulty peer or of a fault of its own.
+    /// Its log lines that report a faulty peer or an error of its own.
     var complaints: [String] { get }
 
-    /// Errors that its process was told of.
+    /// The errors that its process received.
     var clientComplaints: [String] { get }
 
-    /// The end of what it said, for messages about failures.
+    /// The end of its output, for failure messages.
     var tail: String { get }
 }
 
@@ -160,7 +160,7 @@ final class RingbridgeMember: RingMember {
             try nodes.write(toFile: file, atomically: true, encoding: .utf8)
         }
         child = try host.start(
-            "node \(node)",  // Real-time priority, which the daemons give themselves: nobody's work may make it miss the token.
+            "node \(node)",  // Real-time priority, like the daemons, so that load cannot make it miss the token.
             ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node\(node)"]
                 + ["--dialect", configuration.dialect.name]
         )
@@ -197,7 +197,7 @@ final class RingbridgeMember: RingMember {
         else { return RingView() }
         let members = Self.value("members", of: ring).split(separator: ",").compactMap { UInt32($0) }
         let votes = Int(Self.value("votes", of: quorum))
-        // It tells the sum only: votes of single nodes show on the real ones.
+        // It reports only the total; the real daemons show each node's votes.
         guard votes == members.count else { return RingView() }
         return RingView(
             votes: Dictionary(uniqueKeysWithValues: members.map { ($0, 1) }),
@@ -232,7 +232,7 @@ final class RingbridgeMember: RingMember {
     func thaw() { child.kill(SIGCONT) }
 
     var complaints: [String] {
-        // What it says of a failing network is judged by `faultyNetworks`.
+        // Messages about a failing network are checked through `faultyNetworks`.
         child.errorLines.filter { !$0.contains(" network ") && !$0.contains(" info ") }
             + child.lines.filter { $0.hasPrefix("duplicate-identity") }
     }

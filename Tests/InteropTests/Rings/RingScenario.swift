@@ -1,7 +1,7 @@
 import Compat
 import Testing
 
-/// What happens in one ring: who runs what, and what befalls them, in order.
+/// One ring test: the implementation on each node, and the steps in order.
 struct RingScenario: Sendable, CustomTestStringConvertible {
     /// What runs on a node.
     enum Kind: Character, Sendable {
@@ -15,7 +15,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case upgraded = "n"
     }
 
-    /// How packets travel.
+    /// The transport and address family.
     enum Network: String, Sendable, CaseIterable {
         case udp
         case udpu
@@ -32,7 +32,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         var isKnet: Bool { transport == "knet" }
     }
 
-    /// What a ring may have beyond plain packets over one network. corosync 3 has it with knet only, whose two networks are links.
+    /// Features beyond unencrypted packets over one network. corosync 3 has them only with knet, where two networks are
+    /// two links.
     enum Extra: String, Sendable {
         case none
         case sober
@@ -42,19 +43,19 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case knetAES256 = "aes256/sha256"
         /// cman above openais or corosync 1.
         case cman
-        /// Two networks that take turns.
+        /// Two networks, used alternately.
         case passive
-        /// Two networks with everything on both.
+        /// Two networks that both carry every packet.
         case active
         /// The daemons compress what they send over knet.
         case zlib, zstd
-        /// Two links of knet that take turns; its passive ones do not.
+        /// Two knet links, used alternately, unlike knet's passive mode.
         case roundRobin = "rr"
 
         /// Whether there are two networks.
         var isRedundant: Bool { [.passive, .active, .roundRobin].contains(self) }
 
-        /// What rings of such daemons can have.
+        /// The features that these daemons support.
         static func all(of installation: DaemonInstallation) -> [Extra] {
             let cman: [Extra] = installation.hasCman ? [.cman] : []
             return switch installation.dialect {
@@ -76,7 +77,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             }
         }
 
-        /// What section `totem` says of it.
+        /// Its settings in the `totem` section.
         func settings(of dialect: DaemonInstallation.Dialect, keyFile: String) -> [String] {
             let key = "keyfile: \(keyFile)"
             switch self {
@@ -86,7 +87,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
                 let words = rawValue.split(separator: "/")
                 return ["crypto_cipher: \(words[0])", "crypto_hash: \(words[1])", key]
             case .zlib, .zstd: return ["knet_compression_model: \(rawValue)"]
-            // Its own file says everything.
+            // cluster.conf has all the settings.
             case .cman: return []
             case .none, .passive, .active, .roundRobin:
                 let plain = dialect < .corosync2 ? ["secauth: off"] : ["crypto_cipher: none", "crypto_hash: none"]
@@ -95,43 +96,43 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         }
     }
 
-    /// One thing that befalls the ring. While it does, everyone sends; afterwards the members are compared, everyone sends again, and
-    /// everyone must receive all of it in the same order.
+    /// One event in the ring. All nodes send during it. Afterwards the memberships are compared, all nodes send again,
+    /// and all must receive every message in the same order.
     enum Step: Sendable, Hashable {
         /// A node starts, for the first time or again.
         case start(Int)
-        /// A node that is down starts with something else on it.
+        /// A stopped node starts with another implementation.
         case change(Int, to: Kind)
-        /// The relay of an upgraded node dies, and another one takes its place at once.
+        /// The relay of an upgraded node dies, and is restarted immediately.
         case replaceRelay(Int)
-        /// The relay of an upgraded node is dead, or stands still, for less than half the token timeout.
+        /// The relay of an upgraded node is dead or stalled for less than half the token timeout.
         case delayRelay(Int, isKilled: Bool)
-        /// Somebody removes the rules of an upgraded node that lead to its relay.
+        /// The routing rules that redirect an upgraded node's packets to its relay are removed.
         case loseRules(Int)
-        /// The relay of an upgraded node dies for good.
+        /// The relay of an upgraded node dies permanently.
         case loseRelay(Int)
-        /// A node leaves in order.
+        /// A node leaves cleanly.
         case leave(Int)
         /// A node dies.
         case kill(Int)
-        /// A node stands still for so many seconds.
+        /// A node is paused for this many seconds.
         case freeze(Int, Double)
-        /// The network falls into parts.
+        /// The network is partitioned.
         case part([[Int]])
-        /// The parts find each other again.
+        /// The partition heals.
         case heal
-        /// One of two networks fails for everyone; the other one carries on.
+        /// One of two networks fails for all nodes.
         case fail(network: Int)
-        /// It works again.
+        /// The failed network recovers.
         case restoreLink
-        /// So many percent of all datagrams are lost, for as long as it takes everyone to receive a hundred messages of each, or, when
-        /// that is more than a ring needs to hold, for some seconds.
+        /// This percentage of all datagrams is lost until every node has received a hundred messages from each. If the
+        /// loss is more than a ring must withstand, it lasts a few seconds instead.
         case lose(Int)
-        /// Every node sends so many messages of so many bytes at once.
+        /// Every node sends a burst of this many messages of this size.
         case burst(Int, bytes: Int)
-        /// An administrator has a node tell everyone to expect so many votes.
+        /// An administrator sets the expected votes on this node.
         case expect(Int, by: Int)
-        /// Nothing happens, but these nodes must all say so of quorum.
+        /// Only checks that these nodes report this quorum state.
         case quorum(RingQuorum, of: [Int])
 
         /// A step of a case of `ringbridge compat`. A long pause lasts `longPause` seconds.
@@ -154,7 +155,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             }
         }
 
-        /// Whether those who can hear each other may part for a while.
+        /// Whether connected nodes may temporarily form separate rings.
         var mayBreakTheRing: Bool {
             switch self {
             case .freeze: true
@@ -172,19 +173,17 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
     var name: String
     /// What runs on nodes 1, 2, 3, ...
     var kinds: [Kind]
-    /// How packets travel.
     var network: Network
-    /// What it has beyond plain packets over one network.
     var extra: Extra
-    /// How votes are counted, when it is not by a mere majority.
+    /// The quorum rule, if it is not a simple majority.
     var rule: QuorumRule?
     /// Whether the node with the lowest id has the highest address, so that old and upgraded nodes elect different representatives.
     var reversesAddresses = false
-    /// What the nodes of an upgrade have before it: how packets travel, and what is beyond plain packets over one network.
+    /// The transport and features of the nodes before the upgrade.
     private var old: (network: Network, extra: Extra) = (.udpu, .none)
     /// Whether the old nodes must send the packets of corosync 2, although corosync 3 could run with their configuration.
     private var insistsOnCorosync2 = false
-    /// What happens after all but the nodes that `start` brings first have formed a ring.
+    /// The steps, which begin once all nodes have formed a ring, except those that a `start` step starts first.
     var steps: [Step]
 
     init(_ procedure: RingProcedure, _ kinds: String, _ network: Network, _ extra: Extra = .none) {
@@ -192,7 +191,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         self.kinds = kinds.compactMap(Kind.init)
         self.network = network
         self.extra = extra
-        // A link of knet is down when two pings in a row are lost: with 5 % every few seconds, among daemons too.
+        // A knet link goes down after two consecutive lost pings. At 5 % loss that happens every few seconds, even
+        // among daemons.
         steps = procedure.steps(nodes: kinds.count).map { network.isKnet && $0 == .lose(5) ? .lose(1) : $0 }
     }
 
@@ -224,7 +224,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         steps = upgrade.steps(nodes: kinds.count)
     }
 
-    /// What the old nodes of an upgrade have.
+    /// The scenario of the old nodes before the upgrade.
     var beforeUpgrade: RingScenario {
         var old = self
         (old.network, old.extra) = self.old
@@ -247,10 +247,11 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         isUpgrade && installation.dialect != .corosync2 && !(installation.dialect == .corosync3 && allowsCorosync3)
     }
 
-    /// `token` of corosync.conf, in milliseconds. Where steps take a part of it, it is long enough for a busy machine to keep to that.
+    /// `token` of corosync.conf, in milliseconds. If steps take a fraction of it, it is long enough for a busy machine
+    /// to meet that.
     var token: Int { name == UpgradeProcedure.slowRelay.rawValue ? 6000 : 1000 }
 
-    /// Whether relays join two forms of Totem.
+    /// Whether relays connect old and upgraded nodes.
     var isUpgrade: Bool { kinds.contains { $0 == .old || $0 == .upgraded } }
 
     var testDescription: String {
@@ -259,10 +260,10 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         return "\(name) \(String(kinds.map(\.rawValue))) \(before)\(network)\(extra == .none ? "" : " \(extra.rawValue)")"
     }
 
-    /// Whether a node may come back to others in the middle of its own messages.
+    /// Whether a node may rejoin in the middle of one of its fragmented messages.
     var mayLoseBeginnings: Bool { steps.contains { $0.mayBreakTheRing || $0 == .heal } }
 
-    /// Nodes that run from the beginning: all but those that a step starts before it did anything else to them.
+    /// The nodes that run from the beginning: all except those whose first step is a start.
     var initialNodes: [Int] {
         var touched: Set<Int> = []
         var late: Set<Int> = []
@@ -296,12 +297,12 @@ enum RingProcedure: String, Sendable, CaseIterable {
     case networkFailures = "failures of both networks"
     case everything
 
-    /// Whether a ring has the networks for it. Those of openais do not recover by themselves.
+    /// Whether a ring has the networks for this procedure. openais does not re-enable networks automatically.
     func isPossible(with extra: RingScenario.Extra, of dialect: DaemonInstallation.Dialect) -> Bool {
         switch self {
         case .networkFailure: extra.isRedundant
         case .networkFailures: extra.isRedundant && dialect > .openais080
-        // cman of RHEL 5 puts nodes out that come back as they were.
+        // RHEL 5's cman expels nodes that return with their old state.
         case .freeze, .partition, .heavyLoss, .everything: extra != .cman || dialect > .openais080
         default: true
         }
@@ -335,7 +336,8 @@ enum RingProcedure: String, Sendable, CaseIterable {
 }
 
 extension RingScenario {
-    /// What CI runs: every step with real daemons and ours, ours with the lowest id and with others, over every network.
+    /// The scenarios of CI: every step, with real daemons and ours, with ours as the lowest id and as another, over
+    /// every transport.
     static let inCI: [RingScenario] = [
         //           procedure      nodes    network
         RingScenario(.everything, "rcc", .udpu),
@@ -369,8 +371,8 @@ extension RingScenario {
         RingScenario(.networkFailure, "ccr", .knet, .active),
     ]
 
-    /// Every procedure over every network with two to five nodes, ours first, last and in the middle, one or many, and of one kind
-    /// alone, which tells what is the fault of neither; and what rings of such daemons may have beyond that.
+    /// Every procedure over every transport with two to five nodes: one or several of ours first, last and in the
+    /// middle, and each implementation alone as a control. Also the extra features that these daemons support.
     static func whole(of installation: DaemonInstallation) -> [RingScenario] {
         let dialect = installation.dialect
         let networks = Network.allCases.filter { (dialect > .openais080 || $0 == .udp) && (dialect == .corosync3 || !$0.isKnet) }

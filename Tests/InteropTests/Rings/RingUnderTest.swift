@@ -3,10 +3,10 @@ import Foundation
 import Laboratory
 import LaboratorySupport
 
-/// Runs one scenario and says what was wrong.
+/// Runs one scenario and reports its failures.
 ///
-/// Everything is judged by what the real daemons, their clients and the recorded packets say; between steps the network is quiet, so
-/// that every node's log can be cut at the same place.
+/// All checks use the real daemons, their clients and the captured packets. The network is quiet between steps, so that
+/// every node's log can be cut at the same point.
 final class RingUnderTest {
     /// The group that every node has a process in.
     static let group = "interop"
@@ -16,7 +16,7 @@ final class RingUnderTest {
     private let configuration: RingConfiguration
     private let testbed: Testbed
     private let clientCommand: [String]
-    /// What upgraded nodes read, where there are any.
+    /// The configuration of the upgraded nodes, if there are any.
     private let upgradedConfiguration: RingConfiguration
     private let upgradedClientCommand: [String]
     /// What runs on each node.
@@ -26,7 +26,7 @@ final class RingUnderTest {
     private var retired: [any RingMember] = []
     private var parts: [[Int]] = []
     private var failedNetworks: Set<Int> = []
-    /// Where each node's log stood when the network was last quiet.
+    /// The length of each node's log when the network was last quiet.
     private var marks: [Int: Int] = [:]
     /// Messages that the whole ring has received.
     private var exchanged = 0
@@ -41,7 +41,7 @@ final class RingUnderTest {
         testbed = try Testbed()
         clientCommand = try CPGClient.compile(into: testbed.folder, for: installation)
         let keyFile = testbed.folder + "/authkey"
-        // As long as corosync-keygen makes them for the oldest.
+        // The key length that corosync-keygen uses for the oldest daemons.
         let key = Data((0..<128).map { UInt8($0) &* 37 &+ 11 })
         _ = FileManager.default.createFile(atPath: keyFile, contents: key, attributes: [.posixPermissions: 0o400])
         kinds = scenario.kinds
@@ -102,7 +102,7 @@ final class RingUnderTest {
             failedNetworks = [network]
             try testbed.cut(77 + network)
         case .restoreLink:
-            // In openais an administrator has to say so.
+            // In openais, an administrator must re-enable a network.
             if installation.dialect > .openais080 { failedNetworks = [] }
             try testbed.heal()
         case .lose(let percent):
@@ -113,7 +113,7 @@ final class RingUnderTest {
                 try sendAndAwait(Load(tag: "lossy\(percent)", count: 100, size: 1000), by: Array(members.keys))
             }
             try testbed.heal()
-            // Links that are down then end the ring later, after the token's timeout and the consensus.
+            // Links that are down break the ring only later, after the token and consensus timeouts.
             if step.mayBreakTheRing, scenario.network.isKnet { usleep(8_000_000) }
         case .burst(let count, let bytes):
             try sendAndAwait(Load(tag: "burst\(bytes)", count: count, size: bytes), by: Array(members.keys))
@@ -122,7 +122,7 @@ final class RingUnderTest {
         }
     }
 
-    /// Waits until `nodes` all say `quorum`.
+    /// Waits until all `nodes` report `quorum`.
     private func awaitQuorum(_ quorum: RingQuorum, of nodes: [Int]) {
         var views: [Int: RingQuorum] = [:]
         let isAgreed = waitUntil {
@@ -169,18 +169,19 @@ final class RingUnderTest {
 
     private func retire(_ node: Int, _ how: (any RingMember) -> Void) {
         guard let member = members.removeValue(forKey: node) else { return }
-        // What it could not send any more is no fault.
+        // Messages that it could no longer send are not a failure.
         note(member.clientComplaints, of: member)
         how(member)
         retired.append(member)
     }
 
-    /// Lets a step happen amid traffic, waits until those who can hear each other agree, lets everyone send once more, and compares
-    /// what was delivered since the network was last quiet.
+    /// Runs a step under traffic, waits until the connected nodes agree, has all nodes send again, and compares the
+    /// deliveries since the network was last quiet.
     private func settle(after step: RingScenario.Step?, _ happening: () throws -> Void) throws {
         let what = step.map { "\($0)" } ?? "formed"
         let partsBefore = components(Set(members.keys))
-        // A daemon that stops behind its client's messages may not get out that it leaves, which counts for votes.
+        // A daemon that stops while its client's messages are queued may fail to announce that it leaves, which affects
+        // the votes.
         if scenario.rule == nil {
             for (node, member) in members { try member.send(Load(tag: "during\(stepCount)-\(node)", count: 150, size: 300)) }
         }
@@ -194,14 +195,15 @@ final class RingUnderTest {
         stepCount += 1
     }
 
-    /// Those of `nodes` that can hear each other.
+    /// Groups `nodes` into connected components.
     private func components(_ nodes: Set<Int>) -> [[Int]] {
         (parts.isEmpty ? [Array(1...scenario.kinds.count)] : parts).map { $0.filter(nodes.contains) }.filter { !$0.isEmpty }
     }
 
-    // MARK: Judgement
+    // MARK: Checks
 
-    /// Waits until the nodes of every part see each other and nobody else, with one vote each, in the ring, in quorum and in the group.
+    /// Waits until the nodes of each partition list exactly each other, with one vote each, in the ring, in quorum and
+    /// in the group.
     private func awaitAgreement(_ what: String) -> Bool {
         var last: [String] = []
         let agreed = waitUntil {
@@ -211,9 +213,9 @@ final class RingUnderTest {
                 let isMajority = 2 * part.count > scenario.kinds.count
                 for node in part {
                     guard let member = members[node] else { continue }
-                    // Relays send everything over both, and have no opinion.
+                    // Relays send everything over both networks, and never mark one faulty.
                     let faulty = member is UpgradedMember ? failedNetworks : member.faultyNetworks
-                    // The daemons of openais give up a network under load, too.
+                    // The openais daemons also mark a healthy network faulty under load.
                     if installation.dialect > .openais080 ? faulty != failedNetworks : !faulty.isSuperset(of: failedNetworks) {
                         last.append("\(node) finds networks \(faulty) faulty, not \(failedNetworks)")
                     }
@@ -223,7 +225,7 @@ final class RingUnderTest {
                     }
                     guard configuration.hasQuorum else { continue }
                     let view = (try? member.ringView()) ?? RingView()
-                    // Where another rule counts, the steps say what it comes to.
+                    // With another quorum rule, the steps specify the expected result.
                     if view.votes != votes || scenario.rule == nil && view.quorum.isQuorate != isMajority {
                         last.append("\(node) sees \(view), where \(part) have one vote each of \(scenario.kinds.count)")
                     }
@@ -236,7 +238,7 @@ final class RingUnderTest {
         return agreed
     }
 
-    /// Lets `nodes` send at once; everyone of them must receive every message once and, of each sender, in order.
+    /// Has `nodes` send concurrently. Each must receive every message once, in each sender's order.
     private func sendAndAwait(_ load: Load, by nodes: [Int]) throws {
         let starts = Dictionary(uniqueKeysWithValues: nodes.map { ($0, members[$0]?.log.entries.count ?? 0) })
         var expected: [UInt32: [DeliveryLog.Message]] = [:]
@@ -253,7 +255,7 @@ final class RingUnderTest {
         let isComplete = waitUntil {
             usleep(20_000)
             return nodes.allSatisfy { node in
-                // Most of the time there are too few, which is quickly seen.
+                // Check the count first, which is cheap and usually too low.
                 (members[node]?.log.entries.count ?? 0) - (starts[node] ?? 0) >= wanted.count && received(node).count >= wanted.count
             }
         }
@@ -270,24 +272,26 @@ final class RingUnderTest {
         if nodes.count > 1 { exchanged += wanted.count }
     }
 
-    /// Nodes that were told of the same memberships since the last quiet must have been told the same messages, in the same order and
-    /// between the same memberships. Those that an orderly step keeps together must have been told of the same memberships.
+    /// Nodes that saw the same memberships since the network was last quiet must have received the same messages, in
+    /// the same order and between the same memberships. Nodes that stay together during a clean step must have seen the
+    /// same memberships.
     private func compare(_ step: RingScenario.Step, _ partsBefore: [[Int]]) {
         let alive = Array(members.keys).sorted()
         let parts = components(Set(alive))
         for (index, one) in alive.enumerated() {
             for other in alive[(index + 1)...] {
-                // One that has just started cannot know what the others knew.
+                // A node that has just started does not share the others' history.
                 guard partsBefore.joined().contains(one), partsBefore.joined().contains(other) else { continue }
                 guard let first = members[one]?.log, let second = members[other]?.log else { continue }
                 let (start, otherStart) = (marks[one] ?? 0, marks[other] ?? 0)
-                // The membership that stood when the network was quiet belongs to what they were told.
+                // Include the membership that was current when the network was last quiet.
                 let (views, otherViews) = (first.views(around: start), second.views(around: otherStart))
                 guard views == otherViews else {
                     let stayedTogether =
                         partsBefore.contains { $0.contains(one) && $0.contains(other) }
                         && parts.contains { $0.contains(one) && $0.contains(other) }
-                    // Of processes that come together corosync 2 tells one by one, and corosync 3 once (commit 7fb24709).
+                    // On a merge, corosync 2 reports each process separately, and corosync 3 all at once (commit
+                    // 7fb24709).
                     if stayedTogether, !step.mayBreakTheRing, kinds[one - 1] == kinds[other - 1] {
                         fail("\(step): \(one) was told of \(views), \(other) of \(otherViews)")
                     }
@@ -304,7 +308,7 @@ final class RingUnderTest {
         }
     }
 
-    /// Relays must know what runs on which node, and step aside when every node is upgraded.
+    /// Relays must know which nodes are upgraded, and enter the bypass once all are.
     private func checkRelays() {
         let hasOldNodes = kinds.contains(.old)
         for (node, member) in members {
@@ -320,7 +324,7 @@ final class RingUnderTest {
         }
     }
 
-    /// The ring's key stands in no file but its own, and in nothing that relays have said, as it is or in digits.
+    /// The ring's key must not appear, raw or encoded as digits, in any other file or in the relays' output.
     private func checkSecrets() throws {
         let key = try Data(contentsOf: URL(fileURLWithPath: configuration.keyFile)).prefix(24)
         let files = try FileManager.default.subpathsOfDirectory(atPath: testbed.folder).map { "\(testbed.folder)/\($0)" }
@@ -343,14 +347,14 @@ final class RingUnderTest {
     }
 
     private func note(_ complaints: [String], of member: any RingMember) {
-        // Who was elsewhere when a message began cannot have it.
+        // A node that was in another ring when a fragmented message began cannot receive it.
         var complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("inconsistent message fragments") }
         // The next relay on that node rightly warns of what the guard has done.
         if scenario.steps.contains(.loseRelay(Int(member.node))) { complaints.removeAll { $0.contains("ready, but the guard killed") } }
         if !complaints.isEmpty { fail("\(member.node) complains: \(complaints.prefix(5).joined(separator: "; "))") }
     }
 
-    /// Our own decoder must find nothing wrong in what was recorded, and every message that everyone received.
+    /// Our decoder must find no problem in the capture, and must find every message that all nodes received.
     private func checkRecording(_ file: String) throws {
         let key = ["--key", configuration.keyFile]
         let wrong = try Ringbridge.run(["decode", file, "-Y", "problems", "-c", "5"] + key)
@@ -362,7 +366,7 @@ final class RingUnderTest {
                 return words.contains(Substring(message)) && words.count > column ? sum + (Int(words[column]) ?? 0) : sum
             }
         }
-        // A node that was alone for a while may have put its messages on no wire.
+        // The messages of a temporary singleton ring may not have reached the wire.
         if sum("cpg.mcast", column: 2) < exchanged { fail("everyone received \(exchanged) messages, the recording holds\n\(counts)") }
         if sum("token", column: 2) < exchanged / 200 || sum("join", column: 2) == 0 { fail("implausible recording:\n\(counts)") }
     }

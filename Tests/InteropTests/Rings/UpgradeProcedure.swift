@@ -1,24 +1,24 @@
-/// How the nodes of a ring are upgraded, and what befalls them meanwhile.
+/// The order in which a ring's nodes are upgraded, and the faults along the way.
 enum UpgradeProcedure: String, Sendable, CaseIterable {
-    /// One after the other, the last first.
+    /// One at a time, starting with the last node.
     case upgrade
-    /// The first first, so that the upgraded nodes have the lowest ids and addresses.
+    /// Starting with the first node, so that the upgraded nodes have the lowest ids and addresses.
     case upgradeFromFirst = "upgrade from the first"
-    /// One after the other, with ids that run against addresses.
+    /// One at a time, with ids in the reverse order of addresses.
     case againstAddresses = "upgrade against addresses"
     /// All of them while 1 and 5 % of all datagrams are lost.
     case loss = "upgrade with loss"
-    /// Half of them, and back again.
+    /// Half of the nodes, followed by a rollback.
     case wayBack = "way back"
     /// An old and an upgraded node die and come back, while half are upgraded.
     case kill = "upgrade with kills"
-    /// Half of them; then relays die, and are there again at once, or not at all; and somebody removes their rules.
+    /// Half of the nodes. Then relays die, and restart immediately or never, and their routing rules are removed.
     case relays = "upgrade with failing relays"
-    /// One of them; then its relay is slow to come back, after it died and after it stood still.
+    /// One node. Its relay then returns slowly, once after a crash and once after a stall.
     case slowRelay = "upgrade with a slow relay"
     /// One more, where half of them were upgraded before.
     case half = "half upgraded"
-    /// The network falls into old and upgraded nodes, and into parts with both.
+    /// The network is partitioned between old and upgraded nodes, and into mixed partitions.
     case partition = "upgrade with partitions"
     /// Half of them; then one of two networks fails, and then the other one.
     case networkFailures = "upgrade with failures of both networks"

@@ -9,14 +9,14 @@ final class UpgradedMember: RingMember {
     private let host: Testbed.Host
     private let startRelay: () throws -> TestProcess
     private var relays: [TestProcess] = []
-    /// What went wrong beyond what the programs say.
+    /// Failures that the programs' logs do not show.
     private var failures: [String] = []
     /// The number of link changes when the links were last known to be more than ten seconds old.
     private var agedAtLinkChange: Int?
 
     private static let ready = "ready"
 
-    /// Starts guard and relay, and the daemon when they are ready; `old` is what the old nodes read.
+    /// Starts the guard and the relay and, once they are ready, the daemon. `old` is the old nodes' configuration.
     init(
         node: UInt32,
         in testbed: Testbed,
@@ -50,10 +50,10 @@ final class UpgradedMember: RingMember {
         inputs = files + ["\(testbed.folder)/relay\(node)/relay-settings.json"]
     }
 
-    /// What a relay can start from.
+    /// The files that a relay needs in order to start.
     private let inputs: [String]
 
-    /// Seconds after which the others lose the token.
+    /// The token timeout in seconds.
     private let token: Double
 
     /// Where the relay answers `ringbridge status`.
@@ -66,10 +66,10 @@ final class UpgradedMember: RingMember {
     func send(_ load: Load) throws { try daemon.send(load) }
     func expect(votes: Int) throws { try daemon.expect(votes: votes) }
 
-    /// What the relay says of the upgrade, as lines for people.
+    /// The text output of `ringbridge status`.
     func status() throws -> String { try host.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
 
-    /// All that relay and guard have written, and what the relay answers to programs.
+    /// All output of the relay and the guard, and the relay's JSON status.
     var said: [String] {
         let answer = try? LaboratorySupport.run([Ringbridge.program, "status", "--json", "--socket", socket], mayFail: true)
         return relays.flatMap(\.errorLines) + watcher.errorLines + [answer ?? ""]
@@ -81,20 +81,21 @@ final class UpgradedMember: RingMember {
         watcher.stop()
     }
 
-    /// The host dies, with all that is on it.
+    /// Kills the host with all its processes.
     func kill() {
         watcher.killAndWait()
         relays.last?.killAndWait()
         daemon.kill()
     }
 
-    /// Its relay dies, and the next one is there at once, as systemd starts it.
+    /// Kills the relay and restarts it immediately, as systemd does.
     func replaceRelay() throws {
         relays.last?.killAndWait()
         relays.append(try startRelay())
     }
 
-    /// Its relay is away for a third of the token timeout, which costs knet a ping or two: dead, or else stopped. The ring has to stay.
+    /// Kills or stops the relay for a third of the token timeout, which costs knet a ping or two. The membership must
+    /// not change.
     func delayRelay(isKilled: Bool) throws {
         // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`), and reports nothing when they are over.
         if agedAtLinkChange != daemon.linkChanges {
@@ -112,7 +113,7 @@ final class UpgradedMember: RingMember {
         if try daemon.ringID() != ring { failures.append("ring \(ring) has ended while the relay was away") }
     }
 
-    /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
+    /// Removes the routing rules that redirect the daemon's packets to the relay, which must restore them.
     func loseRules() throws {
         // A relay that has just replaced another one carries packets before it is ready, and then installs its rules without a warning.
         let isReady = waitUntil { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }

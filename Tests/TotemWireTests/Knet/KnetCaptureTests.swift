@@ -4,8 +4,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// Every recorded packet of knet that is not encrypted. What the recordings hold is told by their page, which was written from another
-/// decoder's counts.
+/// Every unencrypted knet packet in the captures, compared with the README, whose counts come from another decoder.
 @Suite struct KnetCaptures {
     static let names = TestSupport.captureNames(prefix: "corosync/3.1.7-knet").filter { !$0.contains("aes") }
 
@@ -84,7 +83,7 @@ import WireFormat
         }
     }
 
-    /// What captures/corosync/README.md says that the capture `name` holds.
+    /// The message counts of the capture `name` according to captures/corosync/README.md.
     private static func page(of name: String) throws -> [String: Int] {
         let file = name.split(separator: "/").last.map(String.init) ?? name
         let row = try TestSupport.text(of: "corosync/README.md").split(separator: "\n").first { $0.hasPrefix("| \(file) |") }

@@ -96,7 +96,7 @@ import WireFormat
         #expect(add(&defragmenter, 3_000 + 4_095) == .whole)
         #expect(add(&defragmenter, 3_000) == .repeated(mark: 3))
         #expect(add(&defragmenter, 3_001) == .whole)
-        // Farther away than the window: a new numbering.
+        // Outside the window, so the numbering has restarted.
         #expect(add(&defragmenter, 40_000) == .whole)
         #expect(add(&defragmenter, 3_000) == .whole)
     }
@@ -111,7 +111,7 @@ import WireFormat
         ping(&defragmenter, sequence: 0, timed: 1)
         #expect(defragmenter.abandoned == 1)
         #expect(add(&defragmenter, 1) == .whole)
-        // The same over its second link says nothing new.
+        // The same ping over the second link has no further effect.
         ping(&defragmenter, sequence: 0, timed: 1)
         #expect(add(&defragmenter, 1) == .repeated(mark: 0))
     }
@@ -153,7 +153,7 @@ import WireFormat
         #expect(add(&defragmenter, 68, (2, of: 2)) == .incomplete(received: 1, fragments: 2))
     }
 
-    /// Any packets from anybody: nothing crashes, and what is held stays within its limits.
+    /// Random packets from any sender cause no crash, and the buffers stay within their limits.
     @Test(arguments: [1, 2])
     func hostilePackets(seed: UInt64) {
         var generator = SplitMix(state: seed)

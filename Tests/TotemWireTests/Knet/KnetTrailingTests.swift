@@ -3,7 +3,8 @@ import TotemWire
 import WireFormat
 
 @Suite struct KnetTrailingTests {
-    /// Found by fuzzing: what follows a ping was not kept. Made from the layout; no packet of the recordings has anything there.
+    /// Found by fuzzing: the bytes after a ping were lost. Constructed from the layout, because no captured packet has
+    /// any.
     @Test func bytesBehindAPingAreKept() throws {
         let ping: [UInt8] = [1, 0x81, 0, 2, 0, 0, 0] + [UInt8](repeating: 7, count: 16) + [0, 9, 1]
         for bytes in [ping, ping + [1, 2, 3]] {

@@ -10,7 +10,7 @@ private let destination = Endpoint(IPAddress(ipv4: 0x0A00_0002), 5405)
 func checkEnvelope() throws {
     let key = SecurityKey(name: "authkey", bytes: (0..<128).map { UInt8($0) })
     let scheme = SecurityScheme(.corosync23, cipher: .aes256, hash: .sha256)
-    // What an opener takes for decrypted begins as packets of Totem do.
+    // An opener accepts plaintext only if it begins like a Totem packet.
     let plaintext: [UInt8] = [0, 0, 0x22, 0xFF, 2, 0, 0, 0] + (0..<100)
     var generator = SystemRandomNumberGenerator()
     var packet: [UInt8] = []

@@ -91,7 +91,7 @@ func checkLegacyMembers() throws {
     try expect(cluster.events > before, "a message came to nobody")
 }
 
-/// Where Totem's packets go in a ring of `nodes` whose ids count from 1.
+/// The endpoint for a Totem destination, in a ring of `nodes` with ids from 1.
 private func totemTarget(_ destination: TotemDestination) -> Endpoint? {
     if case .node(let node) = destination { return Endpoint(IPAddress(ipv4: 0x0A00_0000 + node), 5405) }
     return nil

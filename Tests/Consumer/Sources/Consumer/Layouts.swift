@@ -58,7 +58,7 @@ func checkCmanPacket() throws {
     try expect(CmanGeneration.allCases.contains(.cman5) && CmanMessageKind.allCases.count > 10, "kinds are missing")
 }
 
-/// What a dialect of Totem says when it is alone: MERGE DETECT with nothing in it but the header's own values.
+/// Round-trips a MERGE DETECT of the dialect that has only the header's default values.
 private func checkRoundTrip<Dialect: TotemDialect>(_ dialect: Dialect.Type) throws {
     for kind in TotemMessageKind.allCases {
         var message = TotemMessage<Dialect>(kind)

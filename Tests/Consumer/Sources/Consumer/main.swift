@@ -1,6 +1,6 @@
 import Foundation
 
-/// Something that does not hold.
+/// A failed expectation.
 struct Failure: Error, CustomStringConvertible {
     var description: String
 }

@@ -2,10 +2,10 @@ import CmanWire
 import Foundation
 import WireFormat
 
-// What a HELLO costs that is read through its layout, against the same work written by hand. Layouts are described in the library and
-// walked here: where the compiler does not specialise them for this program, it is a hundred times as much.
+// Compares the cost of reading a HELLO through its layout with a hand-written parser. Layouts are defined in the
+// library and walked here, so without cross-module specialisation the cost is a hundred times higher.
 
-/// What a hand-written parser takes from a HELLO.
+/// The fields that a hand-written parser extracts from a HELLO.
 struct PlainHello {
     var targetPort: UInt8
     var sourcePort: UInt8
@@ -49,8 +49,8 @@ struct VisitedHello: WireStructure {
     }
 }
 
-/// Nanoseconds of one call of `body` in the fastest of several rounds. `body` gets the number of the run and gives something that depends
-/// on all its work, so that the optimiser can leave none of it out.
+/// Nanoseconds per call of `body`, in the fastest of several rounds. `body` gets the iteration number and returns a
+/// value that depends on all its work, so that the optimiser cannot remove any.
 @inline(__always)
 func nanoseconds(_ body: (Int) -> UInt32) -> Double {
     let count = 1_000_000
@@ -63,13 +63,13 @@ func nanoseconds(_ body: (Int) -> UInt32) -> Double {
     return fastest / .nanoseconds(count)
 }
 
-/// The ratio at which specialisation is lost; with it, it is below 9.
+/// A ratio above this indicates lost specialisation; with specialisation it is below 9.
 let limit = 12.0
 let datagram: [UInt8] = [
     1, 1, 7, 0, 0, 0, 0x34, 0x12, 0, 0, 0x19, 0, 3, 0, 0, 0, 0, 0, 0, 0,
     4, 2, 3, 0, 9, 0, 0, 0,
 ]
-// Each run reads another one.
+// Each iteration reads a different datagram.
 let datagrams = (0..<UInt8(64)).flatMap { number -> [UInt8] in datagram.dropLast(4) + [number, 0, 0, 0] }
 let (plain, visited) = datagrams.withUnsafeBytes { all in
     func part(_ run: Int) -> UnsafeRawBufferPointer {
