@@ -36,8 +36,12 @@ public struct Finding: Sendable, Hashable {
         remedy: String? = nil,
         details: [String] = []
     ) {
-        (self.severity, self.subject, self.place) = (severity, subject, place)
-        (self.summary, self.remedy, self.details) = (summary, remedy, details)
+        self.severity = severity
+        self.subject = subject
+        self.place = place
+        self.summary = summary
+        self.remedy = remedy
+        self.details = details
     }
 
     /// Place, summary and remedy in one line, not yet escaped.

@@ -7,7 +7,9 @@ package struct CIBElement: Equatable {
     package var children: [CIBElement]
 
     package init(name: String, attributes: [String: String], children: [CIBElement] = []) {
-        (self.name, self.attributes, self.children) = (name, attributes, children)
+        self.name = name
+        self.attributes = attributes
+        self.children = children
     }
 
     private final class Builder: XMLElementHandler {

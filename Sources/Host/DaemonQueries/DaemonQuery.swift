@@ -35,7 +35,8 @@ package struct DaemonQuery: Sendable {
     /// Queries all daemons concurrently, so that one that hangs does not hide the others.
     package func observe() -> ClusterObservation {
         let sbd = findSBD()
-        let (pacemaker, dlm) = (Later { self.pacemaker(hasSBD: sbd != nil) }, Later { self.dlm() })
+        let pacemaker = Later { self.pacemaker(hasSBD: sbd != nil) }
+        let dlm = Later { self.dlm() }
         var observation = ClusterObservation(corosync: corosync(), sbd: sbd.map(Observed.running) ?? .absent, dlm: dlm.value)
         let (groups, answer) = pacemaker.value
         observation.pacemaker = answer

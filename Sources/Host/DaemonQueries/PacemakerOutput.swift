@@ -30,7 +30,8 @@ private final class CrmMonReader: XMLElementHandler {
             state.dc = isSet("present") ? attributes["name"] : nil
             state.isMixed = attributes["mixed_version"].map { $0 == "true" }
         case ("summary", "cluster_options"):
-            (state.isInMaintenance, state.ignoresQuorum) = (isSet("maintenance-mode"), attributes["no-quorum-policy"] == "ignore")
+            state.isInMaintenance = isSet("maintenance-mode")
+            state.ignoresQuorum = attributes["no-quorum-policy"] == "ignore"
         case ("nodes", "node") where path.count == 2:
             let states: [(Bool, PacemakerState.NodeState)] = [
                 (isSet("unclean"), .unclean), (isSet("pending"), .pending), (!isSet("online"), .offline), (isSet("shutdown"), .shutdown),

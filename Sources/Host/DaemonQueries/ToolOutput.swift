@@ -16,8 +16,10 @@ public enum ToolOutput {
                 var instance = ResourceInstance(String((element["id"] ?? "").prefix { $0 != ":" }), on: node)
                 instance.isPromoted = ["Promoted", "Master"].contains(role)
                 let isUp = instance.isPromoted || ["Started", "Unpromoted", "Slave"].contains(role)
-                instance.isRunning = isUp && element["failed"] != "true" && element["pending"] ?? "Monitoring" == "Monitoring"
-                (instance.isClone, instance.isFenceDevice) = (isClone, element["resource_agent"]?.hasPrefix("stonith:") == true)
+                let hasPendingAction = (element["pending"] ?? "Monitoring") != "Monitoring"
+                instance.isRunning = isUp && element["failed"] != "true" && !hasPendingAction
+                instance.isClone = isClone
+                instance.isFenceDevice = element["resource_agent"]?.hasPrefix("stonith:") == true
                 instances.append(instance)
             }
         }

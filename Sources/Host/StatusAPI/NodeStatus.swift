@@ -29,9 +29,14 @@ public struct NodeStatus: Codable, Sendable, Equatable {
             assessment = Assessment([Problem(.guard, guardAction.notice)], remedy: guardAction.remedy)
             self.guardAction = guardAction
         }
-        (cluster, node, self.time, observed) = (corosync?.cluster ?? "", corosync?.node, time, observation)
+        cluster = corosync?.cluster ?? ""
+        node = corosync?.node
+        self.time = time
+        observed = observation
         nodes = RelayStatus.nodes(of: corosync, besides: [], standing: .unknown)
-        (problems, problemKinds) = (assessment.problems.map(\.text), assessment.problems.map(\.kind))
-        (next, nextStep) = (assessment.next, assessment.nextStep)
+        problems = assessment.problems.map(\.text)
+        problemKinds = assessment.problems.map(\.kind)
+        next = assessment.next
+        nextStep = assessment.nextStep
     }
 }

@@ -81,7 +81,8 @@ public enum ProgramStatus: Sendable {
 
     /// The current age in seconds, and whether it is low enough to show that the program is still working.
     package var age: (seconds: Double, isFresh: Bool) {
-        let (now, clock) = (WallClock.now(), MonotonicClock.now())
+        let now = WallClock.now()
+        let clock = MonotonicClock.now()
         let (age, limit) =
             switch self {
             case .bridge(let status): (status.age(at: now, clock: clock), StatusDocument.ageLimit)

@@ -55,7 +55,8 @@ public struct StatusClient: Sendable {
             throw NoAnswer(at: path, cause: "no answer at \(path)")
                 ?? Failure(description: "no bridge answers at \(path), and no relay (\(cause)): \(advice)")
         }
-        let (observation, isDead) = (observe(), FileManager.default.fileExists(atPath: path))
+        let observation = observe()
+        let isDead = FileManager.default.fileExists(atPath: path)
         return .node(NodeStatus(observation, at: Double(WallClock.now()) / 1e9, hasDeadRelay: isDead, guardAction: .recorded(beside: path)))
     }
 

@@ -62,6 +62,7 @@ extension Demonstration {
         joiner?.send(signal: SIGTERM)
         try wait("the relay has exited") { joiner?.exitStatus() != nil }
         joiner = nil
-        (nodes, traffic) = ([], DemoTraffic())
+        nodes = []
+        traffic = DemoTraffic()
     }
 }

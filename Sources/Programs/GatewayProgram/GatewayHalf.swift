@@ -33,7 +33,11 @@ final class GatewayHalf {
     init(_ ring: GatewaySettings.Ring, stateDirectory: String, registry: EventLoop.Registry, tokenBase: UInt64, journal: GatewayJournal)
         throws
     {
-        (self.ring, self.journal, name, logger, incomingGaps) = (ring, journal, ring.gateway.ring, journal.logger, outgoingGaps)
+        self.ring = ring
+        self.journal = journal
+        name = ring.gateway.ring
+        logger = journal.logger
+        incomingGaps = outgoingGaps
         for warning in ring.node.warnings { journal.logger.warning("\(warning)") }
         transport = try ring.totem.openTransport(
             of: ring.node.id,
@@ -163,9 +167,14 @@ final class GatewayHalf {
         var side = GatewayStatus.Side(ring: .init(name, engine.ring))
         side.far = engine.channel.far.map { .init($0.name, $0.ring) }
         side.roundTrip = engine.channel.roundTrip.map { Double($0.nanoseconds) / 1e9 }
-        (side.queued, side.queuedBytes, side.queueLimit) = (engine.channel.queued, engine.channel.queuedBytes, ring.gateway.queueLimit)
-        (side.forwarded, side.delivered, side.dropped) = (engine.channel.forwarded, engine.delivered, engine.channel.dropped)
-        (side.outgoingGaps, side.incomingGaps) = (outgoingGaps, incomingGaps)
+        side.queued = engine.channel.queued
+        side.queuedBytes = engine.channel.queuedBytes
+        side.queueLimit = ring.gateway.queueLimit
+        side.forwarded = engine.channel.forwarded
+        side.delivered = engine.delivered
+        side.dropped = engine.channel.dropped
+        side.outgoingGaps = outgoingGaps
+        side.incomingGaps = incomingGaps
         return side
     }
 }

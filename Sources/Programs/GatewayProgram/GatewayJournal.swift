@@ -17,7 +17,8 @@ final class GatewayJournal {
     /// Reports the changes of membership and quorum since the last call.
     func note(_ current: [GatewayStatus.Ring]) {
         for ring in current {
-            let (old, side) = (rings[ring.name], ring.name.visible)
+            let old = rings[ring.name]
+            let side = ring.name.visible
             if old?.members != ring.members, !ring.members.isEmpty { add(.ring, .info, side: side, "members \(ring.members)") }
             if old?.quorum != ring.quorum, ring.quorum != nil { add(.quorum, .info, side: side, ring.quorumText) }
         }

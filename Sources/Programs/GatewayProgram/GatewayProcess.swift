@@ -62,7 +62,8 @@ public struct GatewayProcess: LoopParticipant {
     private init(_ settings: GatewaySettings, registry: EventLoop.Registry, journal: GatewayJournal) throws {
         try RuntimeDirectory.make(containing: settings.socket)
         endpoint = try StatusEndpoint(path: settings.socket, of: "gateway")
-        (self.journal, groups) = (journal, settings.rings[0].gateway.groups)
+        self.journal = journal
+        groups = settings.rings[0].gateway.groups
         halves = try settings.rings.enumerated().map { index, ring in
             let base = UInt64(index) * Self.tokensOfHalf
             return try GatewayHalf(ring, stateDirectory: settings.stateDirectory, registry: registry, tokenBase: base, journal: journal)
@@ -171,7 +172,8 @@ public struct GatewayProcess: LoopParticipant {
 
     private func publish(at now: Instant) {
         var status = GatewayStatus(processID: endpoint.process.id, started: Double(endpoint.process.started) / 1e9, at: now)
-        (status.groups, status.sides) = (groups, halves.map(\.status))
+        status.groups = groups
+        status.sides = halves.map(\.status)
         journal.note(status.rings)
         status.events = journal.events.list
         for ring in status.rings {

@@ -33,7 +33,8 @@ public struct GatewaySettings {
         let directory = FilePaths.directory(of: path)
         try root.allowOnly(["groups", "rings", "peer", "queueMiB", "header", "socket", "state", "realTime"])
         let groups = try Self.groups(of: root)
-        let (sections, peerSection) = (try root.sections("rings") ?? [], try root.section("peer"))
+        let sections = try root.sections("rings") ?? []
+        let peerSection = try root.section("peer")
         guard sections.count == (peerSection == nil ? 2 : 1) else {
             throw ConfigurationError(
                 root.place(of: "rings"),
@@ -69,7 +70,8 @@ public struct GatewaySettings {
     }
 
     private static func groups(of root: YAMLSection) throws(ConfigurationError) -> [String] {
-        let (groups, place) = (try root.texts("groups") ?? [], root.place(of: "groups"))
+        let groups = try root.texts("groups") ?? []
+        let place = root.place(of: "groups")
         guard (1...255).contains(groups.count), Set(groups).count == groups.count else {
             throw ConfigurationError(place, "groups has \(groups.count) names", remedy: "list 1 to 255 CPG groups, each once")
         }
@@ -89,7 +91,8 @@ public struct GatewaySettings {
 
     private static func name(of ring: YAMLSection, besides other: String?) throws(ConfigurationError) -> String {
         let name = try ring.requiredText("name")
-        guard name.utf8.count <= 32, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }), name != other else {
+        let hasValidCharacters = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+        guard name.utf8.count <= 32, hasValidCharacters, name != other else {
             throw ConfigurationError(
                 ring.place(of: "name"),
                 "\(name.visible) is not a valid, unique ring name",
@@ -148,7 +151,8 @@ public struct GatewaySettings {
     }
 
     private static func key(at path: String) throws(ConfigurationError) -> [UInt8] {
-        let (place, create) = (ConfigurationPlace(file: path), "create it with `corosync-keygen -k FILE`, and copy it to the other site")
+        let place = ConfigurationPlace(file: path)
+        let create = "create it with `corosync-keygen -k FILE`, and copy it to the other site"
         let key: [UInt8]
         do {
             key = try SmallFile.read(path)

@@ -38,10 +38,14 @@ final class SecureLink: Sendable {
 
     /// Binds the port if this end listens.
     init(_ peer: GatewaySettings.Peer, timeout: Interval) throws(SystemCallError) {
-        let (wakeUp, orders) = (try WakeUp(), try WakeUp())
+        let wakeUp = try WakeUp()
+        let orders = try WakeUp()
         // poll ignores a negative number.
         listener = peer.listens ? try StreamSocket.bind(to: peer.endpoint) : FileDescriptor(owning: -1)
-        (self.wakeUp, self.orders, self.peer, self.timeout) = (wakeUp, orders, peer, timeout)
+        self.wakeUp = wakeUp
+        self.orders = orders
+        self.peer = peer
+        self.timeout = timeout
     }
 
     /// Starts to connect or accept, and retries after every failure.
@@ -113,7 +117,8 @@ private final class LinkWorker {
         }
         let context = try context ?? TLSContext(key: link.peer.key)
         self.context = context
-        let (endpoint, deadline) = (link.peer.endpoint, now + link.timeout)
+        let endpoint = link.peer.endpoint
+        let deadline = now + link.timeout
         if !link.peer.listens {
             handshakes = [
                 TLSSession(try StreamSocket.connect(to: endpoint), peer: "\(endpoint)", isServer: false, in: context, deadline: deadline)
@@ -128,9 +133,13 @@ private final class LinkWorker {
         handshakes = handshakes.filter { candidate in
             do {
                 if try candidate.shakeHands() {
-                    (session, unwritten) = (candidate, [])
+                    session = candidate
+                    unwritten = []
                     number += 1
-                    link.mailbox.withLock { [number] in ($0.current, $0.outgoing) = (number, []) }
+                    link.mailbox.withLock { [number] mailbox in
+                        mailbox.current = number
+                        mailbox.outgoing = []
+                    }
                     post(.opened(number: number, peer: candidate.peer))
                 } else if now < candidate.deadline {
                     return true

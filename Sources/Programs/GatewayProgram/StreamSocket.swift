@@ -26,7 +26,8 @@ enum StreamSocket {
 
     /// The next waiting connection, which the caller owns, and its address.
     static func accept(_ listener: Int32) -> (number: Int32, peer: String)? {
-        var (storage, length) = (sockaddr_storage(), socklen_t(MemoryLayout<sockaddr_storage>.size))
+        var storage = sockaddr_storage()
+        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
         var host = [CChar](repeating: 0, count: 64)
         let number = withUnsafeMutableBytes(of: &storage) { bytes in
             let address = bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self)

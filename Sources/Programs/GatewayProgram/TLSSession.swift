@@ -25,7 +25,8 @@ final class TLSContext {
         guard OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_LOAD_CONFIG), nil) == 1, let context = SSL_CTX_new(TLS_method()) else {
             throw .last()
         }
-        (self.context, self.key) = (context, key)
+        self.context = context
+        self.key = key
         // These callbacks imply SHA-256.
         guard cssl_require_tls13(context) == 1,
             SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256") == 1,
@@ -66,7 +67,9 @@ final class TLSSession {
     private let ssl: OpaquePointer?
 
     init(_ socket: consuming FileDescriptor, peer: String, isServer: Bool, in context: TLSContext, deadline: Instant) {
-        (self.peer, self.context, self.deadline) = (peer, context, deadline)
+        self.peer = peer
+        self.context = context
+        self.deadline = deadline
         ssl = SSL_new(context.context)
         if let ssl {
             SSL_set_fd(ssl, socket.number)

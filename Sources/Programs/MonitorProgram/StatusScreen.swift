@@ -49,7 +49,9 @@ public struct StatusScreen {
         let subject = line.split(separator: " ").first
         let earlier = previous.first { $0.split(separator: " ").first == subject && !lines.contains($0) }
         let changedWords = Self.changedWords(in: line.split(separator: " "), since: earlier?.split(separator: " ") ?? [])
-        var (result, index, isInWord) = (Line(), -1, false)
+        var result = Line()
+        var index = -1
+        var isInWord = false
         for character in line {
             if character != " ", !isInWord { index += 1 }
             isInWord = character != " "
@@ -79,7 +81,9 @@ public struct StatusScreen {
 
     /// Wraps `line` between words, and indents the continuation rows.
     private static func wrapped(_ line: Line, _ width: Int) -> [Line] {
-        var (rows, rest, indentation) = ([Line](), line[...], Line())
+        var rows = [Line]()
+        var rest = line[...]
+        var indentation = Line()
         while indentation.count + rest.count > room(width) {
             let end = rest.startIndex + room(width) - indentation.count
             // Text without a space is cut.

@@ -34,7 +34,8 @@ final class StatusWatch: Sendable {
             DaemonQuery(until: MonotonicClock.now() + StatusClient.timeout).observe()
         }
     ) {
-        (self.client, self.observe) = (client, observe)
+        self.client = client
+        self.observe = observe
     }
 
     var snapshot: Snapshot { latest.withLock { $0 } }
@@ -64,7 +65,8 @@ final class StatusWatch: Sendable {
 
     @discardableResult
     private func renewObservation() -> ClusterObservation {
-        let (time, value) = (MonotonicClock.now(), observe())
+        let time = MonotonicClock.now()
+        let value = observe()
         observation.withLock { $0 = (value, time) }
         return value
     }

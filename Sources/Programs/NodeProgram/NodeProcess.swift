@@ -100,7 +100,11 @@ public struct NodeProcess: LoopParticipant {
         return min(ending, member.nextDeadline ?? ending)
     }
 
-    public var isFinished: Bool { isInterrupted || (ending.map { member.hasLeft || $0 <= MonotonicClock.now() } ?? false) }
+    public var isFinished: Bool {
+        if isInterrupted { return true }
+        guard let ending else { return false }
+        return member.hasLeft || ending <= MonotonicClock.now()
+    }
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         guard token == MemberToken.input else { return member.ready(token, at: now) }

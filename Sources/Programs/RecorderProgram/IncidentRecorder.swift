@@ -21,7 +21,10 @@ struct IncidentRecorder {
 
     /// A file ends `aftermath` after the last change, or once it has `sizeLimit` bytes.
     init(_ flight: FlightRecorder, aftermath: Interval, sizeLimit: Int, logger: Logger) {
-        (self.flight, self.aftermath, self.sizeLimit, self.logger) = (flight, aftermath, sizeLimit, logger)
+        self.flight = flight
+        self.aftermath = aftermath
+        self.sizeLimit = sizeLimit
+        self.logger = logger
     }
 
     /// When `advance` must be called next.

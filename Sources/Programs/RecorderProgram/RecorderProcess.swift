@@ -27,7 +27,9 @@ public struct RecorderProcess {
         umask(0o077)
         let (filter, warning) = try settings.captureFilter()
         var options = LiveCapture.Options()
-        (options.filter, options.snapLength, options.isPromiscuous) = (filter, settings.snapLength, false)
+        options.filter = filter
+        options.snapLength = settings.snapLength
+        options.isPromiscuous = false
         let capture = try LiveCapture(interface: settings.interface, options: options, stop: StopSignals())
         let directory = try settings.prepareDirectory()
         // Before the first thread starts.
@@ -42,7 +44,8 @@ public struct RecorderProcess {
         }
 
         var limits = FlightRecorder.Limits()
-        (limits.memory, limits.files) = (settings.mebibytes << 20, settings.files)
+        limits.memory = settings.mebibytes << 20
+        limits.files = settings.files
         let flight = FlightRecorder(directory: directory, name: hostName, limits: limits, logger: logger)
         let aftermath = Interval.seconds(Int64(settings.secondsAfter))
         var process = RecorderProcess(
@@ -64,7 +67,10 @@ public struct RecorderProcess {
     }
 
     private init(capture: LiveCapture, poll: MembershipPoll, logger: Logger, incidents: IncidentRecorder) {
-        (self.capture, self.poll, self.logger, self.incidents) = (capture, poll, logger, incidents)
+        self.capture = capture
+        self.poll = poll
+        self.logger = logger
+        self.incidents = incidents
     }
 
     /// The short host name, which distinguishes the files of different nodes.

@@ -28,12 +28,18 @@ struct AddedLatency {
         let time = WallClock.now() - arrival
         // The clock may have been stepped.
         guard 0..<1_000_000_000 ~= time else { return }
-        (sum, count, longest) = (sum + time, count + 1, max(longest, time))
+        sum += time
+        count += 1
+        longest = max(longest, time)
     }
 
     /// Returns and resets the mean and the maximum; nil if nothing was measured.
     mutating func take() -> (mean: Interval, longest: Interval)? {
-        defer { (sum, count, longest) = (0, 0, 0) }
+        defer {
+            sum = 0
+            count = 0
+            longest = 0
+        }
         return count > 0 ? (Interval(nanoseconds: sum / count), Interval(nanoseconds: longest)) : nil
     }
 }

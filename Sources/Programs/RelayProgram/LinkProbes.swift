@@ -18,7 +18,11 @@ final class LinkProbes {
 
     /// `ends` are the daemon's endpoints, one per link. The socket of link n is registered as `firstToken` + n.
     init(ends: [Endpoint], others: [RelaySettings.Node], relayPort: UInt16, registry: EventLoop.Registry, firstToken: UInt64) {
-        (self.ends, self.others, self.relayPort, self.registry, self.firstToken) = (ends, others, relayPort, registry, firstToken)
+        self.ends = ends
+        self.others = others
+        self.relayPort = relayPort
+        self.registry = registry
+        self.firstToken = firstToken
         taps = ends.map { _ in nil }
     }
 
@@ -28,7 +32,8 @@ final class LinkProbes {
             do throws(SystemCallError) {
                 let tap = try PortTap(ends[link], sourcePort: relayPort)
                 try registry.watch(tap.descriptor, as: EventLoop.Token(rawValue: firstToken + UInt64(link)))
-                (taps[link], failure) = (tap, nil)
+                taps[link] = tap
+                failure = nil
             } catch {
                 failure = error
             }
@@ -43,5 +48,8 @@ final class LinkProbes {
         }
     }
 
-    func close() { (taps, failure) = (ends.map { _ in nil }, nil) }
+    func close() {
+        taps = ends.map { _ in nil }
+        failure = nil
+    }
 }

@@ -32,7 +32,8 @@ final class RelayFileWatch: Sendable {
     private let request: WakeUp
 
     init(_ inputs: RelayInputs, _ record: CompletionRecord) throws {
-        (wakeUp, request) = (try WakeUp(), try WakeUp())
+        wakeUp = try WakeUp()
+        request = try WakeUp()
         upgrade = record.upgrade
         wanted = Mutex((inputs, record.completion))
         latest = Mutex(Result(completion: record.completion))
@@ -75,7 +76,8 @@ final class RelayFileWatch: Sendable {
         do {
             try CompletionRecord(result.completion, of: upgrade).write(.onDisk)
         } catch {
-            (result.isRecorded, result.recordFailure) = (false, "\(error)")
+            result.isRecorded = false
+            result.recordFailure = "\(error)"
         }
         return result
     }

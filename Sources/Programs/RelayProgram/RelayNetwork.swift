@@ -36,7 +36,10 @@ final class RelayNetwork {
         return old
     }
 
-    func closeOldPort() { (old, group) = (nil, nil) }
+    func closeOldPort() {
+        old = nil
+        group = nil
+    }
 
     /// Whether the multicast group is needed but not joined.
     var lacksGroup: Bool { old != nil && network.group != nil && group == nil }

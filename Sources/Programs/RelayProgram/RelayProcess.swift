@@ -62,8 +62,13 @@ struct RelayProcess: LoopParticipant {
         registry: EventLoop.Registry,
         logger: Logger
     ) throws {
-        let (settings, node) = (setup.settings, setup.node)
-        (self.setup, upgrade, self.isStandIn, self.heartbeat, self.logger) = (setup, record.upgrade, isStandIn, heartbeat, logger)
+        let settings = setup.settings
+        let node = setup.node
+        self.setup = setup
+        upgrade = record.upgrade
+        self.isStandIn = isStandIn
+        self.heartbeat = heartbeat
+        self.logger = logger
         daemon = PortWatch(Endpoint(node.address, settings.newPort))
         let recorder = try RelayRecorder(logger: logger)
         // If the daemon has been talking to its peers directly since the bypass, the relay must not send anything in
@@ -84,8 +89,10 @@ struct RelayProcess: LoopParticipant {
             nodes: settings.nodes.map { RelayNode(id: $0.id, addresses: $0.addresses, name: $0.name) },
             relayPort: settings.relayPort
         )
-        (configuration.links, configuration.isOverKnet) = (settings.isTrial ? 0 : node.links.count, settings.knet != nil)
-        (configuration.completion, configuration.inheritsDaemon) = (record.completion, succession.inheritsDaemon)
+        configuration.links = settings.isTrial ? 0 : node.links.count
+        configuration.isOverKnet = settings.knet != nil
+        configuration.completion = record.completion
+        configuration.inheritsDaemon = succession.inheritsDaemon
         configuration.memory = succession.inheritsDaemon ? setup.saved.memory : nil
         configuration.incarnation = UInt64.random(in: 1...UInt64.max)
         engine = RelayEngine(configuration)
@@ -189,7 +196,8 @@ struct RelayProcess: LoopParticipant {
     }
 
     private func claimHeartbeat() {
-        let (limit, started) = (setup.saved.timeouts.forGuard.limit, HostProcesses.startTime(of: getpid()))
+        let limit = setup.saved.timeouts.forGuard.limit
+        let started = HostProcesses.startTime(of: getpid())
         heartbeat.claim(Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint))
     }
 
@@ -297,7 +305,9 @@ struct RelayProcess: LoopParticipant {
 
     /// Lets the daemon's packets go directly to the other hosts.
     private mutating func release(at now: Instant) {
-        (intercepts, isCutOff, saveFailure) = (false, false, nil)
+        intercepts = false
+        isCutOff = false
+        saveFailure = nil
         sockets.setBypassed(true, at: now)
         // Disarm the watchdog first, because removing the rules can block indefinitely.
         heartbeat.expect(within: nil)
@@ -330,9 +340,12 @@ struct RelayProcess: LoopParticipant {
     }
 
     private mutating func check(at now: Instant) {
-        let (found, hasDaemon) = (files.result, daemon.isTaken)
+        let found = files.result
+        let hasDaemon = daemon.isTaken
         let isFinal = found.completion.phase == .committed && found.completion == engine.completion
-        if (isStopping && isFinal) || ((isStopping || isStandIn) && !hasDaemon) { return stop(at: now) }
+        let mayStop = isStopping && (isFinal || !hasDaemon)
+        let isIdleStandIn = isStandIn && !hasDaemon
+        if mayStop || isIdleStandIn { return stop(at: now) }
         engine.noteRecord(found.completion, isOnDisk: found.isRecorded, at: now, into: &effects)
         carryOut(at: now)
         sockets.flush()
@@ -358,7 +371,8 @@ struct RelayProcess: LoopParticipant {
 
     private mutating func follow(_ reload: RelayReload) {
         let before = setup
-        (setup.saved, setup.settings) = (reload.saved, reload.settings)
+        setup.saved = reload.saved
+        setup.settings = reload.settings
         setup.saved.memory = engine.memory
         engine.tokenTimeout = setup.settings.token
         let isNew = setup.saved != before.saved

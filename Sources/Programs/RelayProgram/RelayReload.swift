@@ -14,7 +14,8 @@ struct RelayReload: Equatable {
 
     /// `ring` is nil if no corosync runs beside the relay.
     init(_ edit: RelayFileWatch.Edit?, of setup: RelaySetup, ring: RingWatch.State?) {
-        (saved, settings) = (setup.saved, setup.settings)
+        saved = setup.saved
+        settings = setup.settings
         switch edit {
         case nil:
             // The next daemon starts with the values in the files.
@@ -28,7 +29,11 @@ struct RelayReload: Equatable {
             saved.timeouts.include(edited.timeouts)
             problem = new.difference.map { Self.refusal("\($0)") }
             guard let ring else {
-                if problem == nil { (saved, settings, restarts) = (edited, new, true) }
+                if problem == nil {
+                    saved = edited
+                    settings = new
+                    restarts = true
+                }
                 return
             }
             // If the files differ in `token_coefficient`, every added or removed node makes the timeouts differ.
@@ -36,7 +41,9 @@ struct RelayReload: Equatable {
             if let obstacle = Self.obstacle(from: setup, to: new, ring) {
                 problem = obstacle
             } else {
-                (saved.inputs, settings, restarts) = (inputs, new, new.nodes != setup.settings.nodes)
+                saved.inputs = inputs
+                settings = new
+                restarts = new.nodes != setup.settings.nodes
             }
         }
     }

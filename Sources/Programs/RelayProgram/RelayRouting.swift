@@ -32,7 +32,8 @@ struct RelayRouting {
     /// Adds missing rules, and moves them ahead of any rule that takes precedence. Returns true if packets may have
     /// escaped.
     mutating func establish(isRepair: Bool) -> Bool {
-        var (hadEscaped, current) = (false, String?.none)
+        var hadEscaped = false
+        var current: String?
         for link in interceptions.indices {
             do throws(SystemCallError) {
                 if try establish(link, isRepair: isRepair) { hadEscaped = true }
@@ -59,7 +60,8 @@ struct RelayRouting {
     }
 
     private mutating func establish(_ link: Int, isRepair: Bool) throws(SystemCallError) -> Bool {
-        let (missing, before) = (try interceptions[link].begin(), interceptions[link].priority)
+        let missing = try interceptions[link].begin()
+        let before = interceptions[link].priority
         if isRepair, !missing.isEmpty {
             logger.warning("restored the missing routing rules for \(missing.map(\.description).joined(separator: ", "))")
         }
@@ -71,7 +73,9 @@ struct RelayRouting {
 
     /// Lets the daemon's packets go to the other hosts, except those that `kept` covers.
     mutating func remove(except kept: [PortInterception] = []) {
-        (failure, isCutOff, problems) = (nil, false, [])
+        failure = nil
+        isCutOff = false
+        problems = []
         for interception in interceptions {
             do throws(SystemCallError) {
                 try interception.end(except: kept.filter { $0.port == interception.port }.flatMap(\.hosts))

@@ -226,7 +226,8 @@ final class RelaySockets {
     private func receiveOld(_ socket: DatagramSocket, _ body: (UnsafeRawBufferPointer, Endpoint, Way) -> Void) {
         read(socket)
         for index in 0..<incoming.count {
-            let (datagram, source) = (incoming.bytes(index), incoming.source(index))
+            let datagram = incoming.bytes(index)
+            let source = incoming.source(index)
             // A relay that considers this node old uses the old format.
             if source.port == relayPort, envelope != nil || RelayEngine.isBetweenRelays(datagram),
                 open(datagram, { body($0, source, .relay(isAtOldPort: true)) })
@@ -303,7 +304,8 @@ final class RelaySockets {
     }
 
     private func index(of id: UInt32) -> Int? {
-        var (low, high) = (0, others.count)
+        var low = 0
+        var high = others.count
         while low < high {
             let middle = (low + high) / 2
             if others[middle].id < id { low = middle + 1 } else { high = middle }

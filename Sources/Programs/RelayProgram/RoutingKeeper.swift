@@ -33,7 +33,9 @@ final class RoutingKeeper: Sendable {
     private let latest = Mutex(Report())
 
     init(_ setup: RelaySetup, logger: Logger) throws {
-        (wakeUp, request, changes) = (try WakeUp(), try WakeUp(), try RoutingWatch())
+        wakeUp = try WakeUp()
+        request = try WakeUp()
+        changes = try RoutingWatch()
         routing = Mutex(RelayRouting(setup, logger: logger))
         let isUrgent = setup.settings.usesRealTimePriority
         try BackgroundThread.start {
@@ -78,7 +80,9 @@ final class RoutingKeeper: Sendable {
         next.interfaces = routing.interfaces
         if isWanted.load(ordering: .sequentiallyConsistent) {
             if routing.establish(isRepair: next.isEstablished) { next.repairs += 1 }
-            (next.isEstablished, next.isCutOff, next.problems) = (true, routing.isCutOff, routing.problems)
+            next.isEstablished = true
+            next.isCutOff = routing.isCutOff
+            next.problems = routing.problems
         }
         if next != report {
             latest.withLock { $0 = next }

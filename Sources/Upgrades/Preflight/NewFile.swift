@@ -65,7 +65,8 @@ public enum NewFile {
                 guard stat("\(path[..<start]).", &status) == 0 else { return nil }
                 name = path[start...]
             }
-            (device, inode) = (status.st_dev, status.st_ino)
+            device = status.st_dev
+            inode = status.st_ino
         }
     }
 

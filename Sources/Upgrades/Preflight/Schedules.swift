@@ -31,7 +31,8 @@ extension PreflightInput {
 extension UpgradeSchedule {
     /// The upgrade from cman with the bridge.
     package init(bridge settings: BridgeSettings) {
-        let (cman, corosync) = (settings.clusterConf, settings.corosyncConf)
+        let cman = settings.clusterConf
+        let corosync = settings.corosyncConf
         let legacy = QuorumRules(
             votes: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, UInt32($0.legacyVotes)) }),
             expected: cman.expectedVotes,

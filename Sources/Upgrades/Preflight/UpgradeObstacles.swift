@@ -71,7 +71,8 @@ extension CorosyncConf {
         return nodes.map { node in
             guard node.givenName == nil, let name = names[node.id] else { return node }
             var node = node
-            (node.name, node.givenName) = (name, name)
+            node.name = name
+            node.givenName = name
             return node
         }
     }

@@ -48,7 +48,8 @@ public struct PortInterception: Sendable {
 
     /// 1 if the route is local, 0 if it leads to another host, or the error that the sender would get.
     private func route(to host: IPAddress) -> Int32 {
-        var (source, target) = (linuxnet_address(source), linuxnet_address(host))
+        var source = linuxnet_address(source)
+        var target = linuxnet_address(host)
         return linuxnet_route_is_local(&source, &target, port)
     }
 

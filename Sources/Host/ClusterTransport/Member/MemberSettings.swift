@@ -91,7 +91,9 @@ extension NodeConfiguration.Totem {
         if ring.networks != networks || ring.security != security {
             logger.warning("\(new.place.file): changes to ports, groups and security take effect only after this process is restarted")
         }
-        (ring.networks, ring.security, ring.redundantRing) = (networks, security, redundantRing)
+        ring.networks = networks
+        ring.security = security
+        ring.redundantRing = redundantRing
         return ring
     }
 }

@@ -117,13 +117,16 @@ package final class FlightRecorder {
     package func record(_ event: String, at now: Instant, keepingOpen: Bool = false) {
         recorded[event] = now
         guard !isWriting else { return logger.warning("no recording of this \(event): the last one is still being written") }
-        let (batches, recording) = (batches, Recording(directory: directory, name: name, event: event, files: limits.files))
-        (unwritten, fileSize) = (0, batches.reduce(0) { $0 + $1.byteCount })
+        let batches = batches
+        let recording = Recording(directory: directory, name: name, event: event, files: limits.files)
+        unwritten = 0
+        fileSize = batches.reduce(0) { $0 + $1.byteCount }
         // The writer shares the memory of the existing batches until it is done.
         beginBatch()
         write(failing: "no recording of this \(event)") { [outcome, logger] in
             let writer = try recording.write(batches)
-            let (file, path) = (keepingOpen ? OpenFile(writer: writer) : nil, writer.path)
+            let file = keepingOpen ? OpenFile(writer: writer) : nil
+            let path = writer.path
             outcome.open.withLock { $0 = file }
             outcome.latest.withLock { $0 = path }
             logger.notice("flight recorder: saved the recent packets to \(path)")
@@ -134,12 +137,14 @@ package final class FlightRecorder {
     /// while `isWriting`.
     package func extend(closing: Bool) {
         guard !isWriting else { return }
-        var (first, held) = (batches.count, 0)
+        var first = batches.count
+        var held = 0
         while first > 0, held < unwritten {
             first -= 1
             held += batches[first].count
         }
-        let (newest, surplus) = (Array(batches[first...]), held - unwritten)
+        let newest = Array(batches[first...])
+        let surplus = held - unwritten
         unwritten = 0
         write(failing: "the recording ends early") { [outcome, logger] in
             guard let file = outcome.open.withLock({ $0.take() }) else { return }

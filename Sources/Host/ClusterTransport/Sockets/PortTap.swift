@@ -34,7 +34,8 @@ package final class PortTap {
         let number = descriptor.number
         buffer.withUnsafeMutableBufferPointer { buffer in
             for _ in 0..<Self.batch {
-                var (source, offset) = (linuxnet_address(), Int32(0))
+                var source = linuxnet_address()
+                var offset = Int32(0)
                 let end = linuxnet_tap_receive(number, buffer.baseAddress, buffer.count, &source, &offset)
                 guard end >= 0, let sender = source.ipAddress else { return }
                 body(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(buffer)[Int(offset)..<Int(end)]), sender)

@@ -10,7 +10,8 @@ package enum SmallFile {
         let number = open(path, O_RDONLY | O_CLOEXEC)
         guard number >= 0 else { throw SystemCallError("read \(path)", code: errno) }
         defer { close(number) }
-        var (bytes, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 4096))
+        var bytes = [UInt8]()
+        var buffer = [UInt8](repeating: 0, count: 4096)
         while bytes.count <= limit {
             let count = Glibc.read(number, &buffer, buffer.count)
             guard count >= 0 else { throw SystemCallError("read \(path)", code: errno) }

@@ -20,7 +20,9 @@ package final class TrustedDirectory {
     package static func open(_ path: String, from start: TrustedDirectory? = nil) throws(SystemCallError) -> TrustedDirectory? {
         let shown = start.map { "\($0.path)/\(path)" } ?? path
         func parts(_ path: String) -> [String] { (path.hasPrefix("/") ? ["/"] : []) + path.split(separator: "/").map { String($0) } }
-        var (current, rest, links) = (start, parts(path)[...], 0)
+        var current = start
+        var rest = parts(path)[...]
+        var links = 0
         while let name = rest.popFirst() {
             let number = linuxnet_entry_open(current?.descriptor.number ?? AT_FDCWD, name)
             guard number != -ENOENT else { return nil }

@@ -11,7 +11,8 @@ package enum BackgroundThread {
     package static func start(_ body: @escaping @Sendable () -> Void) throws(SystemCallError) {
         // The log thread can start before the event loop. It inherits this mask; an unblocked signal would terminate
         // the process.
-        var (blocked, previous) = (sigset_t(), sigset_t())
+        var blocked = sigset_t()
+        var previous = sigset_t()
         for signal in [SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGPIPE] { sigaddset(&blocked, signal) }
         pthread_sigmask(SIG_BLOCK, &blocked, &previous)
         defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }

@@ -8,7 +8,10 @@ package enum ClusterTool {
         package var status: Int32
         package var output: String
 
-        package init(status: Int32, output: String) { (self.status, self.output) = (status, output) }
+        package init(status: Int32, output: String) {
+            self.status = status
+            self.output = output
+        }
     }
 
     /// The tool could not be run to completion.
@@ -17,7 +20,10 @@ package enum ClusterTool {
         /// Whether the node has no such tool.
         package let isMissing: Bool
 
-        package init(_ description: String, isMissing: Bool = false) { (self.description, self.isMissing) = (description, isMissing) }
+        package init(_ description: String, isMissing: Bool = false) {
+            self.description = description
+            self.isMissing = isMissing
+        }
     }
 
     /// Where the tool `name` is installed. Relative directories in PATH do not count.
@@ -42,7 +48,8 @@ package enum ClusterTool {
             throw Failure("\(error)")
         }
         defer { end(child) }
-        var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+        var output = [UInt8]()
+        var buffer = [UInt8](repeating: 0, count: 65_536)
         while MonotonicClock.now() < deadline, let pipe = child.output {
             var waiting = pollfd(fd: pipe.descriptor.number, events: Int16(POLLIN), revents: 0)
             poll(&waiting, 1, Int32(clamping: max(1, (deadline - MonotonicClock.now()).milliseconds)))

@@ -17,7 +17,10 @@ public final class Heartbeat {
         public var daemon: Endpoint
 
         public init(limit: Interval, started: Int64?, isStandIn: Bool, daemon: Endpoint) {
-            (self.limit, self.started, self.isStandIn, self.daemon) = (limit, started, isStandIn, daemon)
+            self.limit = limit
+            self.started = started
+            self.isStandIn = isStandIn
+            self.daemon = daemon
         }
     }
 

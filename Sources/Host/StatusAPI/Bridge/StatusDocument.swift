@@ -27,8 +27,12 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var standing: NodeState?
 
         package init(id: UInt32, name: String, votes: UInt32, legacyAddress: String, totemAddress: String, standing: NodeState? = nil) {
-            (self.id, self.name, self.votes, self.legacyAddress) = (id, name, votes, legacyAddress)
-            (self.totemAddress, self.standing) = (totemAddress, standing)
+            self.id = id
+            self.name = name
+            self.votes = votes
+            self.legacyAddress = legacyAddress
+            self.totemAddress = totemAddress
+            self.standing = standing
         }
     }
 
@@ -39,7 +43,9 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var votes: UInt32?
 
         package init(id: UInt32, name: String, votes: UInt32? = nil) {
-            (self.id, self.name, self.votes) = (id, name, votes)
+            self.id = id
+            self.name = name
+            self.votes = votes
         }
     }
 
@@ -63,8 +69,13 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             lastLoss: String? = nil,
             addressHolder: String? = nil
         ) {
-            (self.id, self.name, self.phase, self.holdsAddress) = (id, name, phase, holdsAddress)
-            (self.failures, self.lastLoss, self.addressHolder) = (failures, lastLoss, addressHolder)
+            self.id = id
+            self.name = name
+            self.phase = phase
+            self.holdsAddress = holdsAddress
+            self.failures = failures
+            self.lastLoss = lastLoss
+            self.addressHolder = addressHolder
         }
     }
 
@@ -80,7 +91,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
 
         package init(isQuorate: Bool, needed: UInt32, votes: UInt32, expected: UInt32) {
-            (self.isQuorate, self.needed, self.votes, self.expected) = (isQuorate, needed, votes, expected)
+            self.isQuorate = isQuorate
+            self.needed = needed
+            self.votes = votes
+            self.expected = expected
         }
     }
 
@@ -92,7 +106,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var oldestMilliseconds: Int64
 
         package init(sender: UInt32, messages: Int, bytes: Int, oldestMilliseconds: Int64) {
-            (self.sender, self.messages, self.bytes, self.oldestMilliseconds) = (sender, messages, bytes, oldestMilliseconds)
+            self.sender = sender
+            self.messages = messages
+            self.bytes = bytes
+            self.oldestMilliseconds = oldestMilliseconds
         }
     }
 
@@ -102,7 +119,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var ports: [UInt8]
 
         package init(node: UInt32, ports: [UInt8]) {
-            (self.node, self.ports) = (node, ports)
+            self.node = node
+            self.ports = ports
         }
     }
 
@@ -132,10 +150,13 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             refusedPackets: UInt64,
             proxiesLost: UInt64
         ) {
-            (self.carried, self.acknowledgedEarly, self.withoutRecipient, self.withoutListener) = (
-                carried, acknowledgedEarly, withoutRecipient, withoutListener
-            )
-            (self.refused, self.refusedPackets, self.proxiesLost) = (refused, refusedPackets, proxiesLost)
+            self.carried = carried
+            self.acknowledgedEarly = acknowledgedEarly
+            self.withoutRecipient = withoutRecipient
+            self.withoutListener = withoutListener
+            self.refused = refused
+            self.refusedPackets = refusedPackets
+            self.proxiesLost = proxiesLost
         }
     }
 
@@ -174,8 +195,14 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             listeners: [Listener],
             counters: Counters
         ) {
-            (self.name, self.isOperational, self.quorum, self.natives) = (name, isOperational, quorum, natives)
-            (self.proxies, self.queues, self.listeners, self.counters) = (proxies, queues, listeners, counters)
+            self.name = name
+            self.isOperational = isOperational
+            self.quorum = quorum
+            self.natives = natives
+            self.proxies = proxies
+            self.queues = queues
+            self.listeners = listeners
+            self.counters = counters
         }
     }
 
@@ -190,7 +217,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var handedOver: UInt64?
 
         package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil) {
-            (self.received, self.sent, self.sendFailures, self.truncated) = (received, sent, sendFailures, truncated)
+            self.received = received
+            self.sent = sent
+            self.sendFailures = sendFailures
+            self.truncated = truncated
             self.handedOver = handedOver
         }
     }
@@ -251,11 +281,24 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         events: [StatusEvent]? = nil,
         tokenRotation: StatusHistogram? = nil
     ) {
-        (self.cluster, self.processID, self.started, self.time) = (cluster, processID, started, time)
-        (self.clock, self.isStopping, self.isConverged, self.doubleIdentities) = (clock, isStopping, isConverged, doubleIdentities)
-        (self.nodes, self.legacy, self.totem, self.sockets) = (nodes, legacy, totem, sockets)
-        (self.clm, self.recording, self.problems, self.nextStep) = (clm, recording, problems, nextStep)
-        (self.events, self.tokenRotation) = (events, tokenRotation)
+        self.cluster = cluster
+        self.processID = processID
+        self.started = started
+        self.time = time
+        self.clock = clock
+        self.isStopping = isStopping
+        self.isConverged = isConverged
+        self.doubleIdentities = doubleIdentities
+        self.nodes = nodes
+        self.legacy = legacy
+        self.totem = totem
+        self.sockets = sockets
+        self.clm = clm
+        self.recording = recording
+        self.problems = problems
+        self.nextStep = nextStep
+        self.events = events
+        self.tokenRotation = tokenRotation
     }
 
     enum CodingKeys: String, CodingKey {

@@ -14,7 +14,10 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
         package var quorum: QuorumMargin?
 
         package init(name: String, node: UInt32, members: [UInt32], quorum: QuorumMargin?) {
-            (self.name, self.node, self.members, self.quorum) = (name, node, members, quorum)
+            self.name = name
+            self.node = node
+            self.members = members
+            self.quorum = quorum
         }
 
         package var quorumText: String {
@@ -69,7 +72,9 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
     static let ageLimit = 5.0
 
     package init(processID: Int32, started: Double, at now: Instant) {
-        (self.processID, self.started, clock) = (processID, started, Double(now.nanoseconds) / 1e9)
+        self.processID = processID
+        self.started = started
+        clock = Double(now.nanoseconds) / 1e9
     }
 
     /// Nil if `answer` is not a gateway's.

@@ -17,12 +17,16 @@ package struct CompletionRecord: Codable, Equatable {
         var nodes: [String]
 
         package init(cluster: String?, old: String?, new: String, nodes: [String]) {
-            (self.cluster, self.old, self.new, self.nodes) = (cluster, old, new, nodes)
+            self.cluster = cluster
+            self.old = old
+            self.new = new
+            self.nodes = nodes
         }
 
         package func isSame(as other: Upgrade) -> Bool {
-            cluster == other.cluster && new == other.new && (old == nil || other.old == nil || old == other.old)
-                && nodes.contains(where: other.nodes.contains)
+            let oldMatches = old == nil || other.old == nil || old == other.old
+            let sharesNode = nodes.contains(where: other.nodes.contains)
+            return cluster == other.cluster && new == other.new && oldMatches && sharesNode
         }
     }
 
@@ -44,7 +48,9 @@ package struct CompletionRecord: Codable, Equatable {
     private var phase: String
 
     package init(_ completion: RelayCompletion, of upgrade: Upgrade) {
-        (self.upgrade, round, phase) = (upgrade, completion.round, "\(completion.phase)")
+        self.upgrade = upgrade
+        round = completion.round
+        phase = "\(completion.phase)"
     }
 
     private var knownPhase: RelayCompletion.Phase? { RelayCompletion.Phase.allCases.first { "\($0)" == phase } }

@@ -12,7 +12,10 @@ public struct GuardAction: Codable, Sendable, Equatable {
         public var id: Int32
         public var name: String
 
-        package init(id: Int32, name: String) { (self.id, self.name) = (id, name) }
+        package init(id: Int32, name: String) {
+            self.id = id
+            self.name = name
+        }
     }
 
     /// Seconds since 1970.
@@ -24,7 +27,10 @@ public struct GuardAction: Codable, Sendable, Equatable {
     public var needsFencing: Bool
 
     package init(time: Double, killed: [Process], active: [String]?, needsFencing: Bool = false) {
-        (self.time, self.killed, self.active, self.needsFencing) = (time, killed, active, needsFencing)
+        self.time = time
+        self.killed = killed
+        self.active = active
+        self.needsFencing = needsFencing
     }
 
     /// The remedy for a node that may still write to shared storage. Starting the stack makes SBD healthy again, and
@@ -61,7 +67,8 @@ extension GuardAction {
     public static func recorded(beside socket: String? = nil) -> GuardAction? {
         let directory = FilePaths.directory(of: socket ?? RelayPaths.statusSocket)
         let paths = ([directory] + (directory == RuntimeDirectory.ofThisBoot ? [RuntimeDirectory.persistent] : [])).map { "\($0)/\(name)" }
-        let (path, isLatched) = (paths.first { access($0, F_OK) == 0 }, access(latch(in: directory), F_OK) == 0)
+        let path = paths.first { access($0, F_OK) == 0 }
+        let isLatched = access(latch(in: directory), F_OK) == 0
         guard path != nil || isLatched else { return nil }
         let read = path.flatMap { try? SmallFile.read($0) }.flatMap { try? JSON.read(GuardAction.self, from: $0) }
         var action = read ?? GuardAction(time: Double(WallClock.now()) / 1e9, killed: [], active: nil)

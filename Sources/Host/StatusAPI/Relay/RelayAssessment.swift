@@ -16,8 +16,11 @@ extension RelayStatus {
     /// The relay's state for the upgrade model.
     package var state: RelayState {
         var state = RelayState(nodes: nodes.map { .init(id: $0.id, name: $0.name, standing: $0.standing) }, progress: progress)
-        (state.completion, state.unrecorded, state.problems) = (completion, unrecorded ?? [], relayProblems ?? [])
-        (state.hasDaemon, state.hasGuard) = (hasDaemon, hasGuard)
+        state.completion = completion
+        state.unrecorded = unrecorded ?? []
+        state.problems = relayProblems ?? []
+        state.hasDaemon = hasDaemon
+        state.hasGuard = hasGuard
         return state
     }
 
@@ -39,9 +42,12 @@ extension RelayStatus {
             assessment = Assessment([Problem(.guard, action.notice)] + (action.needsFencing ? [] : known), remedy: action.remedy)
             guardAction = action
         }
-        (observed, nodes) = (observation, Self.nodes(of: observation.corosync.value, besides: nodes, standing: .silent))
-        (problems, problemKinds) = (assessment.problems.map(\.text), assessment.problems.map(\.kind))
-        (next, nextStep) = (assessment.next, assessment.nextStep)
+        observed = observation
+        nodes = Self.nodes(of: observation.corosync.value, besides: nodes, standing: .silent)
+        problems = assessment.problems.map(\.text)
+        problemKinds = assessment.problems.map(\.kind)
+        next = assessment.next
+        nextStep = assessment.nextStep
     }
 
     /// The `known` nodes plus those that only corosync lists, which get `standing`. All get corosync's votes and
@@ -53,7 +59,8 @@ extension RelayStatus {
         return (known + others.map { Node(id: $0.id, name: $0.name, address: $0.address, votes: $0.votes, standing: standing) }).map {
             node in
             var node = node
-            (node.isMember, node.votes) = (corosync.map { _ in members[node.id] != nil }, members[node.id] ?? node.votes)
+            node.isMember = corosync.map { _ in members[node.id] != nil }
+            node.votes = members[node.id] ?? node.votes
             return node
         }
     }

@@ -13,8 +13,12 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var isMember: Bool?
 
         package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.NodeState, isMember: Bool? = nil) {
-            (self.id, self.name, self.address, self.votes) = (id, name, address, votes)
-            (self.standing, self.isMember) = (standing, isMember)
+            self.id = id
+            self.name = name
+            self.address = address
+            self.votes = votes
+            self.standing = standing
+            self.isMember = isMember
         }
     }
 
@@ -32,7 +36,10 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var unsent: UInt64
 
         package init(upgraded: UInt64, downgraded: UInt64, passedOn: UInt64, refused: [String: UInt64], unsent: UInt64) {
-            (self.upgraded, self.downgraded, self.passedOn, self.refused) = (upgraded, downgraded, passedOn, refused)
+            self.upgraded = upgraded
+            self.downgraded = downgraded
+            self.passedOn = passedOn
+            self.refused = refused
             self.unsent = unsent
         }
     }
@@ -43,7 +50,8 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var longestMicroseconds: Int64
 
         package init(meanMicroseconds: Int64, longestMicroseconds: Int64) {
-            (self.meanMicroseconds, self.longestMicroseconds) = (meanMicroseconds, longestMicroseconds)
+            self.meanMicroseconds = meanMicroseconds
+            self.longestMicroseconds = longestMicroseconds
         }
     }
 
@@ -111,9 +119,18 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         nodes: [Node],
         packets: Packets
     ) {
-        (self.cluster, self.node, self.processID, self.started, self.time) = (cluster, node, processID, started, time)
-        (self.progress, self.hasDaemon, self.hasGuard, self.nodes, self.packets) = (progress, hasDaemon, hasGuard, nodes, packets)
-        (problems, nextStep) = ([], "")
+        self.cluster = cluster
+        self.node = node
+        self.processID = processID
+        self.started = started
+        self.time = time
+        self.progress = progress
+        self.hasDaemon = hasDaemon
+        self.hasGuard = hasGuard
+        self.nodes = nodes
+        self.packets = packets
+        problems = []
+        nextStep = ""
     }
 
     /// The age in seconds beyond which the relay counts as hung. It publishes a status every second.

@@ -217,7 +217,8 @@ final class BridgeSockets {
         incoming.receive(from: socket)
         receivedCount += UInt64(incoming.count)
         for index in 0..<incoming.count {
-            let (datagram, source) = (incoming.bytes(index), incoming.source(index))
+            let datagram = incoming.bytes(index)
+            let source = incoming.source(index)
             if index > 0 || multicasts.isFull, isToken(datagram, arrival, isSealed: envelopes != nil) {
                 receiveMulticasts(at: now, refused, body)
             }
@@ -300,7 +301,8 @@ final class BridgeSockets {
             multicasts.receive(from: totemGroup)
             receivedCount += UInt64(multicasts.count)
             for index in 0..<multicasts.count where !isHandedOver(from: multicasts.source(index)) {
-                let (datagram, source) = (multicasts.bytes(index), multicasts.source(index))
+                let datagram = multicasts.bytes(index)
+                let source = multicasts.source(index)
                 recorder?.received(datagram, from: source, at: totemGroup.local)
                 if let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) {
                     body(packet, source, .group(side: .totem))

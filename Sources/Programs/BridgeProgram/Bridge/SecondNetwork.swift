@@ -43,7 +43,10 @@ final class SecondNetwork {
     init?(_ settings: BridgeSettings, registry: EventLoop.Registry, recorder: PacketRecorder?) throws {
         guard let interface = try settings.interfaceOfSecondNetwork() else { return nil }
         let network = settings.corosyncConf.networks[1]
-        (self.interface, self.network, self.registry, self.recorder) = (interface, network, registry, recorder)
+        self.interface = interface
+        self.network = network
+        self.registry = registry
+        self.recorder = recorder
         group = try network.group.map { try DatagramSocket.receivingGroup(Endpoint($0, network.port), on: interface) }
         if let group { try registry.watch(group.descriptor, as: Self.groupToken) }
         add(settings.secondAddresses)
@@ -51,7 +54,10 @@ final class SecondNetwork {
 
     /// Adds the addresses of new nodes.
     func add(_ nodes: [UInt32: IPAddress]) {
-        for (node, address) in nodes where addresses[node] == nil { (addresses[node], owners[address]) = (address, node) }
+        for (node, address) in nodes where addresses[node] == nil {
+            addresses[node] = address
+            owners[address] = node
+        }
     }
 
     /// Opens the socket of the proxy of `node`. Its address must already be configured.

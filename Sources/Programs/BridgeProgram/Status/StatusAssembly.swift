@@ -60,7 +60,8 @@ extension StatusDocument {
         )
         tokenTimeout = settings.corosyncConf.timers.token.milliseconds
         let advice = UpgradeAdvice(self, circumstances)
-        (problems, nextStep) = (advice.problems, advice.nextStep)
+        problems = advice.problems
+        nextStep = advice.nextStep
         isFinished = advice.isFinished
     }
 
@@ -70,7 +71,8 @@ extension StatusDocument {
         // Without a proxy in the ring the bridge sees none of its members (docs/upgrade/bridge.md#what-the-bridge-sees-of-a-side).
         let seesRing = status.sides.totem.proxies.contains { $0.phase == .member }
         guard let lastDeparture = circumstances.departures[node] else { return seesRing ? .unheard : .unseen }
-        return seesRing || lastDeparture.side == .legacy && !status.sides.legacy.natives.isEmpty ? .down : .unseen
+        let leftVisibleLegacySide = lastDeparture.side == .legacy && !status.sides.legacy.natives.isEmpty
+        return seesRing || leftVisibleLegacySide ? .down : .unseen
     }
 }
 

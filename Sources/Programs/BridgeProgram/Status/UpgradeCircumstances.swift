@@ -68,7 +68,10 @@ extension UpgradeCircumstances {
         legacyPort = settings.clusterConf.port
         totemPort = settings.corosyncConf.port
         secondAddresses = settings.secondAddresses.mapValues { "\($0)" }
-        if settings.totemClusterConf != nil { (totemDaemon, totemTool) = ("its new cman", "cman_tool nodes") }
+        if settings.totemClusterConf != nil {
+            totemDaemon = "its new cman"
+            totemTool = "cman_tool nodes"
+        }
     }
 
     /// Adds the bridge's observations at `now`. `isMember` returns whether a node is a native member of a side.
@@ -150,9 +153,10 @@ extension UpgradeCircumstances {
                 "\(address) (\(node.name)) runs cman in a cluster other than \(settings.cluster) (number \(number)): check its cluster.conf"
         case (.speech(let speech), _):
             let isOwn = speech == (settings.corosyncConf.generation == .corosync2 ? .corosync2 : .corosync3)
-            let key = settings.totemSecurity?.scheme.needsKey ?? false ? "the same key" : "no encryption"
+            let needsKey = settings.totemSecurity?.scheme.needsKey ?? false
+            let key = needsKey ? "the same key" : "no encryption"
             let remedy =
-                speech == .unknown || isOwn && !(settings.totemSecurity?.scheme.needsKey ?? false)
+                speech == .unknown || (isOwn && !needsKey)
                 ? "check what uses UDP port \(settings.corosyncConf.port) on that node"
                 : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and restart corosync"
             return "\(address) (\(node.name)) speaks \(speech), which the bridge does not: \(remedy)"

@@ -90,7 +90,8 @@ struct UpgradeView {
     }
 
     private init(_ status: GatewayStatus) {
-        (cluster, program) = (status.cluster, "gateway, process \(status.processID)")
+        cluster = status.cluster
+        program = "gateway, process \(status.processID)"
         progress = status.sides.map(\.summary).joined(separator: " · ")
         let rings = status.rings
         sides = rings.map { Side(name: $0.name, votes: ($0.quorumText, $0.quorum?.isQuorate != false)) }
@@ -100,7 +101,8 @@ struct UpgradeView {
     }
 
     private init(_ status: NodeStatus) {
-        (cluster, program) = (status.cluster, "no relay on this node")
+        cluster = status.cluster
+        program = "no relay on this node"
         progress = ClusterText.daemons(status.observed).joined(separator: " · ")
         sides = [Side(name: "corosync", votes: ("\(status.nodes.count { $0.isMember == true }) in the ring", true))]
         nodes = status.nodes.map { ($0.name, [Place($0)]) }

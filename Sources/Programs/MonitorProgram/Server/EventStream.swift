@@ -14,7 +14,8 @@ struct EventStream {
     init(after id: String?) {
         let parts = id?.split(separator: ".", maxSplits: 1) ?? []
         guard parts.count == 2, let process = Int64(parts[0]), let event = UInt64(parts[1]) else { return }
-        (self.process, self.event) = (process, event)
+        self.process = process
+        self.event = event
     }
 
     /// The part of `snapshot` that has not been sent yet, which may be empty.
@@ -24,7 +25,10 @@ struct EventStream {
         guard let status = snapshot.status else { return "event: status\ndata: {\"answers\":false}\n\n" }
         let began = Int64(exactly: ((status.summary.process?.started ?? 0) * 1000).rounded()) ?? 0
         // A restarted program numbers its events from 1 again.
-        if began != process { (process, event) = (began, 0) }
+        if began != process {
+            process = began
+            event = 0
+        }
         var text = ""
         for new in status.summary.events where new.number > event {
             event = new.number

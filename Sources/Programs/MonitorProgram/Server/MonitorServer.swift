@@ -37,12 +37,14 @@ final class MonitorServer: Sendable {
             switch address {
             case .path(let path):
                 _ = try bootstrap.withBoundSocket(UnixListener.open(path, of: "monitor").release()).wait()
-                (self.path, self.address) = (path, address)
+                self.path = path
+                self.address = address
             case .loopback(let endpoint):
                 let channel = try bootstrap.bind(host: "\(endpoint.address)", port: Int(endpoint.port)).wait()
                 var endpoint = endpoint
                 endpoint.port = UInt16(channel.localAddress?.port ?? 0)
-                (path, self.address) = (nil, .loopback(endpoint))
+                path = nil
+                self.address = .loopback(endpoint)
             }
         } catch let error as IOError {
             try? group.syncShutdownGracefully()

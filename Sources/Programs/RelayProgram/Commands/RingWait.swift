@@ -51,7 +51,8 @@ public enum RingWait {
 
     /// Polls corosync, and the relay at `socket`, for up to `timeout` seconds.
     public static func wait(socket: String?, timeout: Int) -> Outcome {
-        let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(timeout, 86_400))))
+        let start = MonotonicClock.now()
+        let limit = Interval.seconds(Int64(min(timeout, 86_400)))
         while true {
             let status = RelayStatus.ask(socket)
             let needsRelay = status == nil && Heartbeat.isExpected(at: RelayPaths.heartbeat(beside: socket))

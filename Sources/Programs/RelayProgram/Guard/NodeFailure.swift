@@ -35,7 +35,8 @@ struct NodeFailure {
         // A killed process may take a while to exit.
         guard !lastKilled.isSuperset(of: daemons) else { return }
         lastKilled = Set(daemons)
-        let (hasSBD, hasControld) = (running.contains { $0.name == "sbd" }, running.contains { $0.name == "dlm_controld" })
+        let hasSBD = running.contains { $0.name == "sbd" }
+        let hasControld = running.contains { $0.name == "dlm_controld" }
         let hasLockspaces = Self.hasLockspaces
         var current = GuardAction(
             time: Double(WallClock.now()) / 1e9,
@@ -47,7 +48,8 @@ struct NodeFailure {
         if let earlier = GuardAction.recorded(), earlier.needsFencing { current = earlier }
         action = current
         // Lockspaces belong to the kernel, and could be those of a container's host: dlm_controld shows that they are this node's.
-        let resets = mayReset && (hasSBD || (hasLockspaces == true && hasControld))
+        let ownsLockspaces = hasLockspaces == true && hasControld
+        let resets = mayReset && (hasSBD || ownsLockspaces)
         let next = resets ? "\(current.active?.joined(separator: " and ") ?? "SBD or DLM") active: resetting this host" : current.advice
         // The latch first: systemd may restart the stack at once.
         record(current)

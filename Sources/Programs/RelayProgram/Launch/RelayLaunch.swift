@@ -43,7 +43,8 @@ public struct RelayLaunch {
         let logger = Logger(label: isStandIn ? "stand-in" : "relay", factory: LineLogHandler.init)
         if let excess { logger.warning("\(excess)") }
         let loop = try EventLoop(handlingSignals: true)
-        var (lastFailure, attempts) = ("", 0)
+        var lastFailure = ""
+        var attempts = 0
         while true {
             var process: RelayProcess
             do {
@@ -51,7 +52,8 @@ public struct RelayLaunch {
                 process = started
             } catch  where retries && RelayError.canPass(error) {
                 if "\(error)" != lastFailure { logger.warning("waiting: \(error)") }
-                (lastFailure, attempts) = ("\(error)", attempts + 1)
+                lastFailure = "\(error)"
+                attempts += 1
                 // A predecessor that has just been killed frees its ports within moments.
                 var pause = Pause(until: MonotonicClock.now() + .milliseconds(attempts < 20 ? 25 : 1000))
                 try loop.run(&pause)
@@ -130,7 +132,8 @@ public struct RelayLaunch {
 
     /// Nil for a stand-in that is not needed any more.
     private func succession(_ setup: RelaySetup, _ heartbeat: Heartbeat, _ completion: RelayCompletion) throws(RelayError) -> Succession? {
-        let (settings, timeouts) = (setup.settings, heartbeat.timeouts ?? setup.saved.timeouts.forGuard)
+        let settings = setup.settings
+        let timeouts = heartbeat.timeouts ?? setup.saved.timeouts.forGuard
         let silence = MonotonicClock.now() - heartbeat.lastBeat
         let hasDaemon = PortWatch(Endpoint(setup.node.address, settings.newPort)).isTaken
         var succession = Succession()
@@ -168,5 +171,8 @@ private struct Pause: LoopParticipant {
 
     mutating func advance(to now: Instant) { isFinished = true }
 
-    mutating func stopRequested(at now: Instant) { (isFinished, isStopped) = (true, true) }
+    mutating func stopRequested(at now: Instant) {
+        isFinished = true
+        isStopped = true
+    }
 }

@@ -16,7 +16,9 @@ struct SavedRelay: Codable, Equatable {
         private var longestToken: Int64
 
         init(token: Interval, consensus: Interval) {
-            (shortestToken, shortestConsensus, longestToken) = (token.milliseconds, consensus.milliseconds, token.milliseconds)
+            shortestToken = token.milliseconds
+            shortestConsensus = consensus.milliseconds
+            longestToken = token.milliseconds
         }
 
         /// A typo that corosync never loaded must not make the guard fail the node at the first delay, so an edit never

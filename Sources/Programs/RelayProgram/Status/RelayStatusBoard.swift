@@ -38,10 +38,15 @@ final class RelayStatusBoard {
 
     /// Opens the relay's status socket.
     init(_ setup: RelaySetup, isStandIn: Bool, hasDaemon: Bool, recorder: RelayRecorder, logger: Logger) throws {
-        (self.setup, self.isStandIn, self.recorder, self.logger) = (setup, isStandIn, recorder, logger)
+        self.setup = setup
+        self.isStandIn = isStandIn
+        self.recorder = recorder
+        self.logger = logger
         reported = (nil, hasDaemon, 0, [])
         let endpoint = try StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
-        (self.endpoint, process, socketInode) = (endpoint, endpoint.process, Self.currentSocketInode)
+        self.endpoint = endpoint
+        process = endpoint.process
+        socketInode = Self.currentSocketInode
     }
 
     private static var currentSocketInode: ino_t? {
@@ -130,11 +135,15 @@ final class RelayStatusBoard {
         var document = document(engine, sockets, host, members: members)
         document.hasToken = isCarrying ? host.ring != .withoutToken : nil
         document.hearsOthers = engine.lastPacket.map { now - $0 < Self.memory } ?? false
-        (document.completion, document.clock) = (.init(engine.completion.phase), Double(now.nanoseconds) / 1e9)
-        (document.relayProblems, document.notes, document.unrecorded) = (findings.problems, findings.notes, findings.unrecorded)
+        document.completion = .init(engine.completion.phase)
+        document.clock = Double(now.nanoseconds) / 1e9
+        document.relayProblems = findings.problems
+        document.notes = findings.notes
+        document.unrecorded = findings.unrecorded
         // For clients that read the socket directly. `ringbridge status` queries the daemons, and replaces both fields.
         let advice = Assessment(relay: document.state, missing: document.nodes.filter { $0.isMember == false }.map(\.name))
-        (document.problems, document.nextStep) = (advice.problems.map(\.text), advice.nextStep)
+        document.problems = advice.problems.map(\.text)
+        document.nextStep = advice.nextStep
         restoreSocket()
         endpoint?.publish { [document] in try? Array(JSON.line(document).utf8) }
     }
@@ -157,7 +166,8 @@ final class RelayStatusBoard {
     }
 
     private func document(_ engine: RelayEngine, _ sockets: RelaySockets, _ host: RelayFindings.Host, members: [UInt32]?) -> RelayStatus {
-        let (counters, standings) = (engine.counters, engine.standings)
+        let counters = engine.counters
+        let standings = engine.standings
         var reasons = refused
         if unconfirmed.old > 0 { reasons["not confirmed by the old nodes' key"] = unconfirmed.old }
         if unconfirmed.relay > 0 { reasons["not confirmed by the upgraded nodes' key"] = unconfirmed.relay }
@@ -192,9 +202,9 @@ final class RelayStatusBoard {
         status.addedLatency = latency.map {
             RelayStatus.Latency(meanMicroseconds: $0.mean.nanoseconds / 1000, longestMicroseconds: $0.longest.nanoseconds / 1000)
         }
-        (status.events, status.tokenRotation, status.recordings) = (
-            events.list, StatusHistogram(engine.tokenRotations), recorder.latestFiles
-        )
+        status.events = events.list
+        status.tokenRotation = StatusHistogram(engine.tokenRotations)
+        status.recordings = recorder.latestFiles
         return status
     }
 

@@ -131,7 +131,8 @@ package enum CIBValue {
     private static let unitSeconds: [Character: Int] = ["s": 1, "m": 60, "h": 3600]
 
     private static func isoSeconds(_ text: Substring) -> Int? {
-        var (rest, total) = (text, 0)
+        var rest = text
+        var total = 0
         repeat {
             let digits = rest.prefix(while: isDigit)
             rest = rest[digits.endIndex...]

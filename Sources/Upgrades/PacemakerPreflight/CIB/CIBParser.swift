@@ -30,7 +30,10 @@ final class CIBParser: XMLElementHandler {
     }
 
     /// These bound memory and time. Real clusters stay far below each of them.
-    private static let (elementLimit, nodeLimit, targetAttributeLimit, valueLimit) = (2_000_000, 4096, 64, 65_536)
+    private static let elementLimit = 2_000_000
+    private static let nodeLimit = 4096
+    private static let targetAttributeLimit = 64
+    private static let valueLimit = 65_536
 
     private var cib: PacemakerCIB
     private var open: [Context] = []
@@ -89,7 +92,8 @@ final class CIBParser: XMLElementHandler {
     private func context(of element: String, _ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
         guard let parent = open.last else {
             if element != "cib" { refuse(place, "the root element is <\(element)>, not <cib>") }
-            (cib.featureSet, cib.schema) = (attributes["crm_feature_set"], attributes["validate-with"])
+            cib.featureSet = attributes["crm_feature_set"]
+            cib.schema = attributes["validate-with"]
             cib.hasQuorum = attributes["have-quorum"].flatMap(CIBValue.boolean)
             return .cib
         }
@@ -293,7 +297,9 @@ final class CIBParser: XMLElementHandler {
     private func beginNodeState(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
         // Since Pacemaker 2.1.7, in_ccm and crmd hold the time at which they became true, or 0.
         func isSet(_ name: String) -> Bool {
-            attributes[name].map { $0 == "online" || CIBValue.boolean($0) ?? ((Int64($0) ?? 0) > 0) } ?? false
+            guard let value = attributes[name] else { return false }
+            let isTimestamp = (Int64(value) ?? 0) > 0
+            return value == "online" || (CIBValue.boolean(value) ?? isTimestamp)
         }
         let isOnline = isSet("in_ccm") && isSet("crmd") && attributes["join"] == "member"
         cib.nodeStates.append(PacemakerCIB.NodeState(name: attributes["uname"] ?? attributes["id"] ?? "", isOnline: isOnline, place: place))
@@ -302,7 +308,8 @@ final class CIBParser: XMLElementHandler {
 
     private func addTransientAttribute(_ attributes: [String: String]) {
         guard let name = attributes["name"], let value = attributes["value"] else { return }
-        let (last, prefix) = (cib.nodeStates.count - 1, "fail-count-")
+        let last = cib.nodeStates.count - 1
+        let prefix = "fail-count-"
         if name == "standby" { cib.nodeStates[last].isInStandby = CIBValue.boolean(value) == true }
         if ReplicatedService.isStateAttribute(name) {
             // Pacemaker 1.1 can add the number of the instance to the name of a score.
@@ -345,7 +352,9 @@ final class CIBParser: XMLElementHandler {
                 }
                 template.meta.add(resource.meta)
                 template.parameters.add(resource.parameters)
-                (resource.agent, resource.meta, resource.parameters) = (template.agent, template.meta, template.parameters)
+                resource.agent = template.agent
+                resource.meta = template.meta
+                resource.parameters = template.parameters
             }
             let parent = resource.parent.map { cib.resources[$0] }
             resource.meta.inherit(from: parent?.meta ?? defaults)

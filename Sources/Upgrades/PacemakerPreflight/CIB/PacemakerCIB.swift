@@ -72,7 +72,10 @@ public struct PacemakerCIB: Sendable {
         self = try CIBParser(PacemakerCIB(unparsed: text, place: ConfigurationPlace(file: file))).parse()
     }
 
-    private init(unparsed text: String, place: ConfigurationPlace) { (self.text, self.place) = (text, place) }
+    private init(unparsed text: String, place: ConfigurationPlace) {
+        self.text = text
+        self.place = place
+    }
 
     /// The version of Pacemaker on the DC, e.g. `2.1.5-a3f44794f94`.
     public var version: String? { properties[.dcVersion].value }

@@ -12,7 +12,8 @@ struct Placement {
 
         mutating func add(_ other: Preference) {
             score = other.score.map { CIBValue.sum(score ?? 0, $0) } ?? score
-            (mayFall, mayRise) = (mayFall || other.mayFall, mayRise || other.mayRise)
+            mayFall = mayFall || other.mayFall
+            mayRise = mayRise || other.mayRise
             isBannedByCommand = isBannedByCommand || other.isBannedByCommand
         }
     }
@@ -31,7 +32,8 @@ struct Placement {
 
     init(_ cib: PacemakerCIB, nodes: [String]) {
         let symmetric = cib.property(.symmetricCluster, formerly: .symmetricCluster1)
-        (self.cib, isSymmetric) = (cib, symmetric == .conditional ? nil : symmetric.boolean ?? true)
+        self.cib = cib
+        isSymmetric = symmetric == .conditional ? nil : symmetric.boolean ?? true
         everywhere = Array(repeating: Preference(), count: nodes.count)
         let names = nodes.map { $0.lowercased() }
         for location in cib.locations where !location.isForPromotedRole {
@@ -57,7 +59,8 @@ struct Placement {
 
     /// For each node, the constraints on `resource` and on its parents.
     func preferences(of resource: Resource) -> [Preference] {
-        var (total, current) = (everywhere, resource)
+        var total = everywhere
+        var current = resource
         while true {
             total = Self.sum(Self.sum(total, byID[current.id]), current.template.flatMap { byID[$0] })
             guard let parent = current.parent else { break }

@@ -11,7 +11,8 @@ extension PacemakerUpgrade {
         let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle && mayRunOnExaminedNode($0) }
         guard let tools = target.new else { return droppedAgents(among: primitives) }
         let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted { $0.key < $1.key }
-        var (missing, unchecked): ([Resource], [Resource]) = ([], [])
+        var missing: [Resource] = []
+        var unchecked: [Resource] = []
         var asked = 0
         for (provider, resources) in groups {
             // Only a running systemd can list its units, and `service` may mean one.

@@ -6,7 +6,11 @@ struct FenceDelays {
         var most = 0
         var causes: [String] = []
 
-        mutating func add(_ other: Delay) { (least, most, causes) = (least + other.least, most + other.most, causes + other.causes) }
+        mutating func add(_ other: Delay) {
+            least += other.least
+            most += other.most
+            causes += other.causes
+        }
 
         var text: String { least == most ? "\(least) s" : "\(least) to \(most) s" }
     }
@@ -62,7 +66,8 @@ struct FenceDelays {
             if seconds > 0 { causes.append("\(resource.id) has \(name.rawValue)=\(written)") }
             return seconds
         }
-        let (base, limit) = (try seconds(.delayBase) ?? 0, try seconds(.delayMax) ?? 0)
+        let base = try seconds(.delayBase) ?? 0
+        let limit = try seconds(.delayMax) ?? 0
         var own = try seconds(.delay) ?? 0
         if resource.type == "fence_kdump" {
             let timeout = try seconds(.timeout)

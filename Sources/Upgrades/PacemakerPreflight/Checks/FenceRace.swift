@@ -19,9 +19,11 @@ struct FenceRace {
 
     /// The changes that make the last node win: only its fencing is delayed. Empty if the devices do not allow that.
     var changes: [PacemakerUpgrade.DelayChange] {
-        let (devices, nodes) = (devices.map { $0.map(\.resource) }, fencing.upgrade.nodes)
+        let devices = devices.map { $0.map(\.resource) }
+        let nodes = fencing.upgrade.nodes
         guard nodes.count == 2, !devices[1].isEmpty else { return [] }
-        let (ofFirst, ofLast) = (Set(devices[0].map(\.id)), Set(devices[1].map(\.id)))
+        let ofFirst = Set(devices[0].map(\.id))
+        let ofLast = Set(devices[1].map(\.id))
         guard ofFirst.isDisjoint(with: ofLast) || delays.hasDelayMaps else { return [] }
         var seen: Set<String> = []
         var changes = devices.joined().filter { seen.insert($0.id).inserted }.flatMap { device in
@@ -38,16 +40,20 @@ struct FenceRace {
     }
 
     var findings: [Finding] {
-        let (nodes, methods) = (fencing.upgrade.nodes, fencing.methods)
+        let nodes = fencing.upgrade.nodes
+        let methods = fencing.methods
         guard nodes.count == 2, fencing.disablingOption == nil, methods.allSatisfy(\.ability.isPossible) else { return [] }
-        let (first, last) = (nodes[0].name, nodes[1].name)
+        let first = nodes[0].name
+        let last = nodes[1].name
         let devices = devices
         if devices.allSatisfy(\.isEmpty), methods.allSatisfy({ !$0.attempts.isEmpty }) {
             return [.note(cib.place, "both nodes are fenced by their watchdogs only, so quorum decides which survives, not a delay")]
         }
-        var (ofFirst, ofLast) = (FenceDelays.Delay(), FenceDelays.Delay())
+        var ofFirst = FenceDelays.Delay()
+        var ofLast = FenceDelays.Delay()
         do throws(FenceDelays.Unknown) {
-            (ofFirst, ofLast) = (try delays.delay(of: methods[0], against: first), try delays.delay(of: methods[1], against: last))
+            ofFirst = try delays.delay(of: methods[0], against: first)
+            ofLast = try delays.delay(of: methods[1], against: last)
             ofFirst.add(try delays.priorityDelay())
         } catch {
             return [
@@ -74,7 +80,8 @@ struct FenceRace {
     }
 
     private func remedy(_ devices: [[Fencing.Device]], last: String, hasOthers: Bool) -> String {
-        let (ofFirst, ofLast) = (Set(devices[0].map(\.resource.id)), devices[1].map(\.resource.id))
+        let ofFirst = Set(devices[0].map(\.resource.id))
+        let ofLast = devices[1].map(\.resource.id)
         let isShared = ofLast.contains(where: ofFirst.contains)
         let removal = hasOthers ? ", and remove the other delays for the upgrade" : ""
         guard !ofLast.isEmpty, !isShared || delays.hasDelayMaps else {

@@ -12,7 +12,8 @@ struct FenceTimeouts {
         let cib = fencing.upgrade.cib
         guard fencing.disablingOption == nil, cib.runningVersion.map({ $0 < Self.fixed }) ?? true else { return [] }
         let delays = FenceDelays(cib: cib)
-        var (details, longest) = ([String](), 0)
+        var details = [String]()
+        var longest = 0
         for (node, method) in zip(fencing.upgrade.nodes, fencing.methods) {
             for device in method.attempts.filter(\.ability.isPossible).flatMap(\.devices) where !device.isWatchdog && !device.isPassive {
                 guard var delay = try? delays.delay(of: device, against: node.name), let (name, timeout) = timeout(of: device) else {

@@ -85,9 +85,8 @@ struct Fencing {
         }
         var findings: [Finding] = []
         let results = zip(upgrade.nodes, methods).map { (name: $0.name, ability: $1.ability) }
-        let (unfenced, uncertain) = (
-            results.filter { !$0.ability.isPossible }, results.filter { $0.ability.isPossible && $0.ability != .yes }
-        )
+        let unfenced = results.filter { !$0.ability.isPossible }
+        let uncertain = results.filter { $0.ability.isPossible && $0.ability != .yes }
         if !unfenced.isEmpty {
             findings.append(
                 .fail(
@@ -140,7 +139,9 @@ struct Fencing {
 
     private func device(_ resource: Resource, watchdog: Ability) -> Device {
         var device = Device(resource: resource, abilities: [])
-        let (id, permissions, targets) = (resource.id, upgrade.placement.permissions(of: resource), Self.targets(of: resource))
+        let id = resource.id
+        let permissions = upgrade.placement.permissions(of: resource)
+        let targets = Self.targets(of: resource)
         let isWatchdog = device.isWatchdog
         device.abilities = upgrade.nodes.indices.map { index in
             var conditions: [Ability] = isWatchdog ? [watchdog] : []
@@ -181,9 +182,12 @@ struct Fencing {
 
     /// The nodes that a device claims (`target_list_type` and `can_fence_host_with_device`).
     private static func targets(of device: Resource) -> Targets {
-        let (list, map, check) = (device.parameters[.hostList], device.parameters[.hostMap], device.parameters[.hostCheck])
+        let list = device.parameters[.hostList]
+        let map = device.parameters[.hostMap]
+        let check = device.parameters[.hostCheck]
         if [list, map, check].contains(.conditional) { return .unknown(reason: "has its targets in a set with a rule") }
-        switch check.value?.lowercased() ?? (list == .unset && map == .unset ? "dynamic-list" : "static-list") {
+        let defaultCheck = list == .unset && map == .unset ? "dynamic-list" : "static-list"
+        switch check.value?.lowercased() ?? defaultCheck {
         case "none": return .all
         case "static-list":
             let listed: [Substring] = (list.value ?? "").lowercased().split { $0 == "," || $0 == ";" || $0.isWhitespace }
@@ -218,7 +222,8 @@ struct Fencing {
         guard let levels = matching.first else {
             let attempts = devices.filter { $0.abilities[index] != .no(reason: Self.notListed) }.map { attempt([$0], on: index) }
             let watchdogHint = cib.properties[.stonithWatchdogTimeout].or(cib.properties[.fencingWatchdogTimeout]) != .unset
-            let reason = devices.isEmpty ? (watchdogHint ? watchdog.reason : nil) ?? "the CIB has no fence device" : Self.notListed
+            let watchdogReason = watchdogHint ? watchdog.reason : nil
+            let reason = devices.isEmpty ? (watchdogReason ?? "the CIB has no fence device") : Self.notListed
             return Method(attempts: attempts, ability: attempts.map(\.ability).max() ?? .no(reason: reason))
         }
         let attempts = levels.sorted { $0.index < $1.index }.map { level in

@@ -9,7 +9,11 @@ public struct PacemakerUpgrade {
         public var name: String?
         public var place: ConfigurationPlace
 
-        public init(id: UInt32, name: String?, place: ConfigurationPlace) { (self.id, self.name, self.place) = (id, name, place) }
+        public init(id: UInt32, name: String?, place: ConfigurationPlace) {
+            self.id = id
+            self.name = name
+            self.place = place
+        }
     }
 
     /// The sections of the checks, in the order of the report. The raw value is the subject of their findings.
@@ -38,7 +42,10 @@ public struct PacemakerUpgrade {
 
     /// `members` are in the order of their upgrade. `clusterName` is corosync's.
     public init(cib: PacemakerCIB, members: [Member], clusterName: String?, target: PacemakerTarget) {
-        (self.cib, self.members, self.clusterName, self.target) = (cib, members, clusterName, target)
+        self.cib = cib
+        self.members = members
+        self.clusterName = clusterName
+        self.target = target
         nodes = members.compactMap { member in
             cib.nodes.first { $0.id == member.id } ?? cib.nodes.first { $0.name == member.name }
         }

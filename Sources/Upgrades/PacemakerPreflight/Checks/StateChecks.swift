@@ -120,7 +120,8 @@ extension PacemakerUpgrade {
     var bans: [Finding] {
         // Those resources can also run on nodes that corosync does not know.
         let hasRemoteNodes = cib.resources.contains { $0.isRemoteNode || $0.isGuestNode }
-        var (stranded, pinned): ([String], [String]) = ([], [])
+        var stranded: [String] = []
+        var pinned: [String] = []
         for resource in cib.resources where resource.isService && nodes.count > 1 {
             let preferences = placement.preferences(of: resource)
             let allowed = nodes.indices.filter { placement.permits(preferences[$0]) != false }
@@ -150,7 +151,9 @@ extension PacemakerUpgrade {
     }
 
     var stickiness: [Finding] {
-        var (loose, ruled, returning): ([Resource], [String], [String]) = ([], [], [])
+        var loose: [Resource] = []
+        var ruled: [String] = []
+        var returning: [String] = []
         for resource in cib.resources where resource.isService {
             let setting = resource.meta[.stickiness]
             let score = setting.value.flatMap(CIBValue.score) ?? (resource.isInstance ? 1 : 0)

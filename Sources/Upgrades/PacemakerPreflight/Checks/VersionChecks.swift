@@ -73,7 +73,8 @@ extension PacemakerUpgrade {
     func compatibility(isSimulated: Bool) -> [Finding] {
         var findings: [Finding?] = []
         let dropped = cib.resources.filter {
-            $0.kind == .bundle ? $0.agent == "rkt" : $0.standard == "upstart" || $0.standard == "nagios" || $0.agent == "ocf:pacemaker:o2cb"
+            if $0.kind == .bundle { return $0.agent == "rkt" }
+            return $0.standard == "upstart" || $0.standard == "nagios" || $0.agent == "ocf:pacemaker:o2cb"
         }
         if let first = dropped.first {
             findings.append(
@@ -85,8 +86,9 @@ extension PacemakerUpgrade {
             )
         }
         let clones = cib.resources.filter {
-            $0.kind == .clone && !$0.isStopped && $0.meta[.globallyUnique] == .unset
-                && ($0.meta[.cloneNodeMax] == .conditional || $0.meta[.cloneNodeMax].value.flatMap(CIBValue.score) ?? 1 > 1)
+            guard $0.kind == .clone, !$0.isStopped, $0.meta[.globallyUnique] == .unset else { return false }
+            let nodeMax = $0.meta[.cloneNodeMax]
+            return nodeMax == .conditional || (nodeMax.value.flatMap(CIBValue.score) ?? 1) > 1
         }
         for clone in clones {
             let value = clone.meta[.cloneNodeMax].value

@@ -7,7 +7,8 @@ extension PacemakerUpgrade {
     func droppedAgents(among primitives: [Resource]) -> [Finding] {
         // SUSE's builds have a version like 2.1.7+20231219.0f7f88312.
         let isSUSE = cib.version?.drop { $0.isNumber || $0 == "." }.hasPrefix("+20") == true
-        let mayGetSLES16 = isSUSE && cib.runningVersion?.major == 2 && target.version?.major ?? 3 >= 3
+        let mayGetPacemaker3 = (target.version?.major ?? 3) >= 3
+        let mayGetSLES16 = isSUSE && cib.runningVersion?.major == 2 && mayGetPacemaker3
         guard let release = target.release ?? (mayGetSLES16 ? .sles16 : nil) else { return [] }
         let affected = primitives.compactMap { resource in release.remedy(for: resource).map { (resource, $0) } }
         let furtherCheck = release == .sles16 ? "run `crm cluster health sles16` for further ones" : nil

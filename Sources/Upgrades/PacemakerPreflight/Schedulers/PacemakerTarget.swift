@@ -19,13 +19,15 @@ public struct PacemakerTarget: Sendable {
 
     /// Finds the tools in the root directories that the administrator has named, and on this host.
     public init(version: PacemakerVersion?, oldRoot: String?, newRoot: String?, for cib: PacemakerCIB) throws(ConfigurationError) {
-        var (host, hostFailure): (PacemakerTools?, String?) = (nil, nil)
+        var host: PacemakerTools?
+        var hostFailure: String?
         if oldRoot == nil || newRoot == nil {
             do { host = try PacemakerTools(root: nil, run: PacemakerTools.runner(root: nil)) } catch {
                 hostFailure = error.isMissing ? nil : error.description
             }
         }
-        let (old, new) = (try oldRoot.map(Self.tools), try newRoot.map(Self.tools))
+        let old = try oldRoot.map(Self.tools)
+        let new = try newRoot.map(Self.tools)
         try self.init(version: version, running: cib.runningVersion, old: old, new: new, host: host)
         self.hostFailure = hostFailure
     }
@@ -41,7 +43,8 @@ public struct PacemakerTarget: Sendable {
                 remedy: "omit --pacemaker, or pass the root directory of that version"
             )
         }
-        (self.old, self.new) = (old, new)
+        self.old = old
+        self.new = new
         if let host, let running = running ?? old?.version {
             if host.version == running { self.old = old ?? host }
             if host.version > running, version?.includes(host.version) ?? true { self.new = new ?? host }

@@ -18,7 +18,9 @@ struct PacemakerTools: Sendable {
     /// Runs a command, which finds `input` in `inputFile`.
     typealias Runner = @Sendable (_ command: [String], _ input: String) throws(ClusterTool.Failure) -> Result
 
-    static let (inputFile, outputFile, graphFile) = ("/proc/self/fd/3", "/proc/self/fd/4", "/proc/self/fd/5")
+    static let inputFile = "/proc/self/fd/3"
+    static let outputFile = "/proc/self/fd/4"
+    static let graphFile = "/proc/self/fd/5"
 
     let version: PacemakerVersion
     /// Nil for this host.
@@ -36,7 +38,9 @@ struct PacemakerTools: Sendable {
         guard result.status == 0, words.count == 2, let version = PacemakerVersion(words[1]) else {
             throw ClusterTool.Failure("`crm_simulate --version` \(result.status == 0 ? "printed no version" : result.failure)")
         }
-        (self.version, self.root, self.run) = (version, root, run)
+        self.version = version
+        self.root = root
+        self.run = run
     }
 
     /// The agents of a class such as `stonith`, or of a provider such as `ocf:heartbeat`.

@@ -59,7 +59,8 @@ struct SchedulerComparison {
         let original = Self.withoutDeclaration(cib.text)
         let converted = try simulate(new, original, ["--run"])
         var disruptions = try dropped(from: converted, new).map { "Drop \($0.label)" }
-        var (findings, baseline) = ([Finding](), "")
+        var findings = [Finding]()
+        var baseline = ""
         var extra: [Transition.Action] = []
         if let old = target.old {
             let (state, pending) = try settle(original, with: old)

@@ -42,7 +42,10 @@ public struct PreflightInput: Sendable {
             let remedy = "pass --first with a name that `crm_node -l` shows, and --cib if the nodelist has no names"
             throw ConfigurationError(files.old.file, "has no node named \(first)", remedy: remedy)
         }
-        (self.files, self.nodes, self.first, readsKeys) = (files, nodes, first, !isRehearsal)
+        self.files = files
+        self.nodes = nodes
+        self.first = first
+        readsKeys = !isRehearsal
         relay = (try? files.settings()).flatMap { $0.difference == nil ? $0 : nil }
         self.pacemaker = pacemaker
     }

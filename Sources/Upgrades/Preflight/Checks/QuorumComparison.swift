@@ -16,7 +16,8 @@ enum QuorumComparison {
     ]
 
     static func results(_ plan: PreflightInput) -> [Finding] {
-        let (old, new) = (plan.old.quorumSection, plan.new.quorumSection)
+        let old = plan.old.quorumSection
+        let new = plan.new.quorumSection
         guard plan.pacemaker == nil || old["provider"] != nil || new["provider"] != nil else {
             let remedy = "set provider: corosync_votequorum in the quorum section of both files"
             return [.fail(plan.old.file, "there is no quorum provider, and Pacemaker needs one", remedy: remedy)]

@@ -27,7 +27,8 @@ extension UpgradeCheck {
     ) {
         self.init(subject: subject.rawValue) { plan in
             if let error = ConfigurationError((plan.files.objections[subject] ?? []) + also(plan)) { return error.all.map(\.finding) }
-            return plan.files.areComparable || subject == .oldRing || subject == .newRing ? passing(plan) : []
+            let needsOneFile = subject == .oldRing || subject == .newRing
+            return plan.files.areComparable || needsOneFile ? passing(plan) : []
         }
     }
 
@@ -80,7 +81,8 @@ extension UpgradeCheck {
         guard plan.files.areComparable, plan.old.timers.token == plan.new.timers.token || plan.new["totem.consensus"] != nil else {
             return []
         }
-        let (old, new) = (plan.old.timers.consensus.milliseconds, plan.new.timers.consensus.milliseconds)
+        let old = plan.old.timers.consensus.milliseconds
+        let new = plan.new.timers.consensus.milliseconds
         guard old != new else {
             let least = plan.old.timers.token.milliseconds * 6 / 5
             guard old < least else { return [.ok("\(old) ms in both files")] }
@@ -92,7 +94,8 @@ extension UpgradeCheck {
     }
 
     private static func packetSize(_ plan: PreflightInput) -> [Finding] {
-        let (size, limit) = (plan.new.networkMTU, plan.old.unfragmentedMTU)
+        let size = plan.new.networkMTU
+        let limit = plan.old.unfragmentedMTU
         guard size > limit else { return [.ok("\(size): no packet is larger than those of the old nodes")] }
         let summary = "with netmtu \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
         return [
@@ -101,7 +104,8 @@ extension UpgradeCheck {
     }
 
     private static func ports(_ plan: PreflightInput) -> [Finding] {
-        let (new, relay) = (plan.new.networksInUse, plan.new.relayPort)
+        let new = plan.new.networksInUse
+        let relay = plan.new.relayPort
         let summary =
             "\(ClusterPorts.list(plan.old.networks)) for old nodes, \(ClusterPorts.list(new)) for upgraded nodes, \(relay) for the relay"
         guard !(new.map(\.port) + [relay]).allSatisfy(ClusterPorts.open.contains) else { return [.ok(summary)] }

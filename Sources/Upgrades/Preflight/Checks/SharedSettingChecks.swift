@@ -22,7 +22,8 @@ extension UpgradeCheck {
 
     private static func lockProtocol(_ plan: PreflightInput) -> [Finding] {
         func transport(_ conf: CorosyncConf) -> String { (conf["totem.rrp_mode"]?.value ?? "none") == "none" ? "TCP" : "SCTP" }
-        let (old, new) = (transport(plan.old), transport(plan.new))
+        let old = transport(plan.old)
+        let new = transport(plan.new)
         guard old != new else { return [] }
         let consequence = "the DLM would use \(new) on upgraded nodes and \(old) on old nodes, and hang on all of them"
         guard !plan.mayUseDLM else { return [plan.difference(in: "totem.rrp_mode", .critical, consequence)] }

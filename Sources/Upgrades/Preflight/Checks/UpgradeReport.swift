@@ -11,7 +11,8 @@ public struct UpgradeReport: Sendable {
     /// A line for each result and each of its details, and a summary.
     public var text: String {
         let rows = results.flatMap { [[$0.verdict, $0.subject, $0.sentence]] + $0.details.map { ["", "", "  \($0)"] } }
-        let (failures, warnings) = (results.count { $0.severity == .critical }, results.count { $0.severity == .warning })
+        let failures = results.count { $0.severity == .critical }
+        let warnings = results.count { $0.severity == .warning }
         let end =
             hasFailed
             ? "Do not begin: \(failures) of \(results.count { $0.severity != .notice }) checks failed."
@@ -23,7 +24,8 @@ public struct UpgradeReport: Sendable {
     public func json() throws -> String { try JSON.line(document) }
 
     package var document: some Encodable {
-        let (notes, checks) = (results.filter { $0.severity == .notice }, results.filter { $0.severity != .notice })
+        let notes = results.filter { $0.severity == .notice }
+        let checks = results.filter { $0.severity != .notice }
         return Document(ready: !hasFailed, checks: checks.map(Entry.init), notes: notes.map(Entry.init))
     }
 
@@ -43,8 +45,13 @@ public struct UpgradeReport: Sendable {
         var details: [String]?
 
         init(_ result: Finding) {
-            (verdict, subject, file, line) = (result.verdict, result.subject, result.place?.file, result.place?.line)
-            (finding, remedy, details) = (result.summary, result.remedy, result.details.isEmpty ? nil : result.details)
+            verdict = result.verdict
+            subject = result.subject
+            file = result.place?.file
+            line = result.place?.line
+            finding = result.summary
+            remedy = result.remedy
+            details = result.details.isEmpty ? nil : result.details
         }
     }
 }

@@ -72,7 +72,8 @@ package enum ConfigurationEdit {
 extension ConfigurationLines {
     /// Gives `key` one line in `section`, or none.
     fileprivate mutating func set(_ key: String, _ value: String?, in section: CorosyncSection) {
-        let (line, existing) = (value.map { ["\(key): \($0)"] } ?? [], section.entries.filter { $0.key == key }.compactMap(\.place.line))
+        let line = value.map { ["\(key): \($0)"] } ?? []
+        let existing = section.entries.filter { $0.key == key }.compactMap(\.place.line)
         for number in existing { replace(number, with: number == existing.last ? line : []) }
         if existing.isEmpty { add(line, to: section) }
     }

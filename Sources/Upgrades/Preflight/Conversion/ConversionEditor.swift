@@ -11,7 +11,9 @@ struct ConversionEditor {
     private var additions: [String] = []
 
     init(_ old: CorosyncConf, text: String, to transport: CorosyncConversion.Transport) {
-        (self.old, self.transport, lines) = (old, transport, ConfigurationLines(text))
+        self.old = old
+        self.transport = transport
+        lines = ConfigurationLines(text)
     }
 
     /// Whether two rings become two links.

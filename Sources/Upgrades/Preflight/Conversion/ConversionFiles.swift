@@ -16,7 +16,11 @@ package struct ConversionFiles: Sendable {
     var output: String?
 
     package init(old: String, members: String? = nil, cib: String? = nil, oldCopy: String? = nil, output: String? = nil) {
-        (self.old, self.members, self.cib, self.oldCopy, self.output) = (old, members, cib, oldCopy, output)
+        self.old = old
+        self.members = members
+        self.cib = cib
+        self.oldCopy = oldCopy
+        self.output = output
     }
 
     /// Converts the old file and writes the outputs, over existing files only with `replaces`. Nothing is written

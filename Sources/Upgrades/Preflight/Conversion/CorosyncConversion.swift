@@ -50,7 +50,8 @@ public struct CorosyncConversion: Sendable {
         editor.note(.toDo, "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both")
         self.text = editor.finished()
         editor.noteObjections(to: try CorosyncConf(tolerating: self.text, file: "the converted file", generation: .corosync3))
-        (notes, keyPath) = (editor.notes, old.keyPath)
+        notes = editor.notes
+        keyPath = old.keyPath
     }
 
     /// The notes for a terminal, by topic.

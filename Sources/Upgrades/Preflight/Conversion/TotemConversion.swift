@@ -53,7 +53,8 @@ extension ConversionEditor {
             return note(.toDo, "\(copyKey): the relay needs it to talk to the old nodes")
         }
         remove("secauth", because: "crypto_cipher and crypto_hash replace it")
-        var (cipher, hash) = (SecurityCipher.aes256, SecurityHash.sha256)
+        var cipher = SecurityCipher.aes256
+        var hash = SecurityHash.sha256
         if let kept = old.protection?.cipher, [.aes128, .aes192].contains(kept) { cipher = kept }
         if let kept = old.protection?.hash, kept.digestSize > hash.digestSize { hash = kept }
         set("crypto_cipher", "\(cipher.name)", because: "upgraded nodes encrypt their packets with AES")

@@ -16,7 +16,8 @@ extension UpgradeRehearsal {
         }
         let corosync = settings.corosyncConf
         let plan = UpgradeSchedule(bridge: settings)
-        (self.plan, fileProblems) = (plan, [])
+        self.plan = plan
+        fileProblems = []
         instructions = plan.nodes.map {
             MoveInstructions.fromCman($0.id, legacyAddress: $0.oldAddress, totemAddress: $0.newAddress, settings)
         }

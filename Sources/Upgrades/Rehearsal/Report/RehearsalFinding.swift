@@ -14,7 +14,8 @@ public struct RehearsalFinding: Sendable, Hashable {
     public var repetition: String?
 
     init(_ severity: Finding.Severity, about subject: String = "", _ summary: String, cause: String, remedy: String) {
-        (finding, self.cause) = (Finding(severity, about: subject, summary, remedy: remedy), cause)
+        finding = Finding(severity, about: subject, summary, remedy: remedy)
+        self.cause = cause
     }
 
     /// A finding that `check` also reports, under `headline`.

@@ -29,7 +29,8 @@ struct BridgeFiles: Sendable {
                 )
             }
         )
-        let (cman, corosync) = (settings.clusterConf, settings.corosyncConf)
+        let cman = settings.clusterConf
+        let corosync = settings.corosyncConf
         engine.expectedVotes = cman.expectedVotes
         engine.legacy.configVersion = cman.version
         engine.legacy.twoNode = cman.twoNode

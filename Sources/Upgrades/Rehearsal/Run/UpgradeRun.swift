@@ -85,7 +85,8 @@ struct UpgradeRun {
             // Only an upgraded node has a relay.
             let isBesideGateway = plan.kind == .bridge || cluster.hasNewSoftware(node)
             for fault in InjectedFault.allCases.shuffled(using: &random) {
-                guard isBesideGateway || fault != .gatewayDeath && fault != .gatewayRestart else { continue }
+                let needsGateway = fault == .gatewayDeath || fault == .gatewayRestart
+                guard isBesideGateway || !needsGateway else { continue }
                 guard inject(fault, step, isAway: false) else { return false }
             }
         }

@@ -47,7 +47,10 @@ public struct Assessment: Sendable, Equatable {
             problems += own + corosync.problems(expecting: expected, name: name) + observation.problems(above: corosync)
             if problems.isEmpty { advise(corosync, observation.pacemaker.value, relay, name) }
         }
-        if let first = problems.first { (next, nextStep) = (Step(action: .fix), "fix this first: \(first.text)") }
+        if let first = problems.first {
+            next = Step(action: .fix)
+            nextStep = "fix this first: \(first.text)"
+        }
     }
 
     /// The daemons' problems, regardless of which node leaves next.
@@ -69,7 +72,10 @@ public struct Assessment: Sendable, Equatable {
     }
 
     /// An assessment whose only permitted step is `remedy`.
-    package init(_ problems: [Problem], remedy: String) { (self.problems, nextStep) = (problems, remedy) }
+    package init(_ problems: [Problem], remedy: String) {
+        self.problems = problems
+        nextStep = remedy
+    }
 
     private static let stopped = Problem(.corosyncStopped, "corosync does not run on this node: start it")
 
@@ -79,7 +85,8 @@ public struct Assessment: Sendable, Equatable {
     }
 
     private mutating func advise(_ action: Step.Action, node: UInt32? = nil, _ text: String) {
-        (next, nextStep) = (Step(action: action, node: node), text)
+        next = Step(action: action, node: node)
+        nextStep = text
     }
 
     private mutating func advise(_ corosync: CorosyncState, _ pacemaker: PacemakerState?, _ relay: RelayState?, _ name: (UInt32) -> String)
@@ -91,7 +98,8 @@ public struct Assessment: Sendable, Equatable {
             let quorum = quorumNote(node, corosync) ?? ": the other nodes keep quorum"
             return advise(.leave, node: node, "\(name(node)) can leave the cluster\(quorum)\(caution)")
         }
-        let (old, silent) = (relay.nodes.filter { $0.standing == .old }, relay.nodes.filter { $0.standing == .silent })
+        let old = relay.nodes.filter { $0.standing == .old }
+        let silent = relay.nodes.filter { $0.standing == .silent }
         if relay.progress == .aside {
             let stop = "remove the drop-ins, and stop the guards, then the relays"
             if !relay.unrecorded.isEmpty {
@@ -132,7 +140,8 @@ public struct Assessment: Sendable, Equatable {
         _ pacemaker: PacemakerState?,
         _ name: (UInt32) -> String
     ) -> UInt32? {
-        let (partition, sorted) = (corosync.partition, corosync.members.count > 1 ? candidates.sorted() : [])
+        let partition = corosync.partition
+        let sorted = corosync.members.count > 1 ? candidates.sorted() : []
         let spared = UpgradeOrder.next(of: sorted) { partition?.stopping($0).isSafe != false }
         guard let node = spared ?? (ignoresQuorum ? sorted.last : nil) else {
             let shortage = sorted.last.flatMap { partition?.shortage(without: $0, called: name($0)) }

@@ -21,7 +21,10 @@ public struct Problem: Sendable, Equatable {
     /// The problem and its remedy.
     public var text: String
 
-    package init(_ kind: Kind, _ text: String) { (self.kind, self.text) = (kind, text) }
+    package init(_ kind: Kind, _ text: String) {
+        self.kind = kind
+        self.text = text
+    }
 
     package static func missing(_ names: [String]) -> Problem { Problem(.nodeMissing, "not in the ring: \(Phrase.commaList(names))") }
 

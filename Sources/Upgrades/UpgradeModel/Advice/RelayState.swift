@@ -27,7 +27,11 @@ public struct RelayState: Sendable {
         package var name: String
         package var standing: NodeState
 
-        package init(id: UInt32, name: String, standing: NodeState) { (self.id, self.name, self.standing) = (id, name, standing) }
+        package init(id: UInt32, name: String, standing: NodeState) {
+            self.id = id
+            self.name = name
+            self.standing = standing
+        }
     }
 
     package var nodes: [Node]
@@ -41,5 +45,8 @@ public struct RelayState: Sendable {
     /// The problems that the relay has detected itself, each with its remedy.
     package var problems: [String] = []
 
-    package init(nodes: [Node], progress: Progress) { (self.nodes, self.progress) = (nodes, progress) }
+    package init(nodes: [Node], progress: Progress) {
+        self.nodes = nodes
+        self.progress = progress
+    }
 }

@@ -35,7 +35,11 @@ extension Observed: Codable {
 
     public init(from decoder: any Decoder) throws {
         let fields = try Fields(from: decoder)
-        self = fields.value.map(Self.running) ?? (fields.state == .absent ? .absent : .unknown(fields.reason ?? ""))
+        if let value = fields.value {
+            self = .running(value)
+        } else {
+            self = fields.state == .absent ? .absent : .unknown(fields.reason ?? "")
+        }
     }
 
     public func encode(to encoder: any Encoder) throws { try Fields(state: state, value: value, reason: reason).encode(to: encoder) }
@@ -58,7 +62,10 @@ public struct ClusterObservation: Codable, Sendable, Equatable {
         sbd: Observed<Int32> = .absent,
         dlm: Observed<[Lockspace]> = .absent
     ) {
-        (self.corosync, self.pacemaker, self.sbd, self.dlm) = (corosync, pacemaker, sbd, dlm)
+        self.corosync = corosync
+        self.pacemaker = pacemaker
+        self.sbd = sbd
+        self.dlm = dlm
     }
 }
 
@@ -68,5 +75,8 @@ public struct Lockspace: Codable, Sendable, Equatable {
     /// Whether locking is suspended for a membership change.
     public var isRecovering: Bool
 
-    package init(name: String, isRecovering: Bool) { (self.name, self.isRecovering) = (name, isRecovering) }
+    package init(name: String, isRecovering: Bool) {
+        self.name = name
+        self.isRecovering = isRecovering
+    }
 }

@@ -8,7 +8,10 @@ public struct CorosyncState: Codable, Sendable, Equatable {
         public var votes: UInt32
 
         package init(id: UInt32, name: String, address: String, votes: UInt32) {
-            (self.id, self.name, self.address, self.votes) = (id, name, address, votes)
+            self.id = id
+            self.name = name
+            self.address = address
+            self.votes = votes
         }
     }
 
@@ -26,7 +29,11 @@ public struct CorosyncState: Codable, Sendable, Equatable {
         /// Nil without a quorum device.
         public var device: Device?
 
-        package init(id: UInt32, votes: UInt32, device: Device? = nil) { (self.id, self.votes, self.device) = (id, votes, device) }
+        package init(id: UInt32, votes: UInt32, device: Device? = nil) {
+            self.id = id
+            self.votes = votes
+            self.device = device
+        }
     }
 
     public var cluster: String?

@@ -12,7 +12,11 @@ public struct PacemakerState: Codable, Sendable, Equatable {
         public var name: String
         public var state: NodeState
 
-        package init(id: UInt32?, name: String, state: NodeState) { (self.id, self.name, self.state) = (id, name, state) }
+        package init(id: UInt32?, name: String, state: NodeState) {
+            self.id = id
+            self.name = name
+            self.state = state
+        }
     }
 
     /// A resource that would be down while a node is away, because Pacemaker would not start or promote it elsewhere at once.
@@ -27,7 +31,11 @@ public struct PacemakerState: Codable, Sendable, Equatable {
         public var node: String
         public var reason: Reason
 
-        package init(resource: String, node: String, reason: Reason) { (self.resource, self.node, self.reason) = (resource, node, reason) }
+        package init(resource: String, node: String, reason: Reason) {
+            self.resource = resource
+            self.node = node
+            self.reason = reason
+        }
     }
 
     /// The Designated Controller; nil during an election.

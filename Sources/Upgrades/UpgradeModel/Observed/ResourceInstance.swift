@@ -8,7 +8,10 @@ public struct ResourceInstance: Codable, Sendable, Hashable {
     package var isPromoted = false
     package var isFenceDevice = false
 
-    package init(_ resource: String, on node: String) { (self.resource, self.node) = (resource, node) }
+    package init(_ resource: String, on node: String) {
+        self.resource = resource
+        self.node = node
+    }
 
     /// Whether its users notice when it moves.
     package var isService: Bool { !isFenceDevice && (!isClone || isPromoted) }

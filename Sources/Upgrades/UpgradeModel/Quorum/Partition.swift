@@ -12,7 +12,8 @@ package struct Partition: Sendable {
 
     /// The whole cluster, once every node has started.
     package init(_ rules: QuorumRules) {
-        let (device, hasDevice) = (rules.device?.votes ?? 0, rules.device != nil && rules.device?.refusal == nil)
+        let device = rules.device?.votes ?? 0
+        let hasDevice = rules.device != nil && rules.device?.refusal == nil
         let expected = max(rules.expectedVotes ?? 0, rules.nodeVotes + device)
         var margin = QuorumMargin(
             total: rules.nodeVotes + (hasDevice ? device : 0),
@@ -28,7 +29,11 @@ package struct Partition: Sendable {
 
     /// A partition as corosync reports it.
     package init(_ rules: QuorumRules, members: Set<UInt32>, margin: QuorumMargin, hasDevice: Bool) {
-        (self.rules, self.members, self.margin, self.hasDevice, deviceRuns) = (rules, members, margin, hasDevice, hasDevice)
+        self.rules = rules
+        self.members = members
+        self.margin = margin
+        self.hasDevice = hasDevice
+        deviceRuns = hasDevice
         lastMajority = margin.total >= margin.needed ? members : []
     }
 
@@ -36,7 +41,10 @@ package struct Partition: Sendable {
     /// can then block a partition that depends on them.
     package var isSafe: Bool { margin.isQuorate && !mayBeBlocked }
 
-    var mayBeBlocked: Bool { rules.waitsForAll && rules.device?.algorithm == .lms && hasDevice && rules.votes(of: members) < margin.needed }
+    var mayBeBlocked: Bool {
+        guard rules.waitsForAll, hasDevice, rules.device?.algorithm == .lms else { return false }
+        return rules.votes(of: members) < margin.needed
+    }
 
     /// After `node` has stopped corosync cleanly.
     package func stopping(_ node: UInt32) -> Partition {

@@ -13,13 +13,18 @@ package struct QuorumDevice: Sendable, Hashable {
     /// Why corosync-qdevice does not start. corosync expects its votes all the same.
     package private(set) var refusal: QuorumRules.Refusal?
 
-    init(diskVotes: UInt32) { (votes, algorithm, tieBreaker) = (UInt64(diskVotes), .lms, .lowest) }
+    init(diskVotes: UInt32) {
+        votes = UInt64(diskVotes)
+        algorithm = .lms
+        tieBreaker = .lowest
+    }
 
     /// Nil if `section` has no device.
     init?(_ section: [String: String], nodes: [UInt32: UInt32]) {
         guard let model = section["device.model"], !model.isEmpty else { return nil }
         let written = section["device.votes"].flatMap { UInt32($0) }
-        let (name, tie) = (section["device.net.algorithm"] ?? "ffsplit", section["device.net.tie_breaker"] ?? "lowest")
+        let name = section["device.net.algorithm"] ?? "ffsplit"
+        let tie = section["device.net.tie_breaker"] ?? "lowest"
         votes = written.map { UInt64($0) } ?? UInt64(max(0, nodes.count - 1))
         algorithm = name == "ffsplit" ? .ffsplit : .lms
         tieBreaker = QuorumRules.TieBreaker(tie) ?? .lowest

@@ -10,7 +10,10 @@ public struct QuorumMargin: Sendable, Hashable, Codable {
     public var isQuorate: Bool
 
     package init(total: UInt64, expected: UInt64, needed: UInt64, isQuorate: Bool? = nil) {
-        (self.total, self.expected, self.needed, self.isQuorate) = (total, expected, needed, isQuorate ?? (total >= needed))
+        self.total = total
+        self.expected = expected
+        self.needed = needed
+        self.isQuorate = isQuorate ?? (total >= needed)
     }
 
     /// A plain majority of what is expected, or of what is present if that is more. With `twoNode`, one vote is enough.

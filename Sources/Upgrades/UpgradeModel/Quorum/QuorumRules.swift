@@ -62,7 +62,9 @@ package struct QuorumRules: Sendable, Hashable {
         self.votes = votes
         misspeltTwoNode = section.keys.filter { $0 != "two_node" && $0.lowercased().filter(\.isLetter).hasPrefix("twonode") }.min()
         let written = isOn("expected_votes") ? number("expected_votes") : nil
-        (twoNode, lastManStanding, allowsDownscale) = (isOn("two_node"), isOn("last_man_standing"), isOn("allow_downscale"))
+        twoNode = isOn("two_node")
+        lastManStanding = isOn("last_man_standing")
+        allowsDownscale = isOn("allow_downscale")
         waitsForAll = section["wait_for_all"] == nil ? twoNode : isOn("wait_for_all")
         // Tracking replaces it with the most votes that were ever seen.
         expectedVotes = allowsDownscale || isOn("expected_votes_tracking") ? nil : written
@@ -96,7 +98,9 @@ package struct QuorumRules: Sendable, Hashable {
 
     /// The rules of cman, whose quorum disk adds `diskVotes` (docs/protocol/cman-membership.md#quorum).
     package init(votes: [UInt32: UInt32], expected: UInt32, twoNode: Bool, diskVotes: UInt32 = 0) {
-        (self.votes, expectedVotes, self.twoNode) = (votes, UInt64(expected), twoNode)
+        self.votes = votes
+        expectedVotes = UInt64(expected)
+        self.twoNode = twoNode
         device = diskVotes > 0 ? QuorumDevice(diskVotes: diskVotes) : nil
     }
 }

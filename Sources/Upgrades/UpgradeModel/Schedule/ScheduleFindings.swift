@@ -69,7 +69,8 @@ extension UpgradeSchedule {
 
     private var pairFindings: [Finding] {
         guard kind == .relay, nodes.count == 2 else { return [] }
-        let (first, last) = (nodes[steps[0].node], nodes[steps[1].node])
+        let first = nodes[steps[0].node]
+        let last = nodes[steps[1].node]
         var findings: [Finding] = []
         if let side = sides.last, let favoured = side.whole.rules.device?.tieBreaker.node(among: side.whole.members) {
             findings.append(

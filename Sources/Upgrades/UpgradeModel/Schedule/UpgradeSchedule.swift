@@ -20,7 +20,10 @@ public struct UpgradeSchedule: Sendable {
         public var newAddress: String
 
         package init(id: UInt32, name: String, oldAddress: String, newAddress: String) {
-            (self.id, self.name, self.oldAddress, self.newAddress) = (id, name, oldAddress, newAddress)
+            self.id = id
+            self.name = name
+            self.oldAddress = oldAddress
+            self.newAddress = newAddress
         }
     }
 
@@ -32,7 +35,9 @@ public struct UpgradeSchedule: Sendable {
         package var place: @Sendable (String?) -> ConfigurationPlace?
 
         package init(_ name: String, _ rules: QuorumRules, place: @escaping @Sendable (String?) -> ConfigurationPlace?) {
-            (self.name, whole, self.place) = (name, Partition(rules), place)
+            self.name = name
+            whole = Partition(rules)
+            self.place = place
         }
     }
 
@@ -73,7 +78,10 @@ public struct UpgradeSchedule: Sendable {
     /// Plans the upgrade of `nodes`, which are ascending by id. Of two nodes, the one named `first` goes first.
     /// `order` has the ids of all nodes, if their order is already decided.
     package init(kind: Kind, cluster: String?, nodes: [Node], sides: [Side], first: String? = nil, order: [UInt32] = []) {
-        (self.kind, self.cluster, self.nodes, self.sides) = (kind, cluster, nodes, sides)
+        self.kind = kind
+        self.cluster = cluster
+        self.nodes = nodes
+        self.sides = sides
         let rests = nodes.map { node in sides.map { $0.whole.stopping(node.id) } }
         var waiting = Array(nodes.indices)
         while let last = waiting.last {
