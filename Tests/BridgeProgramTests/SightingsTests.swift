@@ -69,7 +69,7 @@ import WireFormat
 
     private mutating func take(_ bytes: [UInt8], from address: String, on side: SideID, isOwn: Bool = false) throws {
         let source = Endpoint(try #require(IPAddress(address)), 5405)
-        bytes.withUnsafeBytes { sightings.take($0, from: source, on: side, at: now) { _, _ in isOwn } }
+        bytes.withUnsafeBytes { sightings.observe($0, from: source, on: side, at: now) { _, _ in isOwn } }
     }
 
     private func fault(_ node: UInt32, _ side: SideID) -> String? {
@@ -141,10 +141,10 @@ import WireFormat
     @Test func theAlarmNamesTheNodeThatIsWrong() {
         let alarm = BridgeAlarm.doubleIdentity(node: 2, holder: "10.0.1.3:43858 on the totem side")
         #expect(
-            BridgeWords.describe(alarm, nodes: settings.nodes)
+            BridgeLogText.describe(alarm, nodes: settings.nodes)
                 == "10.0.1.3 (node3) claims to be node 2: fix the nodeid in its corosync.conf"
         )
-        let both = BridgeWords.describe(.doubleIdentity(node: 2, holder: nil), nodes: settings.nodes)
+        let both = BridgeLogText.describe(.doubleIdentity(node: 2, holder: nil), nodes: settings.nodes)
         #expect(both == "node2 (2) is a native member of both sides: stop cman or corosync on that node")
     }
 
@@ -188,19 +188,19 @@ import WireFormat
     }
 
     @Test func sendingThatFailsOnceIsNoTrouble() {
-        var trouble = SendTrouble()
+        var trouble = SendFailureWatch()
         let start = Instant.zero + .seconds(100)
-        let goesOn = [(1, 0), (1, 5), (2, 60), (3, 63), (3, 80)].map { trouble.goesOn($0, at: start + .seconds($1)) }
-        #expect(goesOn == [false, false, false, true, false])
+        let isPersistent = [(1, 0), (1, 5), (2, 60), (3, 63), (3, 80)].map { trouble.isPersistent($0, at: start + .seconds($1)) }
+        #expect(isPersistent == [false, false, false, true, false])
     }
 
     /// A master whose transition never ends admits no nodes (docs/protocol/cman-membership.md#b6).
     @Test func proxiesThatAskInVainAreTold() {
         var history = MembershipHistory()
         let start = Instant.zero + .seconds(100)
-        for node in [4, 5, 6] as [UInt32] { history.take(.proxy(node, .joining, side: .legacy), at: start + .seconds(Int64(node))) }
-        history.take(.proxy(1, .joining, side: .totem), at: start)
-        history.take(.proxy(6, .member, side: .legacy), at: start + .seconds(20))
+        for node in [4, 5, 6] as [UInt32] { history.record(.proxy(node, .joining, side: .legacy), at: start + .seconds(Int64(node))) }
+        history.record(.proxy(1, .joining, side: .totem), at: start)
+        history.record(.proxy(6, .member, side: .legacy), at: start + .seconds(20))
         #expect(history.unadmitted(at: start + .seconds(64)) == nil)
         let found = history.unadmitted(at: start + .seconds(66))
         #expect(found?.nodes == [4, 5] && found?.time == .seconds(62))
@@ -210,15 +210,15 @@ import WireFormat
         var history = MembershipHistory()
         let start = Instant.zero + .seconds(100)
         for second: Int64 in 0..<3 {
-            #expect(!history.isRingRestless(at: start + .seconds(second)))
-            history.take(.operational(false, side: .totem), at: start + .seconds(second))
+            #expect(!history.isRingFlapping(at: start + .seconds(second)))
+            history.record(.operational(false, side: .totem), at: start + .seconds(second))
         }
-        #expect(history.isRingRestless(at: start + .seconds(3)))
-        #expect(!history.isRingRestless(at: start + .seconds(70)))
+        #expect(history.isRingFlapping(at: start + .seconds(3)))
+        #expect(!history.isRingFlapping(at: start + .seconds(70)))
         // Every join forms a new ring.
-        history.take(.memberUp(NativeMember(id: 3), side: .totem), at: start + .seconds(4))
-        #expect(!history.isRingRestless(at: start + .seconds(5)))
-        for second: Int64 in 0..<3 { history.take(.memberDown(3, .died, side: .totem), at: start + .seconds(second)) }
-        #expect(history.restlessNodes(at: start + .seconds(5)) == [3])
+        history.record(.memberUp(NativeMember(id: 3), side: .totem), at: start + .seconds(4))
+        #expect(!history.isRingFlapping(at: start + .seconds(5)))
+        for second: Int64 in 0..<3 { history.record(.memberDown(3, .died, side: .totem), at: start + .seconds(second)) }
+        #expect(history.flappingNodes(at: start + .seconds(5)) == [3])
     }
 }

@@ -8,7 +8,7 @@ import Testing
 
 /// Operators and scripts wait for "healthy" and exit status 0 before the next step, so that verdict must be safe.
 @Suite struct UpgradeAdviceTests {
-    private typealias Farewell = MembershipHistory.Farewell
+    private typealias LastDeparture = MembershipHistory.LastDeparture
 
     @Test func aBridgeThatHasHeardNobodyIsNotHealthy() {
         var circumstances = UpgradeCircumstances()
@@ -35,9 +35,9 @@ import Testing
     @Test func theEndOfTheUpgradeIsTold() {
         var circumstances = UpgradeCircumstances()
         circumstances.age = 4000
-        circumstances.farewells = [
-            1: Farewell(side: .legacy, departure: .left), 2: Farewell(side: .totem, departure: .unobserved),
-            3: Farewell(side: .totem, departure: .unobserved),
+        circumstances.departures = [
+            1: LastDeparture(side: .legacy, departure: .left), 2: LastDeparture(side: .totem, departure: .unobserved),
+            3: LastDeparture(side: .totem, departure: .unobserved),
         ]
         let advice = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
         #expect(advice.problems.count == 1)
@@ -46,7 +46,7 @@ import Testing
         #expect(advice.nextStep.hasPrefix("start corosync on node1 ("))
         #expect(advice.nextStep.contains("lists all 3 nodes, the upgrade is done"))
         // The node was not shut down: either it has died or the bridge is cut off.
-        circumstances.farewells[1]?.departure = .died
+        circumstances.departures[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
         #expect(
             lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge has lost contact with all nodes: node1 stopped responding, ")
@@ -59,9 +59,9 @@ import Testing
     @Test func aScriptCanTellTheEndFromAFailure() throws {
         func isFinished(_ last: Departure, second: Departure = .unobserved) -> Bool {
             var circumstances = UpgradeCircumstances()
-            circumstances.farewells = [
-                1: Farewell(side: .legacy, departure: last), 2: Farewell(side: .totem, departure: second),
-                3: Farewell(side: .totem, departure: .unobserved),
+            circumstances.departures = [
+                1: LastDeparture(side: .legacy, departure: last), 2: LastDeparture(side: .totem, departure: second),
+                3: LastDeparture(side: .totem, departure: .unobserved),
             ]
             return StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances).isFinished
         }
@@ -180,13 +180,13 @@ import Testing
 
     @Test(arguments: [(1, "firewall"), (101, "address of its own"), (22, "still on the interface"), (5, "interface")])
     func aDatagramThatIsNotSentIsExplained(_ code: Int32, _ remedy: String) {
-        let text = SendTrouble.describe(SystemCallError("send to 10.0.1.3:5405", code: code))
+        let text = SendFailureWatch.describe(SystemCallError("send to 10.0.1.3:5405", code: code))
         #expect(text.hasPrefix("the bridge cannot send to 10.0.1.3:5405: ") && text.contains(remedy))
     }
 
     @Test func whatIsNotSeenIsNotCalledDown() {
         var status = StatusTests.document(legacy: [1, 2], totem: [])
-        for (standing, shown) in [(StatusDocument.Standing.unseen, " not seen "), (.unheard, " not heard "), (.down, " down ")] {
+        for (standing, shown) in [(StatusDocument.NodeState.unseen, " not seen "), (.unheard, " not heard "), (.down, " down ")] {
             status.nodes[2].standing = standing
             #expect(StatusText.render(status).contains(shown))
         }

@@ -12,7 +12,7 @@ import WireFormat
             for action in claim.advance(to: deadline) { log.append((deadline.nanoseconds / 1_000_000, action)) }
         }
         #expect(log.map(\.0) == [0, 200, 400, 600, 600, 1600, 2600])
-        #expect(log.map(\.1) == [.probe, .probe, .probe, .take, .announce, .announce, .announce])
+        #expect(log.map(\.1) == [.probe, .probe, .probe, .acquire, .announce, .announce, .announce])
     }
 
     /// Of two hosts that start at the same time, one must probe first.

@@ -19,7 +19,7 @@ import WireFormat
     private func recorder(_ change: (inout FlightRecorder.Limits) -> Void = { _ in }) -> FlightRecorder {
         var limits = FlightRecorder.Limits()
         change(&limits)
-        return FlightRecorder(folder: "\(folder.path)/recordings", name: "alpha", limits: limits, logger: Logger(label: "test"))
+        return FlightRecorder(directory: "\(folder.path)/recordings", name: "alpha", limits: limits, logger: Logger(label: "test"))
     }
 
     private func fill(_ recorder: FlightRecorder, _ numbers: Range<Int>) {

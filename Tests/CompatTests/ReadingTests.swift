@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct ReadingTests {
     @Test func everyCaseNamesRequirementsThatExist() throws {
-        let requirements = try #require(try FixtureCatalogue(folder: TestSupport.folder + "/..").requirements())
+        let requirements = try #require(try FixtureCatalogue(directory: TestSupport.folder + "/..").requirements())
         for scenario in CompatCase.allCases {
             #expect(!scenario.purpose.requirements.isEmpty)
             for id in scenario.purpose.requirements { #expect(requirements[id] != nil, "\(scenario) names \(id)") }

@@ -66,10 +66,10 @@ import Testing
 
     private func survey(_ name: String) throws -> WireSurvey {
         var survey = WireSurvey()
-        try CaptureReading.forEachPacket(of: try FixtureCatalogue(folder: TestSupport.folder + "/..").fixture(name)) { packet in
+        try CaptureReading.forEachPacket(of: try FixtureCatalogue(directory: TestSupport.folder + "/..").fixture(name)) { packet in
             guard packet.dialect != nil else { return }
-            survey.take(packet)
-            for carried in packet.carries { survey.take(carried, in: packet) }
+            survey.record(packet)
+            for carried in packet.carries { survey.record(carried, in: packet) }
         }
         return survey
     }

@@ -19,7 +19,7 @@ import WireFormat
 
     private func traffic(of name: String) throws -> Traffic {
         var reader = TrafficReader(capture: name, nodes: [1, 2, 3])
-        let fixture = try FixtureCatalogue(folder: TestSupport.folder + "/..").fixture(name)
+        let fixture = try FixtureCatalogue(directory: TestSupport.folder + "/..").fixture(name)
         try CaptureReading.forEachPacket(of: fixture) { packet in
             reader.read(packet, from: (packet.content.source?.ipv4Number ?? 0) & 0xFF, step: "") { _ in "stock" }
         }

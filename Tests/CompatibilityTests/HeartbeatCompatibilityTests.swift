@@ -37,7 +37,7 @@ import WireFormat
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
             try Data(sample.content).write(to: file)
             let heartbeat = try Heartbeat(path: file.path)
-            #expect(heartbeat.patience == sample.timeout && heartbeat.lastBeat == sample.beat && heartbeat.details == nil)
+            #expect(heartbeat.watchdogTimeout == sample.timeout && heartbeat.lastBeat == sample.beat && heartbeat.details == nil)
             #expect(heartbeat.isWatched(at: sample.watch) && !heartbeat.isWatched(at: sample.watch + .seconds(60)))
             // The released process still has the file mapped.
             #expect(try Data(contentsOf: file).starts(with: sample.content))

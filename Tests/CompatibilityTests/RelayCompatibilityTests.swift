@@ -133,12 +133,12 @@ import WireFormat
         let released = try JSONValue(try release.text(of: "outputs/relay-status-alone.json"))
         #expect(try #require(cluster.status).missingKeys(of: released) == [])
         let heartbeat = try Heartbeat(path: "\(cluster.folder.path)/relay.beat")
-        try Program.wait(for: "a heartbeat", in: cluster.folder.path) { heartbeat.patience != nil }
+        try Program.wait(for: "a heartbeat", in: cluster.folder.path) { heartbeat.watchdogTimeout != nil }
         #expect(MonotonicClock.now() - heartbeat.lastBeat < .seconds(40))
 
         relay.send(signal: SIGTERM)
         try Program.wait(for: "the relay's exit", in: cluster.folder.path) { relay.exitStatus() != nil }
-        #expect(relay.exitStatus() == 0 && heartbeat.patience == nil)
+        #expect(relay.exitStatus() == 0 && heartbeat.watchdogTimeout == nil)
     }
 
     @Test(arguments: Release.having("relay")) func statusUnderstandsAReleasedRelay(_ release: Release) throws {

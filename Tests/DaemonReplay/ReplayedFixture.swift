@@ -54,7 +54,7 @@ public struct ReplayedFixture: Sendable {
 
     private func cman(except unplayed: [ReplayResult]) throws -> [ReplayResult] {
         guard let page = fixture.settings.provenance.page else { throw FixtureError(fixture.name, "names no page that tells the actions") }
-        let folder = URL(fileURLWithPath: fixture.capturesFolder).deletingLastPathComponent().path
+        let folder = URL(fileURLWithPath: fixture.capturesDirectory).deletingLastPathComponent().path
         let capture = "\(recording).pcap"
         let replay = CmanReplay(
             recording: CmanRecording(name: capture, datagrams: try datagrams().flatMap { $0 }),

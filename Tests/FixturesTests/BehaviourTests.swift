@@ -11,7 +11,7 @@ import Testing
 
     private func replace(expectations text: String, in copy: LibraryUnderTest.Copy) throws -> Fixture {
         let fixture = try copy.catalogue.fixture(Self.kill)
-        try text.write(toFile: fixture.folder + "/expected.yaml", atomically: true, encoding: .utf8)
+        try text.write(toFile: fixture.directory + "/expected.yaml", atomically: true, encoding: .utf8)
         return fixture
     }
 
@@ -50,7 +50,7 @@ import Testing
     @Test func aFixtureThatChecksNothingFails() throws {
         let copy = try LibraryUnderTest.Copy(of: Self.kill)
         let fixture = try replace(expectations: "source: test\n", in: copy)
-        try? FileManager.default.removeItem(atPath: fixture.folder + "/summary.txt")
+        try? FileManager.default.removeItem(atPath: fixture.directory + "/summary.txt")
         #expect(failures(fixture) == ["expectations"])
         #expect(throws: FixtureError.self) { try fixture.with(captures: ["other.pcap"], keys: []) }
     }
@@ -58,7 +58,7 @@ import Testing
     @Test func aReportThatYieldsNothingIsRefused() throws {
         let copy = try LibraryUnderTest.Copy(of: Self.kill)
         let original = try copy.catalogue.fixture(Self.kill)
-        try "Quorum information\nNodes: 3\n".write(toFile: copy.catalogue.capturesFolder + "/quorum.txt", atomically: true, encoding: .utf8)
+        try "Quorum information\nNodes: 3\n".write(toFile: copy.catalogue.capturesDirectory + "/quorum.txt", atomically: true, encoding: .utf8)
         var proposal = try FixtureProposal(
             captures: original.settings.captures.map(original.path),
             keys: [],

@@ -64,7 +64,7 @@ import Testing
     @Test func aMissingCapture() throws {
         let name = "cman-5/02-join3-k"
         let copy = try LibraryUnderTest.Copy(of: name)
-        try FileManager.default.removeItem(atPath: "\(copy.catalogue.capturesFolder)/cman/02-join3-k.pcap.gz")
+        try FileManager.default.removeItem(atPath: "\(copy.catalogue.capturesDirectory)/cman/02-join3-k.pcap.gz")
         let failures = try Self.failures(of: copy, name)
         #expect(failures.map(\.check) == ["files"])
         #expect(failures.first?.outcome.text.contains("02-join3-k.pcap.gz") == true)

@@ -8,14 +8,14 @@ import Testing
     @Test(arguments: LibraryUnderTest.names)
     func filesAreAsTheLibraryWritesThem(_ name: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
-        let settings = try String(contentsOfFile: "\(fixture.folder)/fixture.yaml", encoding: .utf8)
+        let settings = try String(contentsOfFile: "\(fixture.directory)/fixture.yaml", encoding: .utf8)
         #expect(fixture.settings.yaml == settings)
-        let expected = try String(contentsOfFile: "\(fixture.folder)/expected.yaml", encoding: .utf8)
+        let expected = try String(contentsOfFile: "\(fixture.directory)/expected.yaml", encoding: .utf8)
         #expect(try fixture.expectations().yaml == expected)
     }
 
     @Test func goldensStaySmall() throws {
-        let folder = LibraryUnderTest.catalogue.fixturesFolder
+        let folder = LibraryUnderTest.catalogue.fixturesDirectory
         let files = FileManager.default.enumerator(atPath: folder)
         var size = 0
         while let file = files?.nextObject() as? String {

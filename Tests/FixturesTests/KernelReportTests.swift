@@ -7,7 +7,7 @@ import Testing
     private static func expectations(_ name: String) throws -> Expectations {
         let fixture = try LibraryUnderTest.catalogue.fixture("cman-kernel/\(name)")
         let timeline = try FixtureDraft.read(fixture).timeline
-        return try #require(try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, timeline, folder: fixture.folder))
+        return try #require(try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, timeline, directory: fixture.directory))
     }
 
     @Test func membersAndDepartures() throws {

@@ -4,7 +4,7 @@ import TestSupport
 
 /// The repository's own library.
 enum LibraryUnderTest {
-    static let catalogue = FixtureCatalogue(folder: "\(TestSupport.folder)/..")
+    static let catalogue = FixtureCatalogue(directory: "\(TestSupport.folder)/..")
 
     /// Names of all fixtures; an unreadable library fails the test that asks for them.
     static let names = (try? catalogue.names()) ?? []
@@ -16,19 +16,19 @@ enum LibraryUnderTest {
         init(of name: String) throws {
             let manager = FileManager.default
             let folder = manager.temporaryDirectory.appendingPathComponent("ringbridge-fixtures-\(UUID().uuidString)").path
-            catalogue = FixtureCatalogue(folder: folder)
+            catalogue = FixtureCatalogue(directory: folder)
             let fixture = try LibraryUnderTest.catalogue.fixture(name)
-            try copy(fixture.folder, to: "\(catalogue.fixturesFolder)/\(name)")
+            try copy(fixture.directory, to: "\(catalogue.fixturesDirectory)/\(name)")
             for file in fixture.settings.captures + fixture.settings.keys + fixture.settings.reports {
-                try copy(fixture.path(of: file), to: "\(catalogue.capturesFolder)/\(file)")
+                try copy(fixture.path(of: file), to: "\(catalogue.capturesDirectory)/\(file)")
             }
             if let page = fixture.settings.provenance.page {
-                try copy("\(LibraryUnderTest.catalogue.folder)/\(page)", to: "\(folder)/\(page)")
+                try copy("\(LibraryUnderTest.catalogue.directory)/\(page)", to: "\(folder)/\(page)")
             }
         }
 
         deinit {
-            try? FileManager.default.removeItem(atPath: catalogue.folder)
+            try? FileManager.default.removeItem(atPath: catalogue.directory)
         }
 
         private func copy(_ path: String, to other: String) throws {
@@ -39,7 +39,7 @@ enum LibraryUnderTest {
 
         /// Replaces `old` by `new` in a file of the library.
         func replace(_ old: String, with new: String, in file: String) throws {
-            let path = "\(catalogue.folder)/\(file)"
+            let path = "\(catalogue.directory)/\(file)"
             let text = try String(contentsOfFile: path, encoding: .utf8)
             guard text.contains(old) else { throw FixtureError(path, "does not hold \(old)") }
             try text.replacing(old, with: new, maxReplacements: 1).write(toFile: path, atomically: true, encoding: .utf8)

@@ -5,7 +5,7 @@ import Testing
 
 /// The page about replays.
 enum ReplayPage {
-    private static let file = "\(LibraryUnderTest.catalogue.folder)/docs/internals/replay.md"
+    private static let file = "\(LibraryUnderTest.catalogue.directory)/docs/internals/replay.md"
 
     /// Replaces the rows that begin with the same dialect and engine with `totals`.
     static func renew(_ totals: [String]) throws {

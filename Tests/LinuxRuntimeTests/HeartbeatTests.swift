@@ -12,16 +12,16 @@ import WireFormat
     @Test(arguments: ["10.0.0.1", "fd00::1:2"]) func theWatcherReadsWhatTheRelayWrites(_ address: String) throws {
         let folder = try TemporaryFolder()
         let (relay, watcher) = (try Heartbeat(path: folder.path + "/beat"), try Heartbeat(path: folder.path + "/beat"))
-        #expect(watcher.patience == nil && watcher.details == nil && !relay.isOwn)
+        #expect(watcher.watchdogTimeout == nil && watcher.details == nil && !relay.isOwn)
         let daemon = Endpoint(try #require(IPAddress(address)), 5406)
         let details = Heartbeat.Details(limit: .seconds(2), started: 77, isStandIn: true, daemon: daemon)
         relay.beat(at: start)
         relay.claim(details)
         relay.expect(within: .milliseconds(600))
-        #expect(watcher.lastBeat == start && watcher.patience == .milliseconds(600) && watcher.details == details)
+        #expect(watcher.lastBeat == start && watcher.watchdogTimeout == .milliseconds(600) && watcher.details == details)
         #expect(watcher.process == getpid() && relay.isOwn)
         relay.expect(within: nil)
-        #expect(watcher.patience == nil)
+        #expect(watcher.watchdogTimeout == nil)
     }
 
     @Test func aProcessIsKilledOnlyIfItIsTheOneThatWasMeant() throws {

@@ -84,11 +84,11 @@ import Testing
         let journal = Journal(path: receiver.path)
         let record = JournalRecord("text", level: .info, program: "bridge")
         var taken = 0
-        while taken < 100_000, journal.take(record) { taken += 1 }
+        while taken < 100_000, journal.send(record) { taken += 1 }
         #expect(taken > 0 && taken < 100_000)
         #expect(receiver.next() != nil)
-        #expect(journal.take(record))
-        #expect(!Journal(path: receiver.path + "-of-nobody").take(record))
+        #expect(journal.send(record))
+        #expect(!Journal(path: receiver.path + "-of-nobody").send(record))
     }
 
     /// JOURNAL_STREAM is inherited by programs whose standard error leads elsewhere.

@@ -6,29 +6,29 @@ import Testing
 
 /// The live event stream.
 @Suite struct EventTests {
-    static func picture(_ number: UInt64, _ status: StatusDocument?) -> StatusWatch.Picture {
-        StatusWatch.Picture(status: status.map { ProgramStatus.bridge($0) }, number: number)
+    static func picture(_ number: UInt64, _ status: StatusDocument?) -> StatusWatch.Snapshot {
+        StatusWatch.Snapshot(status: status.map { ProgramStatus.bridge($0) }, number: number)
     }
 
     @Test func eachEventOnce() {
         var status = SampleStatus.bridge()
         var stream = EventStream(after: nil)
-        #expect(stream.news(of: Self.picture(0, status)).isEmpty)
-        let first = stream.news(of: Self.picture(1, status))
+        #expect(stream.unsentText(of: Self.picture(0, status)).isEmpty)
+        let first = stream.unsentText(of: Self.picture(1, status))
         #expect(first.contains("id: 1700000000500.1\ndata: {\"kind\":\"up\",\"node\":3,\"number\":1,\"side\":\"totem\","))
         #expect(first.contains("id: 1700000000500.2\n") && first.hasSuffix("event: status\ndata: {\"answers\":true,\"problems\":0}\n\n"))
-        #expect(stream.news(of: Self.picture(1, status)).isEmpty)
-        #expect(!stream.news(of: Self.picture(2, status)).contains("id: "))
-        #expect(stream.news(of: Self.picture(3, nil)) == "event: status\ndata: {\"answers\":false}\n\n")
+        #expect(stream.unsentText(of: Self.picture(1, status)).isEmpty)
+        #expect(!stream.unsentText(of: Self.picture(2, status)).contains("id: "))
+        #expect(stream.unsentText(of: Self.picture(3, nil)) == "event: status\ndata: {\"answers\":false}\n\n")
         // A client that reconnects resumes where it left off, unless the program has restarted.
         var next = EventStream(after: "1700000000500.1")
-        let rest = next.news(of: Self.picture(1, status))
+        let rest = next.unsentText(of: Self.picture(1, status))
         #expect(!rest.contains("0.1\n") && rest.contains("0.2\n"))
         status.started += 5
-        #expect(next.news(of: Self.picture(2, status)).contains("id: 1700000005500.1\n"))
+        #expect(next.unsentText(of: Self.picture(2, status)).contains("id: 1700000005500.1\n"))
         for id in ["", ".", "x.y", "1", "99999999999999999999.1"] {
             var other = EventStream(after: id)
-            #expect(other.news(of: Self.picture(1, status)).contains("0.1\n"))
+            #expect(other.unsentText(of: Self.picture(1, status)).contains("0.1\n"))
         }
     }
 

@@ -13,9 +13,9 @@ import UpgradeModel
         (side.roundTrip, side.queuedBytes, side.incomingGaps) = (0.1, 4096, ["overflow": 2])
         var status = GatewayStatus(processID: 1, started: 0, at: MonotonicClock.now())
         status.sides = [side]
-        let picture = StatusWatch.Picture(status: .gateway(status), number: 1)
+        let picture = StatusWatch.Snapshot(status: .gateway(status), number: 1)
         let (metrics, text, page) = (
-            ProgramMetrics.text(of: picture), ProgramStatus.gateway(status).text(), StatusPage(picture: picture).html
+            ProgramMetrics.text(of: picture), ProgramStatus.gateway(status).text(), StatusPage(snapshot: picture).html
         )
         for line in [
             "ringbridge_quorate{side=\"<west>\u{1B}\"} 0", "ringbridge_gateway_members{side=\"<west>\u{1B}\"} 2",

@@ -9,7 +9,7 @@ import UpgradeModel
 
 /// The Prometheus metrics.
 @Suite struct MetricsTests {
-    static func text(_ status: ProgramStatus) -> String { ProgramMetrics.text(of: StatusWatch.Picture(status: status, number: 1)) }
+    static func text(_ status: ProgramStatus) -> String { ProgramMetrics.text(of: StatusWatch.Snapshot(status: status, number: 1)) }
 
     /// The names of all metrics that bridges and relays have.
     static var names: Set<String> {

@@ -32,7 +32,7 @@ final class MonitorUnderTest {
     func publish(_ status: ProgramStatus) throws {
         let json = try status.json
         program.publish { Array(json.utf8) }
-        watch.look()
+        watch.refresh()
     }
 
     /// Sends `request` verbatim, with HTTP line endings, and returns the response up to the close of the connection.

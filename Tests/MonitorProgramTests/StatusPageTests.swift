@@ -7,7 +7,7 @@ import Testing
 /// The admin page.
 @Suite struct StatusPageTests {
     static func page(_ status: ProgramStatus?) -> String {
-        StatusPage(picture: StatusWatch.Picture(status: status, failure: "nobody answers at <x>", number: 1)).html
+        StatusPage(snapshot: StatusWatch.Snapshot(status: status, failure: "nobody answers at <x>", number: 1)).html
     }
 
     @Test func tellsWhatIsSafeNext() {

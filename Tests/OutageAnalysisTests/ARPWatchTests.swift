@@ -14,7 +14,7 @@ import WireFormat
         for spell in Int64(0)..<300 {
             for (second, isRequest) in [(0, true), (0, false), (1, true)] as [(Int64, Bool)] {
                 Self.packet(isRequest: isRequest).withUnsafeBytes {
-                    watch.take($0, at: 0, Moment(time: (10 * spell + second) * Span.second))
+                    watch.process($0, at: 0, Moment(time: (10 * spell + second) * Span.second))
                 }
             }
         }
@@ -29,7 +29,7 @@ import WireFormat
             return Int(state >> 33) % count
         }
         var (watch, time, isAnswered, expected) = (ARPWatch(), Span.second, false, 0)
-        func take(_ bytes: [UInt8]) { bytes.withUnsafeBytes { watch.take($0, at: 0, Moment(time: time)) } }
+        func take(_ bytes: [UInt8]) { bytes.withUnsafeBytes { watch.process($0, at: 0, Moment(time: time)) } }
         for _ in 0..<200 {
             let seconds = Int64(1 + draw(3))
             time += seconds * Span.second

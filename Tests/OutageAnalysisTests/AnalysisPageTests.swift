@@ -40,7 +40,7 @@ import Testing
                         bytes: bytes
                     )
                     dissector.dissect(changed, into: dissection)
-                    analysis.take(dissection, frame: changed)
+                    analysis.process(dissection, frame: changed)
                 }
             }
         }

@@ -15,7 +15,7 @@ import Testing
         var analysis = CaptureAnalysis(inputs: source.inputs)
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
-            analysis.take(dissection)
+            analysis.process(dissection)
         }
         return analysis
     }

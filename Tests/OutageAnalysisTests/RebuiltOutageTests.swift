@@ -23,7 +23,7 @@ import WireFormat
         var analysis = CaptureAnalysis(inputs: source.inputs)
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
-            analysis.take(dissection, frame: packet)
+            analysis.process(dissection, frame: packet)
         }
         return analysis
     }

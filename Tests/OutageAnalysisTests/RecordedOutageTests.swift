@@ -15,7 +15,7 @@ import Testing
     }
 
     static func analysis(_ name: String) throws -> (analysis: CaptureAnalysis, fixture: Fixture) {
-        let fixture = try FixtureCatalogue(folder: "\(TestSupport.folder)/..").fixture(name)
+        let fixture = try FixtureCatalogue(directory: "\(TestSupport.folder)/..").fixture(name)
         let source = MergedPackets(try fixture.settings.captures.map { try PacketReader(path: fixture.path(of: $0)) })
         var dissector = PacketDissector(source: source)
         dissector.interest = CaptureAnalysis.interest
@@ -23,7 +23,7 @@ import Testing
         var analysis = CaptureAnalysis(inputs: source.inputs)
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
-            analysis.take(dissection, frame: packet)
+            analysis.process(dissection, frame: packet)
         }
         return (analysis, fixture)
     }

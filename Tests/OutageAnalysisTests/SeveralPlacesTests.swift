@@ -56,7 +56,7 @@ import WireFormat
         var analysis = CaptureAnalysis(inputs: source.inputs, clockOffsets: offsets)
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
-            analysis.take(dissection)
+            analysis.process(dissection)
         }
         let losses = analysis.places.losses()
         #expect(losses.map(\.source) == [Self.hosts.0, Self.hosts.1])

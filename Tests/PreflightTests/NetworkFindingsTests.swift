@@ -108,8 +108,8 @@ struct NetworkFindingsTests {
         #expect(ClockSurvey.difference(time, from: own) == difference)
     }
 
-    @Test(arguments: [(nil, .warning), (.corosync2, .passed), (.knet, .critical)] as [(RingSpeech?, Finding.Severity)])
-    func whatOldNodesSpeak(_ speech: RingSpeech?, _ verdict: Finding.Severity) {
+    @Test(arguments: [(nil, .warning), (.corosync2, .passed), (.knet, .critical)] as [(DetectedProtocol?, Finding.Severity)])
+    func whatOldNodesSpeak(_ speech: DetectedProtocol?, _ verdict: Finding.Severity) {
         var findings = sound
         findings.understood = [.corosync2]
         findings.speech[Self.node(2).address] = speech

@@ -64,7 +64,7 @@ import Testing
     /// Runs a recorder second by second, with one packet each, and returns the seconds in its file and when it was closed.
     private func record(changes: Set<Int>, sizeLimit: Int = .max) throws -> (seconds: [Int64], closed: Int?) {
         let (folder, logger) = (try TemporaryFolder(), Logger(label: "test"))
-        let flight = FlightRecorder(folder: folder.path, name: "node1", logger: logger)
+        let flight = FlightRecorder(directory: folder.path, name: "node1", logger: logger)
         var incidents = IncidentRecorder(flight, aftermath: .seconds(3), sizeLimit: sizeLimit, logger: logger)
         var closed: Int?
         for second in 0..<20 {

@@ -52,10 +52,10 @@ import UpgradeModel
 
     @Test func aSoundClusterHolds() throws {
         let report = try rehearsal().run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
-        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.hasPassed, "\(report.text)")
         #expect(report.plan.steps.map(\.node) == [2, 1, 0])
         #expect(report.instructions[2].contains { $0.contains("ip addr add 10.0.1.3/") })
-        #expect(report.outcomes.contains { $0.fault == .gatewayDeath && $0.isOnTheWayBack })
+        #expect(report.outcomes.contains { $0.fault == .gatewayDeath && $0.isRollback })
     }
 
     @Test func votesThatLoseQuorumAtAStep() throws {

@@ -13,16 +13,16 @@ import UpgradeModel
 
     @Test func aSoundClusterHolds() throws {
         let report = try RingFile().report()
-        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.hasPassed, "\(report.text)")
         #expect(report.plan.steps.map(\.node) == [2, 1, 0])
         // Every fault at every step, and during the rollback.
         for step in 0..<3 {
-            for fault in NightFault.allCases {
-                #expect(report.outcomes.contains { $0.step == step && !$0.isOnTheWayBack && $0.fault == fault }, "\(step) \(fault)")
+            for fault in InjectedFault.allCases {
+                #expect(report.outcomes.contains { $0.step == step && !$0.isRollback && $0.fault == fault }, "\(step) \(fault)")
             }
         }
-        #expect(report.outcomes.contains { $0.isOnTheWayBack && $0.fault == .partition })
-        #expect(!report.outcomes.contains { $0.isOnTheWayBack && $0.step == 2 })
+        #expect(report.outcomes.contains { $0.isRollback && $0.fault == .partition })
+        #expect(!report.outcomes.contains { $0.isRollback && $0.step == 2 })
     }
 
     @Test func theSameSeedIsTheSameNight() throws {
@@ -59,7 +59,7 @@ import UpgradeModel
 
     @Test func aPairThatFencesEachOther() throws {
         let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
-        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.hasPassed, "\(report.text)")
         #expect(report.findings.contains { $0.finding.severity == .warning && $0.finding.sentence.contains("pcmk_delay_base") })
     }
 
@@ -94,14 +94,14 @@ import UpgradeModel
         let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.0.0.9\n}\n}"
         let file = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\nexpected_votes: \(expected)\n\(device)")
         let report = try file.report(seeds: [])
-        #expect(report.hasHeld == holds && report.text.contains("NO QUORUM") != holds, "\(report.text)")
+        #expect(report.hasPassed == holds && report.text.contains("NO QUORUM") != holds, "\(report.text)")
     }
 
     /// Host names are not resolved.
     @Test func hostNamesNeedNoResolver() throws {
         let nodes = (1...3).map { "ring0_addr: rh7-\($0).invalid\nnodeid: \($0)\nname: rh7-\($0)" }
         let report = try RingFile(nodes: nodes).report(seeds: [])
-        #expect(report.hasHeld && report.plan.nodes[0].oldAddress == "rh7-1.invalid", "\(report.text)")
+        #expect(report.hasPassed && report.plan.nodes[0].oldAddress == "rh7-1.invalid", "\(report.text)")
     }
 
     @Test func aSingleNodeIsRefused() throws {

@@ -14,7 +14,7 @@ import WireFormat
         var join = MemberJoin<Corosync3>()
         join.header.setSender(3)
         (join.processors, join.failed) = ([3, 2, 1].map { Corosync3.Address($0) }, [Corosync3.Address(1)])
-        guard case .withholdConsensus = election.weigh(join, of: 3, at: .zero + .milliseconds(time), isOld: { $0 == 3 }) else {
+        guard case .withholdConsensus = election.evaluate(join, of: 3, at: .zero + .milliseconds(time), isOld: { $0 == 3 }) else {
             return false
         }
         return true

@@ -46,11 +46,11 @@ import WireFormat
     }
 
     @Test func aPacketThatWasOfNoUseIsWantedAgainOverEitherNetwork() {
-        var doubles = DoubledPackets()
+        var doubles = DuplicateFilter()
         let packet = [UInt8](repeating: 7, count: 100)
         let passed = packet.withUnsafeBytes { packet in
             let first = doubles.admits(packet, over: 0, at: Self.now)
-            doubles.wantAgain()
+            doubles.admitNextCopy()
             return [first, doubles.admits(packet, over: 1, at: Self.now)]
         }
         #expect(passed == [true, true])
@@ -59,7 +59,7 @@ import WireFormat
     /// A ring's merge detects are all identical, and one network may have carried a hundred before the other is the
     /// only one left.
     @Test func whatIsSentAnewPassesOverTheNetworkThatIsLeft() {
-        var (doubles, now) = (DoubledPackets(), Self.now)
+        var (doubles, now) = (DuplicateFilter(), Self.now)
         let packet = [UInt8](repeating: 7, count: 100)
         let passed = packet.withUnsafeBytes { packet in
             (0..<200).map { number in

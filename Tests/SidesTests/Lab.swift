@@ -167,7 +167,7 @@ final class Lab {
     func killBridge() { bridgeHost.crash() }
 
     /// The process dies when it has sent `datagrams` more on `side`.
-    func killBridge(afterSending datagrams: Int, on side: SideID) { bridgeHost.life = (side, datagrams) }
+    func killBridge(afterSending datagrams: Int, on side: SideID) { bridgeHost.datagramLimit = (side, datagrams) }
 
     /// Stalls the process: its sockets overflow, and its timers do not run.
     func stallBridge(for interval: Interval) {

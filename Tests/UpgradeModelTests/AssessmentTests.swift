@@ -13,7 +13,7 @@ import UpgradeModel
 
         init(_ kinds: String, _ progress: RelayState.Progress = .mixed, options: [String: String] = [:]) {
             let ids = Array(1...UInt32(kinds.count))
-            let standings = kinds.map { kind -> RelayState.Standing in kind == "o" ? .old : kind == "u" ? .upgraded : .silent }
+            let standings = kinds.map { kind -> RelayState.NodeState in kind == "o" ? .old : kind == "u" ? .upgraded : .silent }
             relay = RelayState(nodes: zip(ids, standings).map { .init(id: $0, name: "node\($0)", standing: $1) }, progress: progress)
             let whole = Partition(QuorumRules(votes: Dictionary(uniqueKeysWithValues: ids.map { ($0, 1) }), section: options))
             corosync.nodes = ids.map { .init(id: $0, name: "node\($0)", address: "", votes: 1) }

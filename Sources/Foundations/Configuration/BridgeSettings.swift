@@ -93,7 +93,7 @@ public struct BridgeSettings: Sendable {
     public init(contentsOf path: String) throws(ConfigurationError) {
         var reader = try BridgeSettingsReader(
             root: YAMLSection(text: try ConfigurationFile.text(of: path), file: path),
-            directory: FilePaths.folder(of: path)
+            directory: FilePaths.directory(of: path)
         )
         self = try reader.read()
     }

@@ -86,7 +86,7 @@ struct BridgeSettingsReader {
         result.legacyGroup = try readGroup(legacy, clusterConf)
         result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: directory) }
         result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? result.stateFile
-        result.recordings = "\(FilePaths.folder(of: result.stateFile))/recordings"
+        result.recordings = "\(FilePaths.directory(of: result.stateFile))/recordings"
         if let path = try root.text("recordings") {
             result.recordings = path == "none" ? nil : FilePaths.resolve(path, from: directory)
         }

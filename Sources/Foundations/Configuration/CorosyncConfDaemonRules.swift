@@ -29,7 +29,7 @@ extension CorosyncConfReader {
         guard generation == .corosync3 else { return }
         for (path, values) in Self.choices {
             guard let entry = conf[path], !values.contains(entry.value) else { continue }
-            refuse(entry.place, "\(entry.line)\(entry.hint(values))", "use \(values.alternatives)")
+            refuse(entry.place, "\(entry.line)\(entry.hint(values))", "use \(Phrase.list(values, conjunction: "or"))")
         }
         if !isOverKnet { checkWithoutKnet() }
     }

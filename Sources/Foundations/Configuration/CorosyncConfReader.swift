@@ -68,7 +68,7 @@ struct CorosyncConfReader {
         if let transport = known.first(where: { $0.rawValue == entry.value }) { return (transport, nil) }
         let names = known.map(\.rawValue)
         var problem = "\(entry.line) is not a transport of \(generation.name)\(entry.hint(names))"
-        var remedy = "use \(names.alternatives)"
+        var remedy = "use \(Phrase.list(names, conjunction: "or"))"
         if entry.value == "iba" {
             problem = "transport: iba (RDMA) is not supported by Ringbridge"
             remedy += "; changing the transport needs a restart of corosync on all nodes together"
@@ -104,7 +104,7 @@ struct CorosyncConfReader {
     mutating func choice(_ key: String, in section: CorosyncSection, _ values: [String]) -> String? {
         guard let entry = section.value(key) else { return nil }
         if values.contains(entry.value) { return entry.value }
-        unread(entry.place, "\(entry.line) is not a supported value\(entry.hint(values))", "use \(values.alternatives)")
+        unread(entry.place, "\(entry.line) is not a supported value\(entry.hint(values))", "use \(Phrase.list(values, conjunction: "or"))")
         return nil
     }
 
@@ -145,9 +145,4 @@ extension CorosyncSection.Entry {
         if value.contains("\"") || value.contains("'") { return " (values take no quotes)" }
         return values.contains(value.lowercased()) ? " (values are case-sensitive)" : ""
     }
-}
-
-extension [String] {
-    /// `a, b or c`.
-    var alternatives: String { count < 2 ? joined() : "\(dropLast().joined(separator: ", ")) or \(self[count - 1])" }
 }

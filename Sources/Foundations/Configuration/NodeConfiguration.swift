@@ -150,7 +150,7 @@ public struct NodeConfiguration: Sendable {
         } else {
             self = try NodeConfigurationReader(
                 root: try YAMLSection(text: text, file: path),
-                directory: FilePaths.folder(of: path)
+                directory: FilePaths.directory(of: path)
             ).read()
         }
         source = Source(path: path, name: name, dialect: dialect)

@@ -85,7 +85,7 @@ public struct RecorderProcess {
     private mutating func readPackets(at now: Instant) {
         do throws(CaptureError) {
             for _ in 0..<Self.packetsPerTurn {
-                guard let packet = try capture.packetAtHand() else { return }
+                guard let packet = try capture.availablePacket() else { return }
                 incidents.flight.add(packet)
             }
         } catch {

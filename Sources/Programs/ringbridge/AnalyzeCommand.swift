@@ -110,7 +110,7 @@ struct AnalyzeCommand: ParsableCommand {
         // If a capture is damaged, still report the packets before the damage.
         let failure = opened.flatMap { first in
             Self.dissect(first.source, keys: keys) { dissection, packet in
-                analysis.take(dissection, frame: packet)
+                analysis.process(dissection, frame: packet)
                 opened?.showProgress(frame: packet.frame)
             }
         }
@@ -127,7 +127,7 @@ struct AnalyzeCommand: ParsableCommand {
         try timeline.check(against: analysis)
         if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis) {
             let reopened = try input.open(offsets: offsets.map { $0 ?? 0 })
-            _ = Self.dissect(reopened.source, keys: keys) { chapters.take($0, frame: $1) }
+            _ = Self.dissect(reopened.source, keys: keys) { chapters.process($0, frame: $1) }
             analysis.chapterPackets = chapters
         }
         do { try write(analysis) } catch is StandardOutput.Closed { return }

@@ -33,7 +33,7 @@ struct GatewayCommand: ParsableCommand {
         guard !check else { return print(try GatewaySettings(contentsOf: config).summary) }
         do {
             try GatewayProcess.run(GatewaySettings(contentsOf: config))
-        } catch  where error is SystemCallError || (error as? ConfigurationError)?.canPass == true {
+        } catch  where error is SystemCallError || (error as? ConfigurationError)?.isTransient == true {
             // systemd restarts after this status: at boot, an address or the name service may not be available yet.
             StandardError.report("ringbridge: \(error)")
             throw ExitCode(1)

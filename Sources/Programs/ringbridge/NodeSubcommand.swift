@@ -72,7 +72,7 @@ struct NodeSubcommand: ParsableCommand {
             guard case .totem = configuration.side else {
                 throw ValidationError("--state: a legacy member has no state to save; remove the option")
             }
-            configuration.stateFolder = state
+            configuration.stateDirectory = state
         }
         throw ExitCode(try NodeProcess.run(configuration, options: options))
     }

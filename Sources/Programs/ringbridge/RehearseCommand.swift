@@ -68,7 +68,7 @@ struct RehearseCommand: ParsableCommand {
         }
         if let page { try PageFile.write(report.page, to: page) }
         print(json ? try report.json() : report.text, terminator: "")
-        throw ExitCode(report.hasHeld ? 0 : 1)
+        throw ExitCode(report.hasPassed ? 0 : 1)
     }
 
     /// Shows the progress only on a terminal.
@@ -81,16 +81,6 @@ struct RehearseCommand: ParsableCommand {
     private var command: String {
         let options = [("--old", old), ("--new", new), ("--config", config), ("--cib", pacemaker.cib), ("--first", first)]
         let words = ["ringbridge", "rehearse"] + options.flatMap { option, value in value.map { [option, $0] } ?? [] }
-        return words.map(Self.quoted).joined(separator: " ")
-    }
-
-    /// Quotes `word` for a shell if necessary.
-    private static func quoted(_ word: String) -> String {
-        let isPlain =
-            !word.isEmpty
-            && word.unicodeScalars.allSatisfy {
-                $0.isASCII && ($0.properties.isAlphabetic || "0123456789-_./:=,+@%".unicodeScalars.contains($0))
-            }
-        return isPlain ? word : "'\(word.replacing("'", with: "'\\''"))'"
+        return Shell.line(words)
     }
 }

@@ -23,7 +23,7 @@ struct ReopenCommand: ParsableCommand {
     var wait = 10
 
     func run() throws {
-        switch try Reopening.run(patience: max(0, wait)) {
+        switch try Reopening.run(timeout: max(0, wait)) {
         case .notCommitted: return print("this node has not recorded a completed upgrade, so there is nothing to reopen")
         case .reopened: return print("the upgrade is reopened on every node: a node can be rolled back")
         case .withoutRelay:

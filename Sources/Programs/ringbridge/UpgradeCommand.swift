@@ -191,8 +191,8 @@ struct UpgradeCommand: ParsableCommand {
 
         func run() throws {
             let relay = Agent.RelayCommands(
-                reopen: { _ = try Reopening.run(patience: 3) },
-                moveCIBAside: { _ = try CIBFolder(path: CIBFolder.standardPath).moveAway() }
+                reopen: { _ = try Reopening.run(timeout: 3) },
+                moveCIBAside: { _ = try CIBDirectory(path: CIBDirectory.standardPath).moveAway() }
             )
             try Agent(program: program, source: source, relay: relay).serve()
         }

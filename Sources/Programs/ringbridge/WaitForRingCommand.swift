@@ -22,7 +22,7 @@ struct WaitForRingCommand: ParsableCommand {
     var wait = 45
 
     func run() throws {
-        switch RingWait.wait(socket: socket, patience: max(0, wait)) {
+        switch RingWait.wait(socket: socket, timeout: max(0, wait)) {
         case .go: break
         case .first: print("no packets from other nodes, so this node starts alone")
         case .alone(let reason):

@@ -1,4 +1,5 @@
 import CCrypto
+import Reporting
 import UpgradeDriver
 
 /// How the driver and `ringbridge upgrade step` talk: one JSON object for each line, a reply for each request. Both are
@@ -58,10 +59,6 @@ package enum AgentProtocol {
     package static func digest(of bytes: [UInt8]) -> String {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         SHA256(bytes, bytes.count, &digest)
-        return hexadecimal(digest)
-    }
-
-    static func hexadecimal(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        return Hex.string(digest)
     }
 }

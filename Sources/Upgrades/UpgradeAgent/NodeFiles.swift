@@ -15,7 +15,7 @@ enum NodeFiles {
             free(resolved)
         }
         let exists = stat(target, &status) == 0
-        try FileManager.default.createDirectory(atPath: FilePaths.folder(of: target), withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: FilePaths.directory(of: target), withIntermediateDirectories: true)
         let temporary = "\(target).ringbridge-new"
         try SmallFile.replace(temporary, with: bytes, isDurable: true)
         // A key that others could read must not stay so.
@@ -23,7 +23,7 @@ enum NodeFiles {
         guard chmod(temporary, wanted) == 0, !exists || chown(temporary, status.st_uid, status.st_gid) == 0,
             rename(temporary, target) == 0
         else { throw SystemCallError("write \(path)", code: errno) }
-        try flush(directory: FilePaths.folder(of: target))
+        try flush(directory: FilePaths.directory(of: target))
     }
 
     /// Deletes the file at `path`, if there is one.

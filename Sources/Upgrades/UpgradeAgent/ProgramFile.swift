@@ -2,6 +2,7 @@ import CCrypto
 import FoundationEssentials
 import Glibc
 import LinuxRuntime
+import Reporting
 
 /// The executable that the driver sends to nodes without the package.
 package enum ProgramFile {
@@ -31,12 +32,12 @@ package enum ProgramFile {
         }
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         EVP_DigestFinal_ex(context, &digest, nil)
-        return (AgentProtocol.hexadecimal(digest), size)
+        return (Hex.string(digest), size)
     }
 
     /// Copies `source` to `path` in one step, durably.
     static func install(_ source: String, at path: String) throws {
-        let directory = FilePaths.folder(of: path)
+        let directory = FilePaths.directory(of: path)
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         try StrictModes(trusting: [0]).check(directory)
         let temporary = "\(path).new"

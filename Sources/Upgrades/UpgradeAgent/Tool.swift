@@ -1,6 +1,7 @@
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Reporting
 import UpgradeDriver
 
 /// Runs a tool of the node, whose failure is that of the step.

@@ -188,13 +188,13 @@ struct Roster {
     private static func networks(_ traffic: TrafficWatch) -> [[IPAddress]] {
         var pairs = traffic.routes.keys.map { ($0.source, $0.destination) }
         // The members of an idle ring need not use its multicast address.
-        if pairs.contains(where: { $0.1.isForMany }) {
+        if pairs.contains(where: { $0.1.isMulticastOrBroadcast }) {
             let addresses = traffic.senders.map(\.address).filter { $0.family == .ipv4 }.sorted()
             pairs += zip(addresses, addresses.dropFirst()).filter {
                 ($0.ipv4Number ?? 0) >> 8 == ($1.ipv4Number ?? 0) >> 8
             }
         }
-        return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map { $0.filter { !$0.isForMany } }
+        return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map { $0.filter { !$0.isMulticastOrBroadcast } }
             .sorted {
                 $0.lexicographicallyPrecedes($1)
             }
@@ -256,7 +256,7 @@ struct Roster {
         let reporters = Set(analysis.network.icmpErrors.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
         if reporters.count == 1 { return reporters.first }
         // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.
-        let routes = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && $0.source != $0.destination }
+        let routes = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination }
         guard let route = routes.first else { return nil }
         let common = routes.reduce(into: Set([self[route.source], self[route.destination]])) {
             $0.formIntersection([self[$1.source], self[$1.destination]])

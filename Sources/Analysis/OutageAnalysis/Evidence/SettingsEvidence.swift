@@ -83,7 +83,7 @@ struct SettingsEvidence {
         for (route, counts) in links where counts.pongs >= 3 {
             answered[route.destination] = max(answered[route.destination] ?? 0, counts.lastPong?.time ?? 0)
         }
-        let unicast = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && $0.source != $0.destination }
+        let unicast = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination }
         let tokenHolders = Set(unicast.flatMap { [$0.source, $0.destination] })
         let passers = Set(
             unicast.filter { analysis.traffic.lastData(of: $0) > evidence.end.time - timeouts.idleRotation }.map(

@@ -75,7 +75,7 @@ struct RecordingFindings {
             note("limit", summary, "split the capture with `editcap -i`, and analyse the parts", as: .warning)
         }
         if !roster.assumedWriters.isEmpty {
-            let names = Wording.list(roster.assumedWriters.map(\.visible), "and")
+            let names = Phrase.list(roster.assumedWriters.map(\.visible))
             let summary = "the logs of \(names) were matched to the addresses in the capture by their order"
             note("assumed-nodes", summary, "give --config to be sure")
         }

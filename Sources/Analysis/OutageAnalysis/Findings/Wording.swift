@@ -32,15 +32,9 @@ struct Wording {
     func hosts(_ hosts: [Host]) -> String {
         let ids = hosts.compactMap(\.node)
         guard hosts.count > 1, ids.count == hosts.count, !isOf2005 else {
-            return hosts.isEmpty ? "no node" : Self.list(hosts.map(host), "and")
+            return hosts.isEmpty ? "no node" : Phrase.list(hosts.map(host))
         }
-        return "nodes " + Self.list(ids.map { ids.count > 4 ? "\($0)" : label($0) }, "and")
-    }
-
-    /// `a, b and c`.
-    static func list(_ words: [String], _ conjunction: String) -> String {
-        words.count < 2
-            ? words.joined() : "\(words.dropLast().joined(separator: ", ")) \(conjunction) \(words[words.count - 1])"
+        return "nodes " + Phrase.list(ids.map { ids.count > 4 ? "\($0)" : label($0) })
     }
 
     /// A ring id as corosync logs it: hexadecimal since corosync 3, and before that with the representative's address.

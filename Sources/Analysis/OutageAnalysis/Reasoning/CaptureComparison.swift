@@ -81,7 +81,7 @@ struct CaptureComparison {
         }.compactMap { $0.value.all.last?.last.time }
         let sent = analysis.traffic.routes.filter {
             target != nil && roster[$0.key.source] == host
-                && ($0.key.destination.isForMany || roster[$0.key.destination] == target)
+                && ($0.key.destination.isMulticastOrBroadcast || roster[$0.key.destination] == target)
         }.map { analysis.traffic.flows[$0.value].packets.last.time }
         return (returned + sent).max() ?? 0
     }

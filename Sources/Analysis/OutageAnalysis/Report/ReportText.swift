@@ -1,4 +1,5 @@
 import Dissection
+import Reporting
 
 extension AnalysisReport {
     /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
@@ -75,7 +76,7 @@ extension AnalysisReport {
             }
         }
         if !logs.isEmpty || files.isEmpty {
-            lines.append("\(logs.count) log file\(logs.count == 1 ? "" : "s")" + (files.isEmpty ? " \(span)" : ""))
+            lines.append(Phrase.count(logs.count, "log file") + (files.isEmpty ? " \(span)" : ""))
         }
         lines += examined?.sentences ?? []
         return lines
@@ -230,8 +231,8 @@ extension AnalysisReport.Examined {
             (corosyncLines, "corosync"), (pacemakerLines, "Pacemaker"), (watchdogLines, "sbd or a watchdog"),
             (systemLines, "the kernel and systemd"), (otherLines, "other programs"),
         ]
-        let read = Wording.list(counts.filter { $0.0 > 0 }.map { "\($0.0) of \($0.1)" }, "and")
-        var sentences = read.isEmpty ? [] : ["lines from \(Wording.list(hosts, "and")): \(read)"]
+        let read = Phrase.list(counts.filter { $0.0 > 0 }.map { "\($0.0) of \($0.1)" })
+        var sentences = read.isEmpty ? [] : ["lines from \(Phrase.list(hosts)): \(read)"]
         if unknownLines > 0 {
             sentences.append(
                 "no rule knows \(unknownLines) of the cluster's lines, "
@@ -241,7 +242,7 @@ extension AnalysisReport.Examined {
         if unreadableLines > 0 {
             sentences.append("lines without a time and a program were skipped (\(unreadableLines))")
         }
-        if !missingHosts.isEmpty { sentences.append("there is no log of \(Wording.list(missingHosts, "or"))") }
+        if !missingHosts.isEmpty { sentences.append("there is no log of \(Phrase.list(missingHosts, conjunction: "or"))") }
         return sentences
     }
 }

@@ -103,7 +103,7 @@ struct PlaceWatch {
             let packets = passage.packets + passage.recent
             all += packets
             counts[flow.source, default: 0] += packets
-            if !flow.destination.isForMany { counts[flow.destination, default: 0] += packets }
+            if !flow.destination.isMulticastOrBroadcast { counts[flow.destination, default: 0] += packets }
         }
         guard let first = counts.max(by: { ($0.value, $1.key) < ($1.value, $0.key) }), first.value * 100 >= all * 95
         else { return nil }
@@ -118,7 +118,7 @@ struct PlaceWatch {
             guard let host else { continue }
             for (flow, sent) in flows where flow.place == from && flow.source == host {
                 for (to, receiver) in hosts.enumerated() where to != from && receiver != nil && receiver != host {
-                    guard flow.destination.isForMany || flow.destination == receiver else { continue }
+                    guard flow.destination.isMulticastOrBroadcast || flow.destination == receiver else { continue }
                     let there = flows[Flow(place: to, source: host, destination: flow.destination)] ?? Passage()
                     // Packets after the last complete round prove nothing.
                     let packets = sent.round == round ? sent.packets : sent.packets + sent.recent

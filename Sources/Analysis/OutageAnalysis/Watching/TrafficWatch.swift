@@ -196,7 +196,7 @@ struct TrafficWatch {
         var packets = Period(now)
         packets.count = 0
         let sender = index(of: route.source)
-        let receiver = route.destination.isForMany ? nil : index(of: route.destination)
+        let receiver = route.destination.isMulticastOrBroadcast ? nil : index(of: route.destination)
         flows.append(Flow(sender: sender, receiver: receiver, packets: packets))
         routes[route] = flows.count - 1
         return flows.count - 1

@@ -149,7 +149,7 @@ final class RingTransport: TotemTransport {
 
     /// Why a datagram could not be opened. The key is not to blame if the sender speaks another generation's protocol.
     private func reason(_ datagram: UnsafeRawBufferPointer) -> String {
-        let speech = RingSpeech(datagram)
+        let speech = DetectedProtocol(datagram)
         let isOther: Bool =
             switch speech {
             case .corosync3, .knet: true

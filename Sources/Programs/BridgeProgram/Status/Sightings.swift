@@ -22,7 +22,7 @@ struct Sightings {
         /// The node's cman belongs to the cluster with this number.
         case cluster(UInt16)
         /// The node speaks another protocol than the ring.
-        case speech(RingSpeech)
+        case speech(DetectedProtocol)
         /// The node keeps sending JOINs, but never answers.
         case unanswering
     }
@@ -123,7 +123,7 @@ struct Sightings {
 
     private mutating func observeTotem(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
         guard let kind = generation.identify(datagram)?.kind else {
-            if let place, place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
+            if let place, place.side == .totem { note(.speech(DetectedProtocol(datagram)), of: place, at: now) }
             return
         }
         guard kind == .join else {
@@ -151,7 +151,7 @@ struct Sightings {
 
     /// Examines a datagram on the Totem side that failed authentication.
     mutating func observeUnauthenticated(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
-        if let place = places[source.address], place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
+        if let place = places[source.address], place.side == .totem { note(.speech(DetectedProtocol(datagram)), of: place, at: now) }
     }
 
     /// Forgets the JOINs of nodes that are in the ring, or that no proxy could have answered. The packets alone show a

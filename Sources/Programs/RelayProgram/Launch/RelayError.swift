@@ -38,7 +38,7 @@ enum RelayError: Error, CustomStringConvertible {
         switch error {
         case RelayError.notOneNode(let names): names.isEmpty
         case RelayError.portInUse: true
-        case let error as ConfigurationError: error.canPass
+        case let error as ConfigurationError: error.isTransient
         case let error as SystemCallError: [EADDRINUSE, EADDRNOTAVAIL, ENOMEM, ENOBUFS, ENFILE, EAGAIN, ENOSPC].contains(error.code)
         default: false
         }

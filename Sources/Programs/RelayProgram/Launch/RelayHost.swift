@@ -10,7 +10,7 @@ import WireFormat
 extension RelaySettings {
     /// The node that was named, or else the one that has an address of this host.
     func ownNode() throws(RelayError) -> Node {
-        if let name = nodeBeside {
+        if let name = localNodeName {
             guard let node = nodes.first(where: { $0.name == name }) else { throw .unknownNode(name) }
             return node
         }

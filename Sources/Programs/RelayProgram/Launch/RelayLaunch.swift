@@ -113,7 +113,7 @@ public struct RelayLaunch {
     func setupFromFiles() throws -> RelaySetup {
         var inputs = try RelayInputs(old: old, new: new)
         var settings = try RelaySettings(&inputs)
-        settings.nodeBeside = node
+        settings.localNodeName = node
         if let difference = settings.difference { throw difference }
         let own = try settings.ownNode()
         return RelaySetup(saved: SavedRelay(inputs, settings, node: own.id), settings: settings, node: own)

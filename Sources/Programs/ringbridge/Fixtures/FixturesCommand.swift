@@ -22,5 +22,5 @@ struct LibraryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The directory with captures/ and fixtures/.", valueName: "directory"), completion: .directory)
     var library = "."
 
-    var catalogue: FixtureCatalogue { FixtureCatalogue(folder: library) }
+    var catalogue: FixtureCatalogue { FixtureCatalogue(directory: library) }
 }

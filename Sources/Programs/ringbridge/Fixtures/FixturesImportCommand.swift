@@ -22,6 +22,6 @@ struct FixturesImportCommand: ParsableCommand {
 
     func run() throws {
         let fixture = try options.catalogue.importFixture(from: directory, as: name)
-        print("written: \(fixture.folder.visible)\ncheck it with: ringbridge fixtures verify \(fixture.name.visible)")
+        print("written: \(fixture.directory.visible)\ncheck it with: ringbridge fixtures verify \(fixture.name.visible)")
     }
 }

@@ -24,7 +24,7 @@ struct FixturesRefreshCommand: ParsableCommand {
         let draft = FixtureDraft(options.catalogue)
         for fixture in try options.catalogue.fixtures(matching: names) {
             try draft.refresh(fixture)
-            print("written: \(fixture.folder)")
+            print("written: \(fixture.directory)")
         }
     }
 }

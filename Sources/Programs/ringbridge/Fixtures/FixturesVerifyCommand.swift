@@ -53,7 +53,7 @@ struct FixturesVerifyCommand: ParsableCommand {
         let catalogue = options.catalogue
         let requirements = try catalogue.requirements()
         var fixtures = try catalogue.fixtures(matching: names + only)
-        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesFolder) has no fixtures, so nothing was checked") }
+        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesDirectory) has no fixtures, so nothing was checked") }
         if !capture.isEmpty {
             // A name can also be a part of other names.
             let exact = fixtures.filter { names.contains($0.name) }

@@ -1,3 +1,5 @@
+import Reporting
+
 /// Two builds that are to share a cluster.
 struct Pair: Sendable, Hashable {
     var old: Side
@@ -32,7 +34,7 @@ struct Cell: Sendable, Hashable {
         let builds = (pair.old.build == pair.new.build ? [pair.old] : [pair.old, pair.new]).map { side in
             let argument = "\(side.build.name)=\(side.build.location)"
             let isPlain = argument.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/=._-+".contains($0)) }
-            return "--build " + (isPlain ? argument : "'" + argument.replacing("'", with: "'\\''") + "'")
+            return "--build " + (isPlain ? argument : Shell.quoted(argument))
         }
         let options =
             ["--profile \(profile.rawValue)", "--representative \(representative.rawValue)"] + (pair.isThroughRelay ? ["--relay"] : [])

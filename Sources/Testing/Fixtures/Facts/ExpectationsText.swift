@@ -1,3 +1,5 @@
+import Reporting
+
 extension Expectations {
     /// Reads the text of `expected.yaml`; `file` names it in errors.
     public init(yaml text: String, file: String) throws {
@@ -142,8 +144,7 @@ extension Reception {
 extension DeliveredMessage {
     /// `<sender>/<process> <length> <hash> <place>`: `1/10481 50 ad2ead4d alpha`.
     public var line: String {
-        let digits = String(hash, radix: 16)
-        return "\(sender)/\(process) \(length) \(String(repeating: "0", count: 8 - digits.count))\(digits) \(place)"
+        "\(sender)/\(process) \(length) \(Hex.digits(hash, width: 8)) \(place)"
     }
 
     /// Parses the format of `line`; nil if the text is invalid.

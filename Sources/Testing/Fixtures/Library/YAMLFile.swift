@@ -1,3 +1,4 @@
+import Reporting
 import YAMLReading
 
 /// An error in a file of the library.
@@ -171,8 +172,7 @@ package func yamlText(_ text: String) -> String {
         case "\t": quoted += "\\t"
         default:
             if scalar.value < 0x20 || scalar.value == 0x7F {
-                let digits = String(scalar.value, radix: 16)
-                quoted += "\\x\(digits.count < 2 ? "0" : "")\(digits)"
+                quoted += "\\x\(Hex.digits(scalar.value, width: 2))"
             } else {
                 quoted.unicodeScalars.append(scalar)
             }

@@ -21,9 +21,9 @@ package struct NetworkFindings: Sendable {
     /// How far other clocks are ahead, in milliseconds.
     package var clocks: [IPAddress: Int] = [:]
     /// The protocol that each node was heard to speak at the old port.
-    package var speech: [IPAddress: RingSpeech] = [:]
+    package var speech: [IPAddress: DetectedProtocol] = [:]
     /// The protocols that the relay accepts from old nodes; empty if no traffic check was run.
-    package var understood: Set<RingSpeech> = []
+    package var understood: Set<DetectedProtocol> = []
 
     package init(own: RelaySettings.Node, others: [RelaySettings.Node]) {
         self.own = own

@@ -45,7 +45,7 @@ public enum NetworkSurvey {
             datagram,
             source in
             guard settings.nodes.contains(where: { $0.address == source.address }) else { return }
-            findings.speech[source.address] = RingSpeech(datagram)
+            findings.speech[source.address] = DetectedProtocol(datagram)
         }
         return findings
     }

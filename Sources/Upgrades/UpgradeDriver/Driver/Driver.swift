@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// Takes a cluster through a plan. It does no I/O of its own, and can be killed anywhere: a new driver reads the
@@ -132,7 +133,7 @@ package final class Driver {
         let implicit = (snapshot.survey.reports.values.flatMap(\.instances) + recorded).map(\.resource)
         let known = Set(catalog.primitives.keys).union(catalog.members.keys).union(implicit)
         if let unknown = options.expendable.first(where: { !known.contains($0) }) {
-            let remedy = "Use one of \(Problem.list(known.sorted()))."
+            let remedy = "Use one of \(Phrase.commaList(known.sorted()))."
             throw DriverOutcome(.unusable, "--allow-stop \(unknown): the cluster has no such resource.", remedy: remedy)
         }
         options.expendable += options.expendable.compactMap { catalog.members[$0] }.joined()

@@ -1,4 +1,5 @@
 import EngineKit
+import Reporting
 import UpgradeModel
 
 /// One wait for one gate.
@@ -157,7 +158,7 @@ struct GateWait {
         if isRebooting, snapshot.expectsReboot { return "waiting for the node to reboot" }
         let lead = first.check.map { "waiting until \($0.requirement)" } ?? "waiting \(gate.name.purpose)"
         if first.isPartOfTransition, let actions = snapshot.transition {
-            return actions.isEmpty ? lead : "waiting for Pacemaker: \(Problem.list(actions.map(\.text)))"
+            return actions.isEmpty ? lead : "waiting for Pacemaker: \(Phrase.commaList(actions.map(\.text)))"
         }
         // Pacemaker writes the CIB a moment after each change, so a wait for that is ordinary at any gate.
         let isUnexpected = gate.name == .leave && first.check != .storage && snapshot.progress.nodeInStandby == nil

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The checks of the whole cluster.
@@ -30,7 +31,7 @@ extension ClusterSnapshot {
         if let members = observation.corosync.value?.members.map(\.id) {
             let missing = expected.filter { !members.contains(progress.id(of: $0)) }.map(\.name)
             if !missing.isEmpty {
-                problems.insert(Problem(.nodeMissing, "not in the ring: \(Problem.list(missing))"), at: 0)
+                problems.insert(Problem(.nodeMissing, "not in the ring: \(Phrase.commaList(missing))"), at: 0)
             }
             if let unplanned = members.first(where: { id in !expected.contains { progress.id(of: $0) == id } }) {
                 problems.append(

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The checks of a node that rejoins the cluster.
@@ -47,7 +48,7 @@ extension ClusterSnapshot {
         if now.host != before.host { faults.append("is called \(now.host), not \(before.host): restore its host name") }
         let missing = Set(original.active + original.enabled).filter { !report[$0].isInstalled }.map(\.rawValue)
             .sorted()
-        if !missing.isEmpty { faults.append("lacks \(Problem.list(missing)): install the packages") }
+        if !missing.isEmpty { faults.append("lacks \(Phrase.commaList(missing)): install the packages") }
         if let device = before.sbdDevice, now.sbdDevice != device {
             faults.append("has SBD_DEVICE=\(now.sbdDevice ?? ""), not \(device): restore the configuration of sbd")
         }
@@ -61,7 +62,7 @@ extension ClusterSnapshot {
                 Obstacle(
                     .wrongSystem,
                     node: node.name,
-                    "lacks the address \(Problem.list(absent)): restore its network"
+                    "lacks the address \(Phrase.commaList(absent)): restore its network"
                 )
             )
         }
@@ -122,7 +123,7 @@ extension ClusterSnapshot {
         guard !peers.isEmpty, !ring.lacksVotes else {
             let ports =
                 plan.relay.map {
-                    " (UDP \(Problem.list(($0.temporaryPorts + $0.lastingPorts).sorted().map(String.init))))"
+                    " (UDP \(Phrase.commaList(($0.temporaryPorts + $0.lastingPorts).sorted().map(String.init))))"
                 } ?? ""
             let text = "has not joined the ring: check its firewall\(ports), and read `journalctl -u corosync` there"
             return [Obstacle(.notJoined, node: node.name, text)] + report.relayProblems + health(excusing: node)
@@ -138,7 +139,7 @@ extension ClusterSnapshot {
         let needsOldNode = purpose == .upgrade && !old.isEmpty && !isPastPointOfNoReturn
         if needsOldNode { holders.removeAll { !old.contains($0) } }
         guard holders.isEmpty else { return [] }
-        let names = Problem.list((needsOldNode ? old : plan.peers(of: node)).map(\.name))
+        let names = Phrase.commaList((needsOldNode ? old : plan.peers(of: node)).map(\.name))
         return [
             Obstacle(
                 .noOldNode,

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The checks on a node's way out.
@@ -64,7 +65,7 @@ extension ClusterSnapshot {
                 return [Obstacle(Problem(.unknown, "the state of the DLM is unknown (\(reason)): run `dlm_tool ls`"))]
             }
             guard let names = report.observed.dlm.value?.map(\.name), !names.isEmpty else { return [] }
-            let text = "still has the DLM lockspaces \(Problem.list(names)): unmount what Pacemaker does not manage"
+            let text = "still has the DLM lockspaces \(Phrase.commaList(names)): unmount what Pacemaker does not manage"
             return [Obstacle(Problem(.dlm, text)).lasting(Self.idleTimeout)]
         }
     }
@@ -73,7 +74,7 @@ extension ClusterSnapshot {
     func failedServices(besides node: UpgradePlan.Node) -> [Obstacle] {
         guard let peer = nodesWithDC(besides: node).first else { return [Self.noOtherDC] }
         guard !peer.pacemaker.failures.isEmpty else { return [] }
-        let failures = Problem.list(peer.pacemaker.failures)
+        let failures = Phrase.commaList(peer.pacemaker.failures)
         let text = "a resource has failed on the new system (\(failures)): fix it, or roll the upgrade back"
         return [Obstacle(Problem(.pacemakerFailure, text)).final]
     }
@@ -105,10 +106,10 @@ extension ClusterSnapshot {
         )
         let text: String
         if !left.isEmpty {
-            text = "still runs \(Problem.list(left))"
+            text = "still runs \(Phrase.commaList(left))"
         } else if !down.isEmpty {
             let remedy = requiredInstances(without: node).remedy(forStranded: down)
-            text = "no other node has taken over \(Problem.list(down)): \(remedy)"
+            text = "no other node has taken over \(Phrase.commaList(down)): \(remedy)"
         } else {
             return []
         }

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The checks that send requests of their own.
@@ -36,7 +37,7 @@ extension GateEvaluation {
         var after = instances
         for operations in simulation[0] { after.apply(operations, like: instances) }
         let down = node.stranded(before, now: after)
-        let text = "no other node would take over \(Problem.list(down)): \(before.remedy(forStranded: down))"
+        let text = "no other node would take over \(Phrase.commaList(down)): \(before.remedy(forStranded: down))"
         return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
     }
 
@@ -92,7 +93,7 @@ extension GateEvaluation {
         if gate.name == .pointOfNoReturn { return site.ask(.examine(cib: nil), on: peers, for: \.asVerdicts) }
         // Quorum is not needed for this: the peers may be waiting for this node's vote.
         guard let holder = peers.last(where: { snapshot.survey[$0]?.observed.pacemaker.value != nil }) else {
-            let text = "needs the CIB from one of \(Problem.list(peers)): start Pacemaker there"
+            let text = "needs the CIB from one of \(Phrase.commaList(peers)): start Pacemaker there"
             throw Obstacle(.noOldNode, node: node.name, text)
         }
         let cib = try site.ask(.readCIB, on: holder, for: \.asText)
@@ -119,7 +120,7 @@ extension GateEvaluation {
             heard in
             let wrong = heard.filter { $0.value != wanted }.map { "\($0.key) (\($0.value.rawValue))" }.sorted()
             guard wrong.isEmpty else {
-                return [Obstacle(.wire, "packets from \(Problem.list(wrong)) are not \(wanted.rawValue): \(remedy)")]
+                return [Obstacle(.wire, "packets from \(Phrase.commaList(wrong)) are not \(wanted.rawValue): \(remedy)")]
             }
             let found = stage.addresses.isEmpty ? heard.count : stage.addresses.count { heard[$0] != nil }
             return found >= peers ? [] : [Obstacle(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]

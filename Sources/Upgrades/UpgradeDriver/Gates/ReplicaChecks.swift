@@ -1,4 +1,5 @@
 import Applications
+import Reporting
 import UpgradeModel
 
 /// The checks of the applications' data.
@@ -105,7 +106,7 @@ extension ClusterSnapshot {
             let hasMoved = primaries.contains(where: \.isRunning) && !primaries.contains { $0.node == node.name }
             return hadPrimary == true && !hasMoved
         }
-        let text = "no replica has taken over \(Problem.list(pending)): read the agent's log, and repair the replica"
+        let text = "no replica has taken over \(Phrase.commaList(pending)): read the agent's log, and repair the replica"
         let obstacle = Obstacle(.notMoved, node: node.name, text)
         let isRollback = progress.visit?.purpose == .rollback
         return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: isRollback)]
@@ -125,7 +126,7 @@ extension ClusterSnapshot {
             let hasPrimary = primaries.contains { $0.resource == service.resource }
             if hasPrimary || hasNewestCopy(node, of: service, online: online) { return nil }
             let lost = lockedOut.map(\.name).filter(service.nodes.contains)
-            let recovery = lost.isEmpty ? "recover the primary" : "upgrade \(Problem.list(lost)) by hand"
+            let recovery = lost.isEmpty ? "recover the primary" : "upgrade \(Phrase.commaList(lost)) by hand"
             let text =
                 "\(service.resource) has no primary, and the copy on \(node.name) may lack its last writes: "
                 + "\(recovery), or give those writes up with --accept primary"

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The checks of the relays and of knet's links.
@@ -24,7 +25,7 @@ extension ClusterSnapshot {
             links.compactMap { link in
                 let missing = plan.peers(of: node).filter { report.links[link]?.contains($0.id) != true }.map(\.name)
                 let remedy = "check the addresses and open the link's UDP port"
-                let text = "link \(link) is not connected to \(Problem.list(missing)): \(remedy)"
+                let text = "link \(link) is not connected to \(Phrase.commaList(missing)): \(remedy)"
                 return missing.isEmpty ? nil : Obstacle(.link, text)
             }
         }

@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// Settings that a reinstallation loses, and that neither corosync nor Pacemaker would miss before it does harm.
@@ -44,7 +45,7 @@ package struct HostSetup: Codable, Sendable, Equatable {
             let command = Shell.line(
                 ["firewall-cmd", "--permanent", "--zone=\(zone.name)"] + missing.flatMap(\.options)
             )
-            let names = Problem.list(missing.map(\.text))
+            let names = Phrase.commaList(missing.map(\.text))
             faults.append("firewalld's zone \(zone.name) blocks \(names): run `\(command)` and `firewall-cmd --reload`")
         }
         return faults

@@ -1,3 +1,5 @@
+import Reporting
+
 package enum PackageManager: String, Codable, Sendable, CaseIterable {
     case apt, dnf, zypper
 
@@ -21,7 +23,7 @@ package struct PackageChange: Codable, Sendable, Equatable {
     package var text: String { "\(name) \(from ?? "(new)") -> \(to ?? "(removed)")" }
 
     package static func count(_ changes: [PackageChange]) -> String {
-        "\(changes.count) package\(changes.count == 1 ? "" : "s")"
+        Phrase.count(changes.count, "package")
     }
 }
 

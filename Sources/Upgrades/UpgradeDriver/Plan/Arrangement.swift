@@ -74,7 +74,7 @@ extension UpgradePlan {
         }
         let outdated = outdatedNodes(in: survey)
         if !outdated.isEmpty {
-            let summary = "the cluster is mixed: only \(Problem.list(outdated)) can still run the old Pacemaker"
+            let summary = "the cluster is mixed: only \(Phrase.commaList(outdated)) can still run the old Pacemaker"
             let remedy = "a rollback of this plan does not downgrade the other nodes"
             findings.append(.warn(summary, remedy: remedy, about: "versions"))
         }
@@ -128,6 +128,6 @@ extension UpgradePlan {
         let others = clusterNodes.filter { $0.name != node.name }
         let needed = others.filter { others.count == 1 || partition?.stopping(node.id).losing([$0.id]).isSafe == false }
             .map(\.name)
-        return needed.isEmpty ? "one more node may fail meanwhile" : "\(Problem.list(needed)) must stay up meanwhile"
+        return needed.isEmpty ? "one more node may fail meanwhile" : "\(Phrase.commaList(needed)) must stay up meanwhile"
     }
 }

@@ -107,7 +107,7 @@ package struct Forecast: Sendable {
         let required = before.filter { $0.isRunning && plan.expendable?.contains($0.resource) != true }
         let down = node.stranded(required, now: instances)
         guard !down.isEmpty else { return }
-        let summary = "no other node would take over \(Problem.list(down)) from \(node.name)"
+        let summary = "no other node would take over \(Phrase.commaList(down)) from \(node.name)"
         findings.append(.fail(summary, remedy: before.remedy(forStranded: down), about: "forecast"))
     }
 
@@ -123,7 +123,7 @@ package struct Forecast: Sendable {
         }
         let restarted = Set(moves.filter { $0.kind == .restart }.map(\.resource)).sorted()
         guard !restarted.isEmpty else { return }
-        let summary = "resources restart on nodes that stay in service: \(Problem.list(restarted))"
+        let summary = "resources restart on nodes that stay in service: \(Phrase.commaList(restarted))"
         findings.append(.warn(summary, remedy: "check their ordering constraints and interleave", about: "forecast"))
     }
 }

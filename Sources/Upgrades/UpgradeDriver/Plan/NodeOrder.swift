@@ -53,7 +53,7 @@ extension UpgradePlan {
 
     private func error(inOrder chosen: [String], _ partition: Partition?) -> Finding? {
         let names = clusterNodes.map(\.name)
-        let remedy = "list each of \(Problem.list(names)) once, and any remote nodes after them"
+        let remedy = "list each of \(Phrase.commaList(names)) once, and any remote nodes after them"
         if let unknown = chosen.first(where: { self[$0] == nil }) {
             return .fail("--order: the cluster has no node called \(unknown)", remedy: remedy, about: "order")
         }

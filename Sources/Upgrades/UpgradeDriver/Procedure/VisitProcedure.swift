@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The procedure for one node: it leaves the cluster, is changed, and returns.
@@ -189,7 +190,7 @@ struct VisitProcedure {
             actions.append(.when(.localCIBIsStale, send(.setCIBAside)))
         }
         actions += units.map { .when(.unitIsStopped($0), send(.start([$0]))) }
-        return Step(.startPacemaker, "start \(Problem.list(units.map(\.name)))", gates: gates, actions: actions)
+        return Step(.startPacemaker, "start \(Phrase.commaList(units.map(\.name)))", gates: gates, actions: actions)
     }
 
     private var resuming: [Step] {

@@ -95,7 +95,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
             [RedundancyGap.heading] + withoutRedundancy.map(\.cells),
         ]
         var remarks = notes
-        if !skipped.isEmpty { remarks.append("Nothing was to be installed on \(Problem.list(skipped)).") }
+        if !skipped.isEmpty { remarks.append("Nothing was to be installed on \(Phrase.commaList(skipped)).") }
         if let differences = packageDifferences, !differences.isEmpty {
             remarks.append("Packages whose versions differ between the nodes: \(differences.count).")
             remarks += differences.prefix(Self.listedDifferences).map { "  \($0.text)" }

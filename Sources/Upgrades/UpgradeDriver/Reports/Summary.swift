@@ -1,4 +1,5 @@
 import Applications
+import Reporting
 import UpgradeModel
 
 /// The figures that every outcome includes.
@@ -17,7 +18,7 @@ extension Driver {
         let unrestored = progress.completed.filter(\.leftSystemUnrestored).map(\.node)
         if !unrestored.isEmpty {
             outcome.notes.append(
-                "The system of \(Problem.list(unrestored)) was not restored, because its upgrade had not taken effect. "
+                "The system of \(Phrase.commaList(unrestored)) was not restored, because its upgrade had not taken effect. "
                     + "Check what else that attempt has changed."
             )
         }
@@ -35,7 +36,7 @@ extension Driver {
         let unknown = plan.order.filter { history.latest[$0] == nil }
         outcome.packageDifferences = history.differences
         if !unknown.isEmpty {
-            outcome.notes.append("The packages of \(Problem.list(unknown)) could not be listed, and were not compared.")
+            outcome.notes.append("The packages of \(Phrase.commaList(unknown)) could not be listed, and were not compared.")
         } else if history.differences.isEmpty {
             outcome.notes.append("The packages that the nodes share have the same versions.")
         }

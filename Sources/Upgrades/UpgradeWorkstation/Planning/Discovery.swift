@@ -28,7 +28,7 @@ extension Planner {
             plan.nodes.append(node)
         }
         for name in Set(request.destinations.keys).union(request.addresses.keys).subtracting(plan.order).sorted() {
-            fail("nodes", "the cluster has no node called \(name)", remedy: "use one of \(Problem.list(plan.order))")
+            fail("nodes", "the cluster has no node called \(name)", remedy: "use one of \(Phrase.commaList(plan.order))")
         }
         plan.method = request.changesConfiguration ? .reload : .rolling
         site.learn(plan)

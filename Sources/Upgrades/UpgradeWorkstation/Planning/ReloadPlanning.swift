@@ -46,7 +46,7 @@ extension Planner {
             let remedy = "update all nodes to the same version, 3.1.0 or later"
             fail(
                 "corosync",
-                "a change of key or cipher is not safe with corosync \(Problem.list(versions))",
+                "a change of key or cipher is not safe with corosync \(Phrase.commaList(versions))",
                 remedy: remedy
             )
         }
@@ -142,7 +142,7 @@ extension Planner {
         guard let devices = cib?.fenceDevices, !devices.isEmpty else { return }
         note(
             "fencing",
-            "the fence devices keep their addresses (\(Problem.list(devices)))",
+            "the fence devices keep their addresses (\(Phrase.commaList(devices)))",
             remedy: remedy.replacing(" it ", with: " them ")
         )
     }

@@ -32,7 +32,7 @@ extension Planner {
         findings.removeAll { $0.subject == PacemakerUpgrade.Subject.replicas.rawValue }
         findings += obstacles.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
         if obstacles.isEmpty, !request.accepted.contains(.replicas) {
-            let names = Problem.list(plan.replicated.map(\.resource))
+            let names = Phrase.commaList(plan.replicated.map(\.resource))
             findings.append(.ok("no replica of \(names) is known to be behind", about: "replicas"))
         }
         let hasOwnHook = plan.hookNames?.contains(.healthy) == true

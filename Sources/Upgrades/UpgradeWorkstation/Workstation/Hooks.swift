@@ -2,6 +2,7 @@ import EngineKit
 import Glibc
 import LinuxRuntime
 import PacemakerPreflight
+import Reporting
 import UpgradeAgent
 import UpgradeDriver
 
@@ -141,7 +142,7 @@ struct Hooks {
     }
 
     private func start(_ arguments: [String], base: String) throws(SystemCallError) -> ChildProcess {
-        try RuntimeFolder.make(containing: base)
+        try RuntimeDirectory.make(containing: base)
         // Not closed on exec, so the run is locked from before it exists until after it has ended.
         let lock = open("\(base).lock", O_RDWR | O_CREAT, 0o600)
         defer { close(lock) }

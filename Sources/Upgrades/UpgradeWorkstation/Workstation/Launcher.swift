@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeAgent
 import UpgradeDriver
 

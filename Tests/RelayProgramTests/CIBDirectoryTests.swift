@@ -8,7 +8,7 @@ import Testing
 
 @testable import RelayProgram
 
-@Suite struct CIBFolderTests {
+@Suite struct CIBDirectoryTests {
     /// What `corosync-cpgtool -d '|'` prints when Pacemaker runs on `nodes`.
     private static func listing(_ nodes: [Int], groups: [String] = ["attrd", "cib", "crmd"]) -> PacemakerGroups {
         PacemakerGroups("GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined())
@@ -18,19 +18,19 @@ import Testing
         let temporary = try TemporaryFolder()
         try FileManager.default.createDirectory(atPath: temporary.path + "/cib", withIntermediateDirectories: false)
         let file = try temporary.write("cib/cib.xml", "<cib/>")
-        let (socket, folder) = (temporary.path + "/relay.sock", CIBFolder(path: temporary.path + "/cib"))
+        let (socket, folder) = (temporary.path + "/relay.sock", CIBDirectory(path: temporary.path + "/cib"))
         let endpoint = try StatusEndpoint(path: socket, of: "relay")
         defer { withExtendedLifetime(endpoint) {} }
         endpoint.publish { try? Array(JSON.line(RelayStatus.sample("uo")).utf8) }
-        let unknown = try folder.setAside(socket: socket, patience: 0) { () throws(ClusterTool.Failure) in
+        let unknown = try folder.setAside(socket: socket, timeout: 0) { () throws(ClusterTool.Failure) in
             throw ClusterTool.Failure("it hangs")
         }
         #expect("\(unknown)".contains("it is unknown whether"))
         for groups in [Self.listing([]), Self.listing([1]), Self.listing([22]), Self.listing([2], groups: ["cib", "dlm"])] {
-            #expect("\(try folder.setAside(socket: socket, patience: 0) { groups })".contains("does not run on any old node"))
+            #expect("\(try folder.setAside(socket: socket, timeout: 0) { groups })".contains("does not run on any old node"))
         }
         #expect(FileManager.default.fileExists(atPath: file))
-        _ = try folder.setAside(socket: socket, patience: 0) { Self.listing([2]) }
+        _ = try folder.setAside(socket: socket, timeout: 0) { Self.listing([2]) }
         #expect(!FileManager.default.fileExists(atPath: file))
     }
 
@@ -42,7 +42,7 @@ import Testing
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/link", withDestinationPath: "victim")
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/roots", withDestinationPath: temporary.path + "/link")
         try #require(lchown(temporary.path + "/link", 65_534, 65_534) == 0)
-        #expect(throws: SystemCallError.self) { try CIBFolder(path: "\(temporary.path)/\(path)").moveAway() }
+        #expect(throws: SystemCallError.self) { try CIBDirectory(path: "\(temporary.path)/\(path)").moveAway() }
         #expect(FileManager.default.fileExists(atPath: file))
     }
 
@@ -53,7 +53,7 @@ import Testing
         let content = Data(repeating: 7, count: 200_000)
         _ = FileManager.default.createFile(atPath: volume + "/cib.xml", contents: content, attributes: [.posixPermissions: 0o640])
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/cib", withDestinationPath: volume)
-        let copy = try #require(try CIBFolder(path: temporary.path + "/cib").moveAway()) + "/cib.xml"
+        let copy = try #require(try CIBDirectory(path: temporary.path + "/cib").moveAway()) + "/cib.xml"
         #expect(FileManager.default.contents(atPath: copy) == content)
         #expect(try FileManager.default.attributesOfItem(atPath: copy)[.posixPermissions] as? Int == 0o640)
         #expect(try FileManager.default.contentsOfDirectory(atPath: volume).isEmpty)
@@ -61,7 +61,7 @@ import Testing
 
     @Test func filesAreMovedAndNotLost() throws {
         let temporary = try TemporaryFolder()
-        let folder = CIBFolder(path: temporary.path + "/cib")
+        let folder = CIBDirectory(path: temporary.path + "/cib")
         #expect(try folder.moveAway() == nil)
         try FileManager.default.createDirectory(
             atPath: folder.path,
@@ -82,7 +82,7 @@ import Testing
         let temporary = try TemporaryFolder()
         try FileManager.default.createDirectory(atPath: temporary.path + "/volume", withIntermediateDirectories: false)
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/cib", withDestinationPath: "volume")
-        let folder = CIBFolder(path: temporary.path + "/cib/")
+        let folder = CIBDirectory(path: temporary.path + "/cib/")
         let targets = try ["first", "second"].map { text in
             for file in ["cib.xml", "cib-1.raw"] { try temporary.write("cib/\(file)", text) }
             return try #require(try folder.moveAway())
@@ -95,6 +95,6 @@ import Testing
     @Test func withoutARelayNothingHappens() throws {
         let temporary = try TemporaryFolder()
         try temporary.write("cib.xml", "<cib/>")
-        #expect(try CIBFolder(path: temporary.path).setAside(socket: temporary.path + "/nobody.sock", patience: 0) == .kept)
+        #expect(try CIBDirectory(path: temporary.path).setAside(socket: temporary.path + "/nobody.sock", timeout: 0) == .kept)
     }
 }
