@@ -5,7 +5,7 @@ import Testing
 import WireFormat
 
 /// Input that harms the original implementations is refused and reported, and changes no state. The numbers are those
-/// of docs/protocol/cman-membership.md#unsafe-input, and the probes those of docs/protocol/cman-membership.md#strangers
+/// of docs/protocol/cman-membership.md#unsafe-input, and the probes those of docs/protocol/cman-membership.md#packets-from-non-members
 /// (captures 13c and 13d).
 @Suite struct OriginalWeaknesses {
     private static let stranger = Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)

@@ -4,7 +4,7 @@ import EngineKit
 import Testing
 import WireFormat
 
-/// Node lists that span several packets (docs/protocol/cman-messages.md#lists-of-nodes): entries are never split, bit 0
+/// Node lists that span several packets (docs/protocol/cman-messages.md#node-lists): entries are never split, bit 0
 /// marks the first packet and bit 1 the last, and only the last MASTERVIEW expects a reply. One node is under test; the
 /// 31 others are scripted.
 @Suite struct SplitViews {

@@ -123,7 +123,7 @@ struct ClientLog {
         var compared = 0
         for client in ClientLog.all(in: truth, from: start) {
             let expected = Self.expected(for: client, in: messages, rings: rings, times: source.frames.map(\.time))
-            // A singleton ring's messages need not appear on the wire (docs/protocol/totem.md#a-member-alone).
+            // A singleton ring's messages need not appear on the wire (docs/protocol/totem.md#singleton-rings).
             let sent = client.deliveries.enumerated().filter { !client.alone.contains($0.offset) }.map(\.element)
             #expect(
                 client.deliveries == expected || sent == expected,

@@ -19,7 +19,7 @@ import Testing
     static let totemnet = "security_header_hash_digest security_header_salt security_crypto_type security_crypto_key"
 
     @Test func bothSidesHaveTheNames() throws {
-        let text = try String(contentsOfFile: "\(TestSupport.folder)/../docs/wireshark-names.md", encoding: .utf8)
+        let text = try String(contentsOfFile: "\(TestSupport.folder)/../docs/reference/wireshark-names.md", encoding: .utf8)
         let rows = text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { line in
             line.split(separator: "|").prefix(2).map { $0.trimmingCharacters(in: CharacterSet(charactersIn: " `")) }
         }

@@ -94,7 +94,7 @@ import Testing
 
     /// The manual's table is the one with the sources.
     @Test func theManualHasEveryRow() throws {
-        let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/releases.md")
+        let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/reference/distributions.md")
         let rows = try String(contentsOf: page, encoding: .utf8).split(separator: "\n").map { line in
             line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
         }

@@ -6,7 +6,7 @@ import TotemWire
 import WireFormat
 
 /// cman on Totem has no file for the underlying daemon: it derives that daemon's configuration from cluster.conf
-/// (docs/protocol/cman-on-totem.md#settings-for-the-ring). This extension does the same, and reads the result like any
+/// (docs/protocol/cman-on-totem.md#totem-configuration). This extension does the same, and reads the result like any
 /// corosync.conf. With two networks it follows the cman 3 of RHEL 6.3 and later, the first version designed for them.
 extension ClusterConf {
     /// The configuration of the ring and of cman on top of it. `generation` is the daemon's: Totem of 2005, openais

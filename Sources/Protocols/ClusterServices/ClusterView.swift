@@ -1,5 +1,5 @@
 /// The cluster's membership, in the terms of the SA Forum's membership service, saClm
-/// (docs/reference/clients.md#who-is-in-the-cluster).
+/// (docs/reference/clients.md#track-the-membership).
 public struct ClusterView: Sendable, Hashable, Codable {
     /// A member (`SaClmClusterNodeT`).
     public struct Node: Sendable, Hashable, Codable {

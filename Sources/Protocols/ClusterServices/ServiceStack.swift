@@ -238,7 +238,7 @@ package struct ServiceStack: Sendable {
                 return
             }
             // A member that did not announce itself is assumed to run openais, and is not waited for
-            // (docs/protocol/totem-sync.md#named-services).
+            // (docs/protocol/totem-sync.md#sync-v2).
             nameServices(to: determinedMembers.isEmpty ? membership.members : determinedMembers)
         }
     }

@@ -116,7 +116,7 @@ func leaveReasonLabel(_ value: UInt64) -> StaticString? {
     }
 }
 
-/// State of a node in a view (docs/protocol/cman-messages.md#lists-of-nodes).
+/// State of a node in a view (docs/protocol/cman-messages.md#node-lists).
 @inlinable
 func nodeStateLabel(_ value: UInt64) -> StaticString? {
     switch value {

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// JOINCONF and MASTERVIEW: a part of the master's list of nodes (docs/protocol/cman-messages.md#lists-of-nodes).
+/// JOINCONF and MASTERVIEW: a part of the master's list of nodes (docs/protocol/cman-messages.md#node-lists).
 public struct CmanNodeList: WireStructure {
     /// First packet of the list.
     public static let firstFlag: UInt8 = 1

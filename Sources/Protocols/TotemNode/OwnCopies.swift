@@ -3,7 +3,7 @@ import TotemWire
 import WireFormat
 
 extension TotemNode {
-    /// A multicast of this processor that it must hear itself (docs/protocol/totem.md#own-copies): a processor that is alone forms its ring
+    /// A multicast of this processor that it must hear itself (docs/protocol/totem.md#multicast-loopback): a processor that is alone forms its ring
     /// because it hears its own JOIN.
     enum OwnCopy: Sendable {
         case join(ReceivedJoin)

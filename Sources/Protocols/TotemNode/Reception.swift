@@ -85,7 +85,7 @@ extension TotemNode {
     }
 
     /// The node that sent a message in which it is named `address`. In 2005 most messages name no sender, and the UDP
-    /// source identifies it (docs/protocol/totem.md#who-receives-what).
+    /// source identifies it (docs/protocol/totem.md#packet-destinations).
     private mutating func node(of address: Dialect.Address, _ source: Endpoint, into effects: inout Output) -> UInt32? {
         if let node = identities.node(of: address) { return isConfigured(node, source, into: &effects) ? node : nil }
         refuseUnknownProcessor(address, source, into: &effects)

@@ -16,7 +16,7 @@ public struct TotemConfiguration: Sendable, Hashable {
     public var timers: TotemTimers
     /// Largest totempg packet this processor sends, in bytes: `net_mtu` after all adjustments (docs/protocol/totem.md#packet-sizes).
     public var networkMTU: Int
-    /// The ring sequence number that was stored last (docs/protocol/totem-ring.md#ring-number); 0 when there is none.
+    /// The ring sequence number that was stored last (docs/protocol/totem-ring.md#ring-id-file); 0 when there is none.
     public var storedRingSequence: UInt64 = 0
     /// Longest queue of packets that wait for the token.
     public var queueLimit = 3000

@@ -86,7 +86,7 @@ public enum TotemEvent: Sendable {
     case message(from: UInt32, group: ByteRange, payload: ByteRange, byteOrder: ByteOrder)
     /// The token was passed on: queued services may send.
     case tokenSent
-    /// Store this ring sequence number before carrying out any later effect (docs/protocol/totem-ring.md#ring-number).
+    /// Store this ring sequence number before carrying out any later effect (docs/protocol/totem-ring.md#ring-id-file).
     case storeRingSequence(UInt64)
     /// Another processor uses this one's node id.
     case duplicateIdentity(from: Endpoint)

@@ -90,7 +90,7 @@ struct TotemRules: Sendable, Hashable {
     /// `fcc` and `backlog` limit what is sent; otherwise a window of 128 messages behind the last `aru` and 30 a visit do
     /// (docs/protocol/totem-ring.md#flow-control).
     var hasFlowControl: Bool
-    /// A processor that is alone in its ring does not transmit its messages (docs/protocol/totem.md#a-member-alone).
+    /// A processor that is alone in its ring does not transmit its messages (docs/protocol/totem.md#singleton-rings).
     var isSilentAlone: Bool
     /// A message from another processor stops the repetition of the token (docs/protocol/totem-ring.md#token).
     var messagesStopRepetition: Bool

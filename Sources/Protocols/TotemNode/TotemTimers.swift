@@ -75,7 +75,7 @@ public struct TotemTimers: Sendable, Hashable {
     /// `token_retransmits_before_loss_const` of cman of RHEL 5.
     public static let cmanRetransmitsBeforeLoss = 20
 
-    /// The timers that cman of RHEL 5 sets for Totem (docs/protocol/cman-on-totem.md#settings-for-the-ring).
+    /// The timers that cman of RHEL 5 sets for Totem (docs/protocol/cman-on-totem.md#totem-configuration).
     public static var cman: TotemTimers {
         var timers = TotemTimers(token: .milliseconds(10_000), retransmitsBeforeLoss: cmanRetransmitsBeforeLoss)
         timers.join = .milliseconds(60)

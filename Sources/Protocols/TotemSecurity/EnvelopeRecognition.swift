@@ -1,6 +1,6 @@
 import WireFormat
 
-/// Classifies a datagram's envelope by its first bytes (docs/protocol/totem.md#telling-dialects-apart).
+/// Classifies a datagram's envelope by its first bytes (docs/protocol/totem.md#identifying-the-dialect).
 enum EnvelopeRecognition {
     /// The datagram begins like a Totem packet or a knet packet without any envelope.
     case plain
@@ -71,7 +71,7 @@ enum EnvelopeRecognition {
     static func isPlausible(_ plaintext: UnsafeRawBufferPointer, in envelope: SecurityEnvelope) -> Bool {
         guard envelope == .knet else { return isTotemHeader(plaintext, at: 0) }
         // Relays use knet's envelope for bare Totem packets and for their heartbeats
-        // (docs/reference/formats.md#datagrams-between-relays).
+        // (docs/internals/architecture.md#datagrams-between-relays).
         return isKnetHeader(plaintext) || isCorosync3Header(plaintext) || RelayDatagram.isGreeting(plaintext)
     }
 
@@ -93,7 +93,7 @@ enum EnvelopeRecognition {
     }
 }
 
-/// The datagrams between relays (docs/reference/formats.md#datagrams-between-relays).
+/// The datagrams between relays (docs/internals/architecture.md#datagrams-between-relays).
 package enum RelayDatagram {
     /// Whether `bytes` begin with the magic number, version and progress of a relay's heartbeat.
     package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {

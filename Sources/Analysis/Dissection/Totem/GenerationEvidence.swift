@@ -2,7 +2,7 @@ import TotemWire
 import WireFormat
 
 /// Evidence that distinguishes openais 0.80 from corosync 1, whose messages have identical bytes
-/// (docs/protocol/totem.md#telling-dialects-apart). It applies only to packets that are already recognised as Totem by
+/// (docs/protocol/totem.md#identifying-the-dialect). It applies only to packets that are already recognised as Totem by
 /// their content.
 enum GenerationEvidence {
     /// openais byte-swaps the port before it subtracts one, and corosync 1 does not

@@ -2,7 +2,7 @@ import TotemWire
 import WireFormat
 
 /// Classifies the first bytes of a datagram, or of an envelope's content, as a form of Totem. Only the content decides,
-/// because ports are configurable (docs/protocol/totem.md#telling-dialects-apart).
+/// because ports are configurable (docs/protocol/totem.md#identifying-the-dialect).
 enum TotemForm {
     /// corosync 3's magic number.
     case corosync3

@@ -1,7 +1,7 @@
 import Captures
 import Reporting
 
-/// Symptoms that programs look for by their `kind` (docs/reference/formats.md#formats-that-are-kept). People read them as the
+/// Symptoms that programs look for by their `kind` (docs/reference/formats.md#stable-interfaces). People read them as the
 /// evidence of an incident, so only JSON lists them apart, as notices.
 struct SymptomFindings {
     let analysis: CaptureAnalysis

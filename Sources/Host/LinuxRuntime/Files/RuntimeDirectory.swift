@@ -4,7 +4,7 @@ import Glibc
 package enum RuntimeDirectory {
     /// The state directory of this process's systemd service (`StateDirectory=`, systemd.exec(5)); nil outside such a
     /// service. corosync also keeps its ring sequence number in its state directory
-    /// (docs/protocol/totem-ring.md#ring-number).
+    /// (docs/protocol/totem-ring.md#ring-id-file).
     package static var ofService: String? {
         // The variable may list several directories, separated by colons.
         getenv("STATE_DIRECTORY").flatMap { String(cString: $0).split(separator: ":").first }.map(String.init)

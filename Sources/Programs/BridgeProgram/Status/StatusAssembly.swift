@@ -68,7 +68,7 @@ extension StatusDocument {
     private static func state(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances) -> NodeState {
         let sides = SideID.allCases.filter { side in status.sides[side].natives.contains { $0.id == node } }
         if let side = sides.first { return sides.count > 1 ? .both : side == .legacy ? .legacy : .totem }
-        // Without a proxy in the ring the bridge sees none of its members (docs/upgrade/bridge.md#what-the-bridge-sees-of-a-side).
+        // Without a proxy in the ring the bridge sees none of its members (docs/internals/bridge-design.md#what-the-bridge-sees-of-a-side).
         let seesRing = status.sides.totem.proxies.contains { $0.phase == .member }
         guard let lastDeparture = circumstances.departures[node] else { return seesRing ? .unheard : .unseen }
         let leftVisibleLegacySide = lastDeparture.side == .legacy && !status.sides.legacy.natives.isEmpty

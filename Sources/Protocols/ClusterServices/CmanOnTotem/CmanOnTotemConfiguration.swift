@@ -1,4 +1,4 @@
-/// The settings that cman on Totem reads from cluster.conf (docs/protocol/cman-on-totem.md#settings-for-the-ring).
+/// The settings that cman on Totem reads from cluster.conf (docs/protocol/cman-on-totem.md#totem-configuration).
 public struct CmanOnTotemConfiguration: Sendable, Hashable {
     /// The cman release.
     public enum Release: Sendable, Hashable {

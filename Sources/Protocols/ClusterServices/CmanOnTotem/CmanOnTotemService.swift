@@ -127,7 +127,7 @@ package struct CmanOnTotemService: Sendable {
         let service = try ServiceMessage(reading: bytes, in: .cman, of: generation, byteOrder: byteOrder)
         guard case .cman(let message) = service.body else { return }
         // The daemons trust the header. cman and Totem use the same node ids, so a different id is forged
-        // (docs/protocol/cman-on-totem.md#settings-for-the-ring).
+        // (docs/protocol/cman-on-totem.md#totem-configuration).
         guard UInt32(exactly: message.header.srcid) == sender else {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))
             return

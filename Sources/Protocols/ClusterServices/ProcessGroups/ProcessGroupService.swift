@@ -83,7 +83,7 @@ package struct ProcessGroupService: Sendable {
     }
 
     /// Synchronisation ended before CPG became active. A daemon forgets the joinlists only when it had not yet sent its barrier
-    /// (docs/protocol/totem-sync.md#named-services), and may then show processes of nodes that are gone; here they are always forgotten.
+    /// (docs/protocol/totem-sync.md#sync-v2), and may then show processes of nodes that are gone; here they are always forgotten.
     package mutating func abort() {
         joinLists.removeAll(keepingCapacity: true)
         downLists.end()

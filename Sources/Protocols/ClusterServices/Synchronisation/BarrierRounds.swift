@@ -1,6 +1,6 @@
 import TotemWire
 
-/// Synchronisation by counted barriers (docs/protocol/totem-sync.md#counted-barriers): one before the first service,
+/// Synchronisation by counted barriers (docs/protocol/totem-sync.md#sync-v1): one before the first service,
 /// and one after each service's messages. A service is activated when the barriers of all members have arrived. Members
 /// must have the same number of services, whatever the services are.
 package struct BarrierRounds: Sendable {
@@ -81,7 +81,7 @@ package struct BarrierRounds: Sendable {
 
     /// Handles a barrier of member `node`. One that arrives while a service is still sending counts for that service,
     /// because the daemons reset their record of senders only when it is complete
-    /// (docs/protocol/totem-sync.md#counted-barriers).
+    /// (docs/protocol/totem-sync.md#sync-v1).
     package mutating func receive(_ barrier: SyncBarrier, from node: UInt32) -> Progress {
         let index: Int
         switch phase {

@@ -21,7 +21,7 @@ struct SynchronisationPlan: Sendable {
             rounds = Self.openaisRounds
         case .corosync1 where configuration.compatibility == .whitetank:
             // The second synchronisation covers the services that openais lacked, none of which sends messages
-            // (docs/protocol/totem-sync.md#named-services).
+            // (docs/protocol/totem-sync.md#sync-v2).
             rounds = Self.openaisRounds
             named = []
             group = .syncv2
@@ -31,12 +31,12 @@ struct SynchronisationPlan: Sendable {
         case .corosync2:
             named = hasQuorum ? [.cmap, .cpg, .votequorum] : [.cmap, .cpg]
         case .corosync3:
-            // `quorum` takes part since 3.1.0, but sends nothing (docs/protocol/totem-sync.md#named-services).
+            // `quorum` takes part since 3.1.0, but sends nothing (docs/protocol/totem-sync.md#sync-v2).
             named = hasQuorum ? [.cmap, .cpg, .quorum, .votequorum] : [.cmap, .cpg, .quorum]
         }
     }
 
     /// The services of a stock openais that take part, by number. corosync 1 has stand-ins for those that it lacks
-    /// (docs/protocol/totem-sync.md#counted-barriers).
+    /// (docs/protocol/totem-sync.md#sync-v1).
     private static let openaisRounds: [ClusterService] = [.clm, .amf, .ckpt, .evt, .cpg]
 }

@@ -1,7 +1,7 @@
 import TotemWire
 
 /// Synchronisation of the services on a new ring since corosync 2, and in group `syncv2` of corosync 1
-/// (docs/protocol/totem-sync.md#named-services). Every member names its services. Then, for each service that any
+/// (docs/protocol/totem-sync.md#sync-v2). Every member names its services. Then, for each service that any
 /// member named, every member sends the service's messages and a barrier. The service is activated when the barriers of
 /// all members have arrived.
 package struct Synchroniser: Sendable {
@@ -46,7 +46,7 @@ package struct Synchroniser: Sendable {
     }
 
     /// Aborts the synchronisation in progress. Later messages for its ring are ignored
-    /// (docs/protocol/totem-sync.md#named-services).
+    /// (docs/protocol/totem-sync.md#sync-v2).
     package mutating func abort() {
         phase = .idle
     }

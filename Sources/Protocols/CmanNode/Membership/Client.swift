@@ -3,7 +3,7 @@ import EngineKit
 import WireFormat
 
 /// Following another master's transition, and electing the master (docs/protocol/cman-membership.md#election and
-/// #death-of-a-master).
+/// #master-failure).
 extension CmanNode {
     mutating func receiveStartTrans(_ message: CmanTransitionStart, from sender: Sender, into effects: inout CmanEffects) {
         guard let index = table.index(ofID: sender.id), sender.id != 0, table[index].state == .member else {

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Leaving, dying, being killed (docs/protocol/cman-membership.md#leaving, #death and #killing).
+/// Leaving, dying, being killed (docs/protocol/cman-membership.md#leaving, #node-failure and #killing-a-node).
 extension CmanNode {
     /// Leaves the cluster; `removed` allows quorum to decrease. The profile `ringbridge` first waits, for at most the
     /// transition timeout, until any transition is over and its messages are acknowledged. Then no message is lost, and

@@ -3,7 +3,7 @@ import EngineKit
 import WireFormat
 
 /// Precautions that keep a node on a shared link from hanging or crashing a starting kernel
-/// (docs/upgrade/bridge.md#a-kernel-that-starts).
+/// (docs/internals/bridge-design.md#a-kernel-that-starts).
 extension CmanNode {
     /// Whether only nodes on the shared link are left in the cluster. They are about to leave, so they send no HELLO: a
     /// starting kernel would ask to join, and sleep until it gets a reply (membership.c:373-377@cman-kernel).

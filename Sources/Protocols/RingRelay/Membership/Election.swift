@@ -7,7 +7,7 @@ import WireFormat
 /// corosync 2 elects the member with the lowest address, corosync 3 the one with the lowest node id. If the first is
 /// upgraded and the second is old, no node considers itself elected, and no ring forms; in the opposite case two do.
 /// Every relay sees every JOIN, and the relay on one of the two nodes resolves the conflict
-/// (docs/upgrade/relay.md#representative).
+/// (docs/internals/relay-design.md#representative).
 struct Election: Sendable {
     /// How to handle a JOIN.
     enum Verdict: Sendable {

@@ -5,7 +5,7 @@ import WireFormat
 /// Translates the packets of one ring between the wire formats of corosync 2 and corosync 3.
 ///
 /// Membership, token, total order and the services above are the same protocol in both; only identifiers and envelopes
-/// differ (docs/upgrade/relay.md#translation). It keeps only soft state: a new translator can take over from another.
+/// differ (docs/internals/relay-design.md#translation). It keeps only soft state: a new translator can take over from another.
 public struct RingTranslator: Sendable {
     var memory: TranslationMemory
     private var upgrading = DatagramTranslator<Upgrading>()

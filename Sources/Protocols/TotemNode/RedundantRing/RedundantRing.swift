@@ -11,7 +11,7 @@ import WireFormat
 /// it passes up, and then calls `monitor`. The daemons check for faults after the processor has handled a packet, so
 /// its answer still uses a network that is about to be marked faulty.
 ///
-/// Harmful behaviour of the daemons that is not visible on the wire (docs/protocol/totem-redundant-ring.md#weaknesses)
+/// Harmful behaviour of the daemons that is not visible on the wire (docs/protocol/totem-redundant-ring.md#known-bugs)
 /// is left out: a network's test is never started twice (corosync 1 starts one for every expired token); the problem
 /// counters are still decremented after a fault (the daemons stop); a processor with two faulty networks keeps sending
 /// (openais does not). Passive replication in the daemons is meant to hold back a token while messages are missing, but

@@ -43,7 +43,7 @@ struct DeliveryTimeline {
     private(set) var events: [Event] = []
     /// When each message of legacy cman was first sent. Sequence numbers wrap after 65535 messages.
     private var sent: [Sent: Double] = [:]
-    /// No sender repeats a message for longer, in seconds (docs/protocol/cman.md#resending).
+    /// No sender repeats a message for longer, in seconds (docs/protocol/cman.md#retransmission).
     private static let repetition = 30.0
 
     /// The largest content that a program receives over legacy cman. Longer content is truncated

@@ -2,7 +2,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 
-/// Finds, in the datagrams of native members, the evidence for the kernel's bug with stale acknowledgements (docs/protocol/cman.md#resending):
+/// Finds, in the datagrams of native members, the evidence for the kernel's bug with stale acknowledgements (docs/protocol/cman.md#retransmission):
 /// a node acknowledges a sender's last message for it, then sends an older acknowledgement, and then a message of that sender times out.
 struct StaleAcknowledgements {
     private struct Exchange {
