@@ -12,7 +12,8 @@ let settings: [SwiftSetting] = [
 /// `make test` uses a debug build with optimised engines, codecs and decoder, because tests run them on millions of
 /// packets. For other modules, optimising would cost more time than it saves. Unsafe flags make a package unusable as a
 /// dependency, so they depend on a variable that other users do not set.
-let optimised: [SwiftSetting] = Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
+let optimised: [SwiftSetting] =
+    Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
 
 /// The directories of Sources, which are the sections of docs/internals/architecture.md.
 enum Layer: String {
@@ -54,7 +55,8 @@ let internals: [Product] =
         .library(
             name: "RingbridgeInternals",
             targets: [
-                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "RingGateway",
+                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
+                "RingGateway",
                 "UpgradeAgent", "CompatWire", "Applications",
             ]
         )
@@ -67,7 +69,10 @@ let package = Package(
         // For the package in Benchmarks.
         .library(
             name: "RingbridgeModules",
-            targets: ["WireFormat", "EngineKit", "CmanWire", "TotemWire", "CmanNode", "TotemNode", "ClusterServices", "Simulation"]
+            targets: [
+                "WireFormat", "EngineKit", "CmanWire", "TotemWire", "CmanNode", "TotemNode", "ClusterServices",
+                "Simulation",
+            ]
         ),
         // For the package in Fuzzing.
         .library(
@@ -88,7 +93,12 @@ let package = Package(
         // Protocols: layouts.
         hotModule("CmanWire", in: .protocols, ["WireFormat"]),
         hotModule("TotemWire", in: .protocols, ["WireFormat"]),
-        .systemLibrary(name: "CCrypto", path: Layer.system.path("CCrypto"), pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(
+            name: "CCrypto",
+            path: Layer.system.path("CCrypto"),
+            pkgConfig: "libcrypto",
+            providers: [.apt(["libssl-dev"])]
+        ),
         hotModule("TotemSecurity", in: .protocols, ["WireFormat", "CCrypto"]),
 
         // Protocols: engines without I/O.
@@ -102,23 +112,54 @@ let package = Package(
         hotModule(
             "Sides",
             in: .protocols,
-            ["Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]
+            [
+                "Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit",
+                "WireFormat",
+            ]
         ),
 
         // The relay: one ring over two wires.
         hotModule("RingRelay", in: .protocols, ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The gateway: CPG groups between two rings.
-        hotModule("RingGateway", in: .protocols, ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]),
+        hotModule(
+            "RingGateway",
+            in: .protocols,
+            ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]
+        ),
 
         // Packets.
-        .systemLibrary(name: "CPcap", path: Layer.system.path("CPcap"), pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
-        .systemLibrary(name: "CZlib", path: Layer.system.path("CZlib"), pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(name: "CZstd", path: Layer.system.path("CZstd"), pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(name: "CLZ4", path: Layer.system.path("CLZ4"), pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+        .systemLibrary(
+            name: "CPcap",
+            path: Layer.system.path("CPcap"),
+            pkgConfig: "libpcap",
+            providers: [.apt(["libpcap-dev"])]
+        ),
+        .systemLibrary(
+            name: "CZlib",
+            path: Layer.system.path("CZlib"),
+            pkgConfig: "zlib",
+            providers: [.apt(["zlib1g-dev"])]
+        ),
+        .systemLibrary(
+            name: "CZstd",
+            path: Layer.system.path("CZstd"),
+            pkgConfig: "libzstd",
+            providers: [.apt(["libzstd-dev"])]
+        ),
+        .systemLibrary(
+            name: "CLZ4",
+            path: Layer.system.path("CLZ4"),
+            pkgConfig: "liblz4",
+            providers: [.apt(["liblz4-dev"])]
+        ),
         .systemLibrary(name: "CBzip2", path: Layer.system.path("CBzip2"), providers: [.apt(["libbz2-dev"])]),
         hotModule("Captures", in: .analysis, ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
-        hotModule("Dissection", in: .analysis, ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]),
+        hotModule(
+            "Dissection",
+            in: .analysis,
+            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]
+        ),
         // Scripts and styles are compiled in, so that the program stays a single file.
         .target(
             name: "WiresharkPlugin",
@@ -146,19 +187,28 @@ let package = Package(
         .target(
             name: "OutageAnalysis",
             dependencies: [
-                "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs", "TotemSecurity",
+                "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs",
+                "TotemSecurity",
                 "UpgradeModel",
             ],
             path: Layer.analysis.path("OutageAnalysis"),
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
-        .systemLibrary(name: "CLibYAML", path: Layer.system.path("CLibYAML"), pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
+        .systemLibrary(
+            name: "CLibYAML",
+            path: Layer.system.path("CLibYAML"),
+            pkgConfig: "yaml-0.1",
+            providers: [.apt(["libyaml-dev"])]
+        ),
         module("YAMLReading", in: .foundations, ["CLibYAML"]),
         hotModule(
             "Fixtures",
             in: .testing,
-            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat", "Reporting"]
+            [
+                "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib",
+                "WireFormat", "Reporting",
+            ]
         ),
 
         // The simulated network.
@@ -167,7 +217,8 @@ let package = Package(
             "Simulation",
             in: .testing,
             [
-                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode", "TotemNode", "TotemWire",
+                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode",
+                "TotemNode", "TotemWire",
                 "Captures", "EngineKit", "WireFormat", "CmanWire",
             ]
         ),
@@ -179,12 +230,18 @@ let package = Package(
             in: .host,
             ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", .product(name: "Logging", package: "swift-log")]
         ),
-        .systemLibrary(name: "CExpat", path: Layer.system.path("CExpat"), pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
+        .systemLibrary(
+            name: "CExpat",
+            path: Layer.system.path("CExpat"),
+            pkgConfig: "expat",
+            providers: [.apt(["libexpat1-dev"])]
+        ),
         module(
             "Configuration",
             in: .foundations,
             [
-                "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading", "CExpat", "EngineKit",
+                "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading",
+                "CExpat", "EngineKit",
                 "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
@@ -192,25 +249,33 @@ let package = Package(
             "ClusterTransport",
             in: .host,
             [
-                "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
-                "WireFormat", "LinuxRuntime", "ClusterServices", "Reporting", .product(name: "Logging", package: "swift-log"),
+                "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity",
+                "TotemWire", "EngineKit",
+                "WireFormat", "LinuxRuntime", "ClusterServices", "Reporting",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         module("Applications", in: .upgrades, ["Reporting"]),
-        module("PacemakerPreflight", in: .upgrades, ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"]),
+        module(
+            "PacemakerPreflight",
+            in: .upgrades,
+            ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"]
+        ),
         module("UpgradeModel", in: .upgrades, ["EngineKit", "Reporting"]),
         module(
             "Preflight",
             in: .upgrades,
             [
-                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel",
+                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices",
+                "UpgradeModel",
                 "PacemakerPreflight", "TotemSecurity", "ClusterTransport",
             ]
         ),
         .target(
             name: "Rehearsal",
             dependencies: [
-                "Preflight", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
+                "Preflight", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices",
+                "RingRelay",
                 "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel", "PacemakerPreflight",
             ],
             path: Layer.upgrades.path("Rehearsal"),
@@ -230,7 +295,8 @@ let package = Package(
             "StatusAPI",
             in: .host,
             [
-                "Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting", "DaemonQueries", "RingRelay",
+                "Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting", "DaemonQueries",
+                "RingRelay",
                 "UpgradeModel",
             ]
         ),
@@ -240,8 +306,10 @@ let package = Package(
         .target(
             name: "UpgradeAgent",
             dependencies: [
-                "UpgradeDriver", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel", "Preflight",
+                "UpgradeDriver", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries",
+                "EngineKit", "LinuxRuntime",
+                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel",
+                "Preflight",
                 "WireFormat", "TotemNode", "Applications",
             ],
             path: Layer.upgrades.path("UpgradeAgent"),
@@ -278,8 +346,10 @@ let package = Package(
             "NodeProgram",
             in: .programs,
             [
-                "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
-                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting", .product(name: "Logging", package: "swift-log"),
+                "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity",
+                "TotemWire",
+                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
@@ -287,7 +357,8 @@ let package = Package(
             in: .programs,
             [
                 "Preflight", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
-                "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
+                "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport",
+                "LinuxRuntime",
                 "Reporting", "StatusAPI", "UpgradeModel", .product(name: "Logging", package: "swift-log"),
             ]
         ),
@@ -295,7 +366,8 @@ let package = Package(
             "RelayProgram",
             in: .programs,
             [
-                "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
+                "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
+                "WireFormat",
                 "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "UpgradeModel",
                 .product(name: "Logging", package: "swift-log"),
             ]
@@ -303,30 +375,42 @@ let package = Package(
         .target(
             name: "UpgradeWorkstation",
             dependencies: [
-                "UpgradeDriver", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal", "Reporting", "TotemWire",
+                "UpgradeDriver", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal",
+                "Reporting", "TotemWire",
                 "UpgradeAgent", "UpgradeModel", "Preflight", "WireFormat", "ClusterServices", "CLinuxNet",
                 "Applications",
             ],
             path: Layer.upgrades.path("UpgradeWorkstation"),
-            resources: ["check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper"]
-                .map { .embedInCode("Hooks/\($0).sh") } + [.embedInCode("Report/report.css")],
+            resources: [
+                "check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper",
+            ]
+            .map { .embedInCode("Hooks/\($0).sh") } + [.embedInCode("Report/report.css")],
             swiftSettings: settings
         ),
-        .systemLibrary(name: "CSSL", path: Layer.system.path("CSSL"), pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(
+            name: "CSSL",
+            path: Layer.system.path("CSSL"),
+            pkgConfig: "openssl",
+            providers: [.apt(["libssl-dev"])]
+        ),
         hotModule(
             "GatewayProgram",
             in: .programs,
             [
-                "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "RingGateway",
-                "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", .product(name: "Logging", package: "swift-log"),
+                "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime",
+                "Reporting", "RingGateway",
+                "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         // The only module that speaks HTTP.
         .target(
             name: "MonitorProgram",
             dependencies: [
-                "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "EngineKit",
-                "UpgradeModel", .product(name: "Logging", package: "swift-log"), .product(name: "NIOCore", package: "swift-nio"),
+                "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries",
+                "EngineKit",
+                "UpgradeModel", .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ],
             path: Layer.programs.path("MonitorProgram"),
@@ -345,19 +429,28 @@ let package = Package(
             "DemoProgram",
             in: .programs,
             [
-                "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport",
+                "LinuxRuntime", "StatusAPI",
                 "UpgradeDriver",
             ]
         ),
-        .target(name: "CBuild", path: Layer.system.path("CBuild"), cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
+        .target(
+            name: "CBuild",
+            path: Layer.system.path("CBuild"),
+            cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]
+        ),
         .executableTarget(
             name: "ringbridge",
             dependencies: [
-                "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
+                "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram",
+                "Configuration",
                 "Fixtures", "OutageAnalysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "Preflight",
-                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeDriver", "UpgradeWorkstation", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram", "Compat",
-                "EngineKit", "TotemNode", "WireFormat", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI",
+                "PacemakerPreflight", "UpgradeAgent",
+                "UpgradeDriver", "UpgradeWorkstation", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram",
+                "Compat",
+                "EngineKit", "TotemNode", "WireFormat",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             path: Layer.programs.path("ringbridge"),
             swiftSettings: settings
@@ -367,7 +460,8 @@ let package = Package(
         .target(
             name: "TestSupport",
             dependencies: [
-                "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
+                "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat",
+                "ClusterTransport", "LinuxRuntime",
                 "StatusAPI", "UpgradeModel",
             ],
             path: "Tests/TestSupport",
@@ -393,18 +487,31 @@ let package = Package(
         tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),
         tests("TotemWire", ["TestSupport", "TotemWire", "Captures", "WireFormat"]),
         tests("TotemSecurity", ["TestSupport", "TotemSecurity", "Captures", "WireFormat"]),
-        tests("CmanNode", ["TestSupport", "VirtualNetworking", "CmanNode", "CmanWire", "Captures", "EngineKit", "WireFormat"]),
-        tests("TotemNode", ["TestSupport", "VirtualNetworking", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]),
-        tests("KnetNode", ["TestSupport", "KnetNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat"]),
+        tests(
+            "CmanNode",
+            ["TestSupport", "VirtualNetworking", "CmanNode", "CmanWire", "Captures", "EngineKit", "WireFormat"]
+        ),
+        tests(
+            "TotemNode",
+            ["TestSupport", "VirtualNetworking", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
+        ),
+        tests(
+            "KnetNode",
+            ["TestSupport", "KnetNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat"]
+        ),
         tests(
             "ClusterServices",
-            ["TestSupport", "VirtualNetworking", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]
+            [
+                "TestSupport", "VirtualNetworking", "ClusterServices", "TotemNode", "TotemWire", "EngineKit",
+                "WireFormat",
+            ]
         ),
         tests("Bridging", ["Bridging", "EngineKit"]),
         tests(
             "Sides",
             [
-                "Simulation", "VirtualNetworking", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire",
+                "Simulation", "VirtualNetworking", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
+                "TotemNode", "TotemWire",
                 "EngineKit", "WireFormat", "TestSupport", "Captures",
             ]
         ),
@@ -412,7 +519,8 @@ let package = Package(
         tests(
             "RelayProgram",
             [
-                "TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI", "DaemonQueries",
+                "TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI",
+                "DaemonQueries",
                 "Reporting", "UpgradeModel",
             ]
         ),
@@ -420,7 +528,8 @@ let package = Package(
         tests(
             "Simulation",
             [
-                "Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat", "CmanWire",
+                "Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit",
+                "WireFormat", "CmanWire",
                 "Bridging", "BridgeProgram", "StatusAPI",
             ]
         ),
@@ -428,14 +537,21 @@ let package = Package(
         .target(
             name: "DaemonReplay",
             dependencies: [
-                "Fixtures", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "TotemSecurity", "Captures", "EngineKit",
+                "Fixtures", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "TotemSecurity",
+                "Captures", "EngineKit",
                 "WireFormat",
             ],
             path: "Tests/DaemonReplay",
             exclude: ["Results"],
             swiftSettings: settings + optimised
         ),
-        tests("Fixtures", ["Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat", "EngineKit"]),
+        tests(
+            "Fixtures",
+            [
+                "Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat",
+                "EngineKit",
+            ]
+        ),
         // Reads tshark's full output for all captures.
         .testTarget(
             name: "WiresharkPluginTests",
@@ -445,30 +561,39 @@ let package = Package(
         tests(
             "OutageAnalysis",
             [
-                "TestSupport", "OutageAnalysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs",
+                "TestSupport", "OutageAnalysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting",
+                "ClusterLogs",
                 "TotemSecurity",
             ]
         ),
         tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"]),
-        tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
+        tests(
+            "Dissection",
+            ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]
+        ),
         tests(
             "Configuration",
             [
-                "TestSupport", "Configuration", "YAMLReading", "Sides", "ClusterServices", "CmanNode", "KnetNode", "TotemNode",
+                "TestSupport", "Configuration", "YAMLReading", "Sides", "ClusterServices", "CmanNode", "KnetNode",
+                "TotemNode",
                 "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
         tests("Applications", ["Applications", "EngineKit"]),
         .testTarget(
             name: "PacemakerPreflightTests",
-            dependencies: ["PacemakerPreflight", "Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TestSupport"],
+            dependencies: [
+                "PacemakerPreflight", "Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting",
+                "TestSupport",
+            ],
             exclude: ["Cases"],
             swiftSettings: settings
         ),
         tests(
             "Preflight",
             [
-                "TestSupport", "Preflight", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode",
+                "TestSupport", "Preflight", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode",
+                "TotemNode",
                 "PacemakerPreflight", "TotemSecurity", "WireFormat", "ClusterTransport",
             ]
         ),
@@ -496,21 +621,27 @@ let package = Package(
         tests(
             "ClusterTransport",
             [
-                "TestSupport", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat", "LinuxRuntime",
+                "TestSupport", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat",
+                "LinuxRuntime",
                 "ClusterTransport", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
             "BridgeProgram",
             [
-                "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures", "CmanWire",
-                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "Reporting",
+                "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire",
+                "Captures", "CmanWire",
+                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                "Reporting",
                 "Preflight", "CmanNode", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
             "MonitorProgram",
-            ["TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI", "UpgradeModel"]
+            [
+                "TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI",
+                "UpgradeModel",
+            ]
         ),
         .testTarget(
             name: "UpgradeDriverTests",
@@ -521,7 +652,8 @@ let package = Package(
         tests(
             "UpgradeWorkstation",
             [
-                "UpgradeWorkstation", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeDriver", "DaemonQueries",
+                "UpgradeWorkstation", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeDriver",
+                "DaemonQueries",
                 "UpgradeModel", "Reporting", "PacemakerPreflight", "Applications", "WireFormat",
             ]
         ),
@@ -535,13 +667,17 @@ let package = Package(
         // Simulates whole rings.
         .testTarget(
             name: "RingGatewayTests",
-            dependencies: ["ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"],
+            dependencies: [
+                "ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking",
+                "WireFormat",
+            ],
             swiftSettings: settings + optimised
         ),
         tests(
             "GatewayProgram",
             [
-                "Configuration", "EngineKit", "GatewayProgram", "LaboratorySupport", "LinuxRuntime", "RingGateway", "TestSupport",
+                "Configuration", "EngineKit", "GatewayProgram", "LaboratorySupport", "LinuxRuntime", "RingGateway",
+                "TestSupport",
                 "WireFormat",
             ]
         ),
@@ -550,8 +686,10 @@ let package = Package(
         tests(
             "Program",
             [
-                "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "KnetNode", "Laboratory", "LaboratorySupport",
-                "TotemNode", "TotemSecurity", "TotemWire", "Captures", "WireFormat", "Bridging", "ClusterTransport", "LinuxRuntime",
+                "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "KnetNode", "Laboratory",
+                "LaboratorySupport",
+                "TotemNode", "TotemSecurity", "TotemWire", "Captures", "WireFormat", "Bridging", "ClusterTransport",
+                "LinuxRuntime",
                 "StatusAPI",
             ]
         ),
@@ -559,7 +697,8 @@ let package = Package(
         .testTarget(
             name: "CompatibilityTests",
             dependencies: [
-                "ringbridge", "TestSupport", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib", "EngineKit",
+                "ringbridge", "TestSupport", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib",
+                "EngineKit",
                 "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "BridgeProgram",
             ],
             exclude: ["Released", "recorded-tool"],
@@ -569,7 +708,8 @@ let package = Package(
         .target(
             name: "FuzzSupport",
             dependencies: [
-                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection", "EngineKit",
+                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection",
+                "EngineKit",
                 "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
                 "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
                 "Applications",

@@ -67,7 +67,9 @@ import WireFormat
     init(transport: String) throws {
         let site = try LoopbackSite()
         let numbers = 1...3
-        let nodes = numbers.map { "node {\n nodeid: \($0)\n name: node\($0)\n ring0_addr: \(site.address(100 + $0))\n }" }
+        let nodes = numbers.map {
+            "node {\n nodeid: \($0)\n name: node\($0)\n ring0_addr: \(site.address(100 + $0))\n }"
+        }
         folder = try TemporaryFolder()
         let yaml = try folder.write(
             "bridge.yaml",
@@ -130,7 +132,10 @@ import WireFormat
     @Test func theHostItselfSendsToALegacyNode() throws {
         let loopback = try NetworkInterface.holding(site.address(3)).interface
         let node = try DatagramSocket.node(at: Endpoint(site.address(3), site.legacyPort), on: loopback, hops: 1)
-        let destination = BridgeDestination.legacy(proxy: BridgeDestination.host, to: .endpoint(node.local, interface: 0))
+        let destination = BridgeDestination.legacy(
+            proxy: BridgeDestination.host,
+            to: .endpoint(node.local, interface: 0)
+        )
         Array("nominate".utf8).withUnsafeBytes { sockets.send($0, to: destination) { _ in nil } }
         sockets.flush()
         var descriptor = pollfd(fd: node.descriptor.number, events: Int16(POLLIN), revents: 0)
@@ -138,19 +143,25 @@ import WireFormat
         var batch = ReceiveBatch()
         batch.receive(from: node)
         let (text, source) = (String(decoding: batch.bytes(0), as: UTF8.self), batch.source(0))
-        #expect(text == "nominate" && source.port == site.legacyPort && source.address.ipv4Number.map { $0 & 0xFF } != 0xFF)
+        #expect(
+            text == "nominate" && source.port == site.legacyPort && source.address.ipv4Number.map { $0 & 0xFF } != 0xFF
+        )
     }
 
     private func send(_ bytes: [UInt8], from proxy: UInt32, to target: TotemDestination) {
         bytes.withUnsafeBytes { sockets.send($0, to: .totem(proxy: proxy, to: target)) { _ in [1, 2, 3] } }
     }
 
-    private func send(_ text: String, from proxy: UInt32, to target: TotemDestination) { send(Array(text.utf8), from: proxy, to: target) }
+    private func send(_ text: String, from proxy: UInt32, to target: TotemDestination) {
+        send(Array(text.utf8), from: proxy, to: target)
+    }
 
     /// Node 3 sends to a proxy.
     private func hostSends(_ bytes: [UInt8], to proxy: Int) {
         var batch = SendBatch()
-        _ = bytes.withUnsafeBytes { batch.add($0, to: Endpoint(site.address(100 + proxy), site.totemPort), through: host) }
+        _ = bytes.withUnsafeBytes {
+            batch.add($0, to: Endpoint(site.address(100 + proxy), site.totemPort), through: host)
+        }
         batch.flush(through: host)
     }
 

@@ -23,7 +23,9 @@ import Testing
         try withState { state in
             let now = join.confirmed + .seconds(1)
             #expect(state.unfinishedJoin(at: now) == nil)
-            state.store(UnfinishedJoin(joiner: 4, members: [1, 2, 3, 4], unanswered: [4], confirmed: Instant(nanoseconds: 1)))
+            state.store(
+                UnfinishedJoin(joiner: 4, members: [1, 2, 3, 4], unanswered: [4], confirmed: Instant(nanoseconds: 1))
+            )
             state.store(join)
             #expect(state.unfinishedJoin(at: now) == join)
             var answered = join
@@ -38,7 +40,12 @@ import Testing
         try withState { state in
             state.store(join)
             #expect(state.unfinishedJoin(at: Instant(nanoseconds: 1_000_000_000)) == nil)
-            let later = UnfinishedJoin(joiner: 4, members: [2, 4], unanswered: [4], confirmed: Instant(nanoseconds: 900_000_000))
+            let later = UnfinishedJoin(
+                joiner: 4,
+                members: [2, 4],
+                unanswered: [4],
+                confirmed: Instant(nanoseconds: 900_000_000)
+            )
             state.store(later)
             #expect(state.unfinishedJoin(at: Instant(nanoseconds: 1_000_000_000)) == later)
         }

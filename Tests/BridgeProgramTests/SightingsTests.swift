@@ -74,14 +74,18 @@ import WireFormat
 
     private func fault(_ node: UInt32, _ side: SideID) -> String? {
         sightings.fault(of: node, on: side, at: now).flatMap { fault in
-            settings.nodes.first { $0.id == node }.map { UpgradeCircumstances.describe(fault, of: $0, on: side, settings) }
+            settings.nodes.first { $0.id == node }.map {
+                UpgradeCircumstances.describe(fault, of: $0, on: side, settings)
+            }
         }
     }
 
     /// Without `nodeid` in cluster.conf, ids are assigned in join order.
     @Test mutating func anIDThatBelongsToAnotherAddressIsTold() throws {
         try take(Self.hello(from: 1), from: "10.0.0.3", on: .legacy)
-        #expect(fault(3, .legacy)?.hasPrefix("10.0.0.3 (node3) is node 1 in the running cluster, and node 3 in ") == true)
+        #expect(
+            fault(3, .legacy)?.hasPrefix("10.0.0.3 (node3) is node 1 in the running cluster, and node 3 in ") == true
+        )
         #expect(fault(1, .legacy) == nil && sightings.silence(of: 3, at: now) == nil)
         try take(Self.hello(from: 3), from: "10.0.0.3", on: .legacy)
         #expect(fault(3, .legacy) == nil && sightings.silence(of: 3, at: now) == .zero)
@@ -132,7 +136,8 @@ import WireFormat
     @Test mutating func aNodeWithTheIDOfAnotherIsTold() throws {
         try take(Self.join(from: 2), from: "10.0.1.3", on: .totem)
         #expect(
-            fault(3, .totem) == "10.0.1.3 (node3) claims to be node 2: set nodeid: 3 in its corosync.conf, and restart corosync"
+            fault(3, .totem)
+                == "10.0.1.3 (node3) claims to be node 2: set nodeid: 3 in its corosync.conf, and restart corosync"
         )
         #expect(fault(2, .totem) == nil)
     }
@@ -157,7 +162,10 @@ import WireFormat
         }
         now = now + .seconds(4)
         try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
-        #expect(fault(3, .totem) == "10.0.1.3 (node3) asks to join but does not answer: does its firewall allow UDP port 5405?")
+        #expect(
+            fault(3, .totem)
+                == "10.0.1.3 (node3) asks to join but does not answer: does its firewall allow UDP port 5405?"
+        )
         var token = CommitToken<Corosync3>()
         token.header.nodeID = 3
         token.header.type = TotemMessageKind.commitToken.rawValue
@@ -180,7 +188,9 @@ import WireFormat
         #expect(sightings.isLegacyQuorate(at: now) == false)
         try take(Self.hello(from: 2), from: "10.0.0.2", on: .legacy)
         #expect(sightings.isLegacyQuorate(at: now) == true)
-        #expect(sightings.views(at: now) == [1: .init(members: 3, isQuorate: false), 2: .init(members: 3, isQuorate: true)])
+        #expect(
+            sightings.views(at: now) == [1: .init(members: 3, isQuorate: false), 2: .init(members: 3, isQuorate: true)]
+        )
         now = now + .seconds(9)
         #expect(sightings.silenceOnLegacy(at: now) == .seconds(9))
         now = now + .seconds(20)
@@ -190,7 +200,9 @@ import WireFormat
     @Test func sendingThatFailsOnceIsNoTrouble() {
         var trouble = SendFailureWatch()
         let start = Instant.zero + .seconds(100)
-        let isPersistent = [(1, 0), (1, 5), (2, 60), (3, 63), (3, 80)].map { trouble.isPersistent($0, at: start + .seconds($1)) }
+        let isPersistent = [(1, 0), (1, 5), (2, 60), (3, 63), (3, 80)].map {
+            trouble.isPersistent($0, at: start + .seconds($1))
+        }
         #expect(isPersistent == [false, false, false, true, false])
     }
 
@@ -198,7 +210,9 @@ import WireFormat
     @Test func proxiesThatAskInVainAreTold() {
         var history = MembershipHistory()
         let start = Instant.zero + .seconds(100)
-        for node in [4, 5, 6] as [UInt32] { history.record(.proxy(node, .joining, side: .legacy), at: start + .seconds(Int64(node))) }
+        for node in [4, 5, 6] as [UInt32] {
+            history.record(.proxy(node, .joining, side: .legacy), at: start + .seconds(Int64(node)))
+        }
         history.record(.proxy(1, .joining, side: .totem), at: start)
         history.record(.proxy(6, .member, side: .legacy), at: start + .seconds(20))
         #expect(history.unadmitted(at: start + .seconds(64)) == nil)

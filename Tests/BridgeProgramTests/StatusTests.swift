@@ -44,7 +44,13 @@ import Testing
             isConverged: true,
             doubleIdentities: [],
             nodes: (1...3).map {
-                StatusDocument.Node(id: $0, name: "node\($0)", votes: 1, legacyAddress: "10.0.0.\($0)", totemAddress: "10.0.1.\($0)")
+                StatusDocument.Node(
+                    id: $0,
+                    name: "node\($0)",
+                    votes: 1,
+                    legacyAddress: "10.0.0.\($0)",
+                    totemAddress: "10.0.1.\($0)"
+                )
             },
             legacy: side("legacy", natives: legacy, proxies: totem),
             totem: side("totem", natives: totem, proxies: legacy),
@@ -56,12 +62,15 @@ import Testing
         return document
     }
 
-    static func advise(_ document: inout StatusDocument, _ circumstances: UpgradeCircumstances = UpgradeCircumstances()) {
+    static func advise(_ document: inout StatusDocument, _ circumstances: UpgradeCircumstances = UpgradeCircumstances())
+    {
         let advice = UpgradeAdvice(document, circumstances)
         (document.problems, document.nextStep) = (advice.problems, advice.nextStep)
     }
 
-    static func advice(_ document: StatusDocument, _ circumstances: UpgradeCircumstances = UpgradeCircumstances()) -> UpgradeAdvice {
+    static func advice(_ document: StatusDocument, _ circumstances: UpgradeCircumstances = UpgradeCircumstances())
+        -> UpgradeAdvice
+    {
         UpgradeAdvice(document, circumstances)
     }
 
@@ -124,7 +133,10 @@ import Testing
     }
 
     @Test func theLastStepIsToStopTheBridge() {
-        #expect(Self.document(legacy: [], totem: [1, 2, 3]).nextStep == "every node is a native member of the totem side: stop the bridge")
+        #expect(
+            Self.document(legacy: [], totem: [1, 2, 3]).nextStep
+                == "every node is a native member of the totem side: stop the bridge"
+        )
     }
 
     @Test func problemsComeBeforeSteps() {
@@ -146,7 +158,11 @@ import Testing
         #expect(Self.advice(status).problems.isEmpty)
         status = Self.document(legacy: [1, 2], totem: [3])
         status.legacy.isOperational = false
-        #expect(Self.advice(status).problems == ["the legacy side is not operational: it cannot order messages at the moment"])
+        #expect(
+            Self.advice(status).problems == [
+                "the legacy side is not operational: it cannot order messages at the moment"
+            ]
+        )
     }
 
     @Test func rendersOneRowPerNode() {
@@ -154,12 +170,15 @@ import Testing
         let lines = text.split(separator: "\n").map(String.init)
         #expect(lines.first == "cluster alpha: healthy")
         #expect(
-            lines.contains { $0.hasPrefix("node1 ") && $0.contains(" legacy ") && $0.contains(" totem ") && $0.hasSuffix("10.0.1.1") }
+            lines.contains {
+                $0.hasPrefix("node1 ") && $0.contains(" legacy ") && $0.contains(" totem ") && $0.hasSuffix("10.0.1.1")
+            }
         )
         #expect(lines.contains { $0.hasPrefix("node3 ") && $0.hasSuffix("10.0.1.3") })
         #expect(lines.contains("legacy: quorate, 3 of 3 votes, 2 needed"))
         #expect(
-            lines.last == "next step: stop cman on node2, remove the address 10.0.0.2 there, add and announce 10.0.1.2, and start corosync"
+            lines.last
+                == "next step: stop cman on node2, remove the address 10.0.0.2 there, add and announce 10.0.1.2, and start corosync"
         )
     }
 
@@ -174,7 +193,9 @@ import Testing
         address.sun_family = sa_family_t(AF_UNIX)
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: Array(path.utf8)) }
         let bound = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(stale, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) }
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                bind(stale, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
+            }
         }
         #expect(bound == 0)
 

@@ -11,7 +11,10 @@ import Testing
         let folder = try TemporaryFolder()
         let nodes = (1...count).map { (id: $0, name: "node\($0 + 10).alpha.example") }
         let members = nodes.map { "<clusternode name=\"\($0.name)\" nodeid=\"\($0.id)\"/>" }.joined()
-        try folder.write("cluster.conf", "<cluster name=\"alpha\" config_version=\"1\"><clusternodes>\(members)</clusternodes></cluster>")
+        try folder.write(
+            "cluster.conf",
+            "<cluster name=\"alpha\" config_version=\"1\"><clusternodes>\(members)</clusternodes></cluster>"
+        )
         let list = nodes.map { "node {\nnodeid: \($0.id)\nname: \($0.name)\nring0_addr: 10.0.1.\($0.id)\n}\n" }.joined()
         try folder.write(
             "corosync.conf",
@@ -27,7 +30,9 @@ import Testing
             totem:
               corosyncConf: corosync.conf
             """
-        return try withExtendedLifetime(folder) { try BridgeSettings(contentsOf: try folder.write("bridge.yaml", yaml)) }
+        return try withExtendedLifetime(folder) {
+            try BridgeSettings(contentsOf: try folder.write("bridge.yaml", yaml))
+        }
     }
 
     @Test(arguments: [(14, "", 688, false), (15, "", 737, true), (15, "allowUnsafeSizes: true", 737, false)])

@@ -49,10 +49,12 @@ import Testing
         circumstances.departures[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
         #expect(
-            lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge has lost contact with all nodes: node1 stopped responding, ")
+            lost.problems.count == 1
+                && lost.problems[0].hasPrefix("the bridge has lost contact with all nodes: node1 stopped responding, ")
         )
         #expect(
-            lost.nextStep.hasPrefix("check the network of the bridge's host first") && lost.nextStep.contains("`cman_tool join` on node1")
+            lost.nextStep.hasPrefix("check the network of the bridge's host first")
+                && lost.nextStep.contains("`cman_tool join` on node1")
         )
     }
 
@@ -175,7 +177,10 @@ import Testing
         let whole = StatusTests.advice(StatusTests.document(legacy: [1, 2, 3], totem: []), circumstances)
         #expect(whole.problems.isEmpty && whole.nextStep.hasPrefix("none is safe"))
         let mixed = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: [3]), circumstances)
-        #expect(mixed.problems.count == 1 && mixed.problems[0].hasPrefix("with two_node, stopping the bridge causes a split brain"))
+        #expect(
+            mixed.problems.count == 1
+                && mixed.problems[0].hasPrefix("with two_node, stopping the bridge causes a split brain")
+        )
     }
 
     @Test(arguments: [(1, "firewall"), (101, "address of its own"), (22, "still on the interface"), (5, "interface")])
@@ -186,7 +191,9 @@ import Testing
 
     @Test func whatIsNotSeenIsNotCalledDown() {
         var status = StatusTests.document(legacy: [1, 2], totem: [])
-        for (standing, shown) in [(StatusDocument.NodeState.unseen, " not seen "), (.unheard, " not heard "), (.down, " down ")] {
+        for (standing, shown) in [
+            (StatusDocument.NodeState.unseen, " not seen "), (.unheard, " not heard "), (.down, " down "),
+        ] {
             status.nodes[2].standing = standing
             #expect(StatusText.render(status).contains(shown))
         }

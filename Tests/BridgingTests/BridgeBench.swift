@@ -22,7 +22,12 @@ struct BridgeBench {
                     sendWindow: 2,
                     largestPayload: 1480
                 ),
-                totem: SideTraits(proxiesFormAlone: true, readmission: .seconds(1), sendWindow: 16, largestPayload: 1480)
+                totem: SideTraits(
+                    proxiesFormAlone: true,
+                    readmission: .seconds(1),
+                    sendWindow: 16,
+                    largestPayload: 1480
+                )
             ),
             ports: ports
         )

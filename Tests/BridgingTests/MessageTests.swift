@@ -3,7 +3,13 @@ import EngineKit
 import Testing
 
 @Suite struct MessageTests {
-    private func message(_ source: UInt32, _ target: UInt32 = 0, port: UInt8 = 11, _ payload: [UInt8] = [1], receipt: UInt64? = nil)
+    private func message(
+        _ source: UInt32,
+        _ target: UInt32 = 0,
+        port: UInt8 = 11,
+        _ payload: [UInt8] = [1],
+        receipt: UInt64? = nil
+    )
         -> SideMessage
     {
         SideMessage(
@@ -71,7 +77,10 @@ import Testing
             _ = bench.take()
             bench.report(.message(message), from: .legacy)
             let actions = bench.take()
-            #expect(actions.contains { if case .order(.acknowledge, on: .legacy) = $0 { true } else { false } }, "\(refusal)")
+            #expect(
+                actions.contains { if case .order(.acknowledge, on: .legacy) = $0 { true } else { false } },
+                "\(refusal)"
+            )
             #expect(bench.bridge.status(at: bench.now).counters.refused.legacy[refusal] == 1, "\(refusal)")
         }
     }
@@ -96,7 +105,9 @@ import Testing
         var bench = BridgeBench(configuration: configuration)
         for node: UInt32 in 1...3 { bench.memberUp(node, on: .legacy) }
         bench.memberUp(4, on: .totem)
-        for node: UInt32 in 1...3 { bench.report(.message(message(node, 0, [UInt8](repeating: 1, count: 1000))), from: .legacy) }
+        for node: UInt32 in 1...3 {
+            bench.report(.message(message(node, 0, [UInt8](repeating: 1, count: 1000))), from: .legacy)
+        }
         let status = bench.bridge.status(at: bench.now)
         #expect(status.counters.refused.legacy[.queueFull] == 1)
         #expect(status.sides.totem.queues.map(\.bytes) == [1000, 1000])

@@ -22,7 +22,10 @@ import Testing
             // No silent loss: every message was either forwarded or refused.
             let refused = status.counters.refused[side].values.reduce(0, +)
             let counters = status.counters
-            #expect(counters.carried[side] + refused + counters.withoutRecipient[side] == cluster.accepted[side], "seed \(seed), \(side)")
+            #expect(
+                counters.carried[side] + refused + counters.withoutRecipient[side] == cluster.accepted[side],
+                "seed \(seed), \(side)"
+            )
             #expect(status.sides[side].queues.isEmpty, "seed \(seed), \(side)")
             // Every refusal is explained by the loss of a proxy or node.
             let causes: Set<Refusal> = [.proxyLost, .senderGone, .noSuchTarget]
@@ -40,7 +43,10 @@ import Testing
         var carried: UInt64 = 0
         for seed: UInt64 in 1...20 {
             var cluster = ScriptedCluster(seed: seed)
-            cluster.run(faultsUntil: Instant(nanoseconds: 120_000_000_000), until: Instant(nanoseconds: 400_000_000_000))
+            cluster.run(
+                faultsUntil: Instant(nanoseconds: 120_000_000_000),
+                until: Instant(nanoseconds: 400_000_000_000)
+            )
             let counters = cluster.bridge.status(at: cluster.now).counters
             early += counters.acknowledgedEarly.legacy
             lost += counters.proxiesLost.legacy + counters.proxiesLost.totem

@@ -58,7 +58,8 @@ import Testing
 
     @Test func aNodeMovesAcrossAndBack() {
         var bench = BridgeBench.upgrading()
-        // Node 2 leaves the first side: its proxy on the second leaves, and the address is free before the host needs it.
+        // Node 2 leaves the first side: its proxy on the second leaves, and the address is free before the host needs
+        // it.
         bench.report(.memberDown(2, .left), from: .legacy)
         #expect(bench.orders(to: .totem) == [.withdraw(2, .left)])
         bench.report(.proxy(2, .gone(.withdrawn)), from: .totem)

@@ -45,7 +45,9 @@ struct ScriptedCluster {
         random = RandomSource(seed: seed)
         bridge = Bridge(configuration: BridgeBench.configuration())
         for node: UInt32 in 1...3 { schedule(.up(node, .legacy), in: .zero) }
-        for node: UInt32 in 4...6 { schedule(.up(node, .totem), in: .milliseconds(Int64.random(in: 0...3000, using: &random))) }
+        for node: UInt32 in 4...6 {
+            schedule(.up(node, .totem), in: .milliseconds(Int64.random(in: 0...3000, using: &random)))
+        }
         for node: UInt32 in 1...6 { remaining[node] = 400 }
         for side in SideID.allCases { schedule(.report(.operational(true), side), in: .zero) }
     }
@@ -112,17 +114,23 @@ struct ScriptedCluster {
                 in: joining + milliseconds(1...3000)
             )
         case .withdraw(let node, _):
-            if isQuiet || !chance(10) { schedule(.report(.proxy(node, .gone(.withdrawn)), side), in: milliseconds(0...300)) }
+            if isQuiet || !chance(10) {
+                schedule(.report(.proxy(node, .gone(.withdrawn)), side), in: milliseconds(0...300))
+            }
         case .drop(let node):
             schedule(.report(.proxy(node, .gone(.withdrawn)), side), in: .zero)
         case .send(let message, let tag):
-            if !members[side].contains(message.source) { violations.append("sent through \(message.source), no member") }
+            if !members[side].contains(message.source) {
+                violations.append("sent through \(message.source), no member")
+            }
             underWay[side][message.source, default: []].append((message, tag))
             schedule(.complete(message.source, side), in: .microseconds(Int64.random(in: 50...20_000, using: &random)))
         case .acknowledge(let receipt):
             if !acknowledged.insert(receipt).inserted { violations.append("acknowledged twice: \(receipt)") }
             // The sender may have gone.
-            guard let node = waiting.first(where: { $0.value.receipt == receipt })?.key, let since = waiting[node]?.since else { return }
+            guard let node = waiting.first(where: { $0.value.receipt == receipt })?.key,
+                let since = waiting[node]?.since
+            else { return }
             waiting[node] = nil
             longestWait = max(longestWait, now - since)
             if natives.legacy.contains(node) { schedule(.send(node, .legacy), in: .microseconds(200)) }

@@ -126,7 +126,8 @@ struct CaptureFileBuilder {
 
     // MARK: gzip
 
-    /// `content` as one member of a gzip'd file, stored without compression (RFC 1951 section 3.2.4, RFC 1952 section 2.3).
+    /// `content` as one member of a gzip'd file, stored without compression (RFC 1951 section 3.2.4, RFC 1952 section
+    /// 2.3).
     static func gzip(_ content: [UInt8]) -> [UInt8] {
         var file = CaptureFileBuilder()
         file.append(raw: [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 255])

@@ -9,7 +9,9 @@ import Testing
         let handle = try #require(pcap_open_dead(DLT_EN10MB, 65535))
         defer { pcap_close(handle) }
         var program = bpf_program()
-        try #require(pcap_compile(handle, &program, CaptureFilter.clusterTraffic.expression, 1, PCAP_NETMASK_UNKNOWN) == 0)
+        try #require(
+            pcap_compile(handle, &program, CaptureFilter.clusterTraffic.expression, 1, PCAP_NETMASK_UNKNOWN) == 0
+        )
         defer { pcap_freecode(&program) }
         var header = pcap_pkthdr()
         header.caplen = UInt32(frame.count)
@@ -46,14 +48,18 @@ import Testing
     /// ICMP errors explain why packets do not arrive; other ICMP messages do not.
     @Test func errorsOfICMP() throws {
         for type: UInt8 in [3, 11] {
-            for frame in Self.frames([8, 0], DecapsulatorTests.ipv4([type, 3, 0, 0, 0, 0, 0, 0], next: 1)) { #expect(try takes(frame)) }
+            for frame in Self.frames([8, 0], DecapsulatorTests.ipv4([type, 3, 0, 0, 0, 0, 0, 0], next: 1)) {
+                #expect(try takes(frame))
+            }
         }
         for type: UInt8 in [1, 2] {
             for frame in Self.frames([0x86, 0xDD], DecapsulatorTests.ipv6([type, 0, 0, 0, 0, 0, 0, 0], next: 58)) {
                 #expect(try takes(frame))
             }
         }
-        for frame in Self.frames([0x86, 0xDD], DecapsulatorTests.ipv6([135, 0, 0, 0, 0, 0, 0, 0], next: 58)) { #expect(try !takes(frame)) }
+        for frame in Self.frames([0x86, 0xDD], DecapsulatorTests.ipv6([135, 0, 0, 0, 0, 0, 0, 0], next: 58)) {
+            #expect(try !takes(frame))
+        }
     }
 
     @Test func nothingElse() throws {

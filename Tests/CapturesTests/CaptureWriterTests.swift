@@ -53,7 +53,9 @@ import WireFormat
         var compared = 0
         while let packet = try reader.next() {
             let content = decapsulator.decapsulate(packet)
-            guard let source = content.sourceEndpoint, let destination = content.destinationEndpoint, source.address.family == .ipv4 else {
+            guard let source = content.sourceEndpoint, let destination = content.destinationEndpoint,
+                source.address.family == .ipv4
+            else {
                 continue
             }
             let original = Array(packet.bytes)
@@ -79,8 +81,12 @@ import WireFormat
         let second = try CaptureWriter(path: folder.file("b.pcap"))
         let from = try endpoint("10.0.0.1:1")
         let to = try endpoint("10.0.0.2:2")
-        for time in [10, 20, 30] { try [UInt8(time)].withUnsafeBytes { try first.write($0, from: from, to: to, time: Int64(time)) } }
-        for time in [5, 20, 35] { try [UInt8(time + 1)].withUnsafeBytes { try second.write($0, from: from, to: to, time: Int64(time)) } }
+        for time in [10, 20, 30] {
+            try [UInt8(time)].withUnsafeBytes { try first.write($0, from: from, to: to, time: Int64(time)) }
+        }
+        for time in [5, 20, 35] {
+            try [UInt8(time + 1)].withUnsafeBytes { try second.write($0, from: from, to: to, time: Int64(time)) }
+        }
         try CaptureFile.merge([folder.file("a.pcap"), folder.file("b.pcap")], into: folder.file("c.pcap"))
         let merged = try CaptureFile.datagrams(atPath: folder.file("c.pcap"))
         #expect(merged.map(\.payload) == [[6], [10], [20], [21], [30], [36]])
@@ -91,6 +97,8 @@ import WireFormat
         let writer = try CaptureWriter(path: folder.file("large.pcap"))
         let payload = [UInt8](repeating: 0, count: CaptureWriter.payloadLimit + 1)
         let from = try endpoint("10.0.0.1:1")
-        #expect(throws: CaptureError.self) { try payload.withUnsafeBytes { try writer.write($0, from: from, to: from, time: 0) } }
+        #expect(throws: CaptureError.self) {
+            try payload.withUnsafeBytes { try writer.write($0, from: from, to: from, time: 0) }
+        }
     }
 }

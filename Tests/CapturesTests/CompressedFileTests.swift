@@ -54,7 +54,9 @@ import WireFormat
         let (bytes, packets) = Self.capture
         try expect(packets, from: compressor.frame(bytes))
         let skipped: [UInt8] = [0x5A, 0x2A, 0x4D, 0x18, 3, 0, 0, 0, 1, 2, 3]
-        let pieces = [bytes[..<10], bytes[10..<10], bytes[10..<300_000], bytes[300_000...]].map { compressor.frame(Array($0)) }
+        let pieces = [bytes[..<10], bytes[10..<10], bytes[10..<300_000], bytes[300_000...]].map {
+            compressor.frame(Array($0))
+        }
         try expect(packets, from: pieces[0] + skipped + pieces[1] + pieces[2] + pieces[3])
     }
 
@@ -79,7 +81,9 @@ import WireFormat
         var generator = SplitMix(state: 0x2D)
         for _ in 0..<60 {
             var changed = whole
-            for _ in 0...generator.next(below: 3) { changed[generator.next(below: changed.count)] ^= UInt8(1 + generator.next(below: 255)) }
+            for _ in 0...generator.next(below: 3) {
+                changed[generator.next(below: changed.count)] ^= UInt8(1 + generator.next(below: 255))
+            }
             guard let (packets, error) = try? read(changed) else { continue }
             if let error { #expect(error.place?.framesBefore == packets.count && !error.description.contains("\n")) }
         }

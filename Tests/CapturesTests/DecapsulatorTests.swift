@@ -11,7 +11,9 @@ import WireFormat
     }
 
     /// An IPv4 packet from 10.0.0.1 to 10.0.0.2. `offset` is in bytes.
-    static func ipv4(_ body: [UInt8], identification: UInt16 = 7, offset: Int = 0, more: Bool = false, next: UInt8 = 17) -> [UInt8] {
+    static func ipv4(_ body: [UInt8], identification: UInt16 = 7, offset: Int = 0, more: Bool = false, next: UInt8 = 17)
+        -> [UInt8]
+    {
         let length = 20 + body.count
         let fragment = UInt16(offset / 8) | (more ? 0x2000 : 0)
         return [
@@ -23,7 +25,8 @@ import WireFormat
     /// An IPv6 packet from fd00::1 to fd00::2.
     static func ipv6(_ body: [UInt8], next: UInt8) -> [UInt8] {
         let prefix: [UInt8] = [0xFD, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]
-        return [0x60, 0, 0, 0, UInt8(body.count >> 8), UInt8(body.count & 255), next, 64] + prefix + [1] + prefix + [2] + body
+        return [0x60, 0, 0, 0, UInt8(body.count >> 8), UInt8(body.count & 255), next, 64] + prefix + [1] + prefix + [2]
+            + body
     }
 
     static let ethernet: [UInt8] = [2, 0, 0, 0, 0, 2, 2, 0, 0, 0, 0, 1]
@@ -75,14 +78,24 @@ import WireFormat
         #expect(Self.run([Self.ethernet + [8, 0] + ip4], linkType: .ethernet) == expected)
         #expect(Self.run([Self.ethernet + [0x86, 0xDD] + ip6], linkType: .ethernet) == expected)
         #expect(Self.run([Self.ethernet + [0x81, 0, 0, 5, 8, 0] + ip4], linkType: .ethernet) == expected)
-        #expect(Self.run([Self.ethernet + [0x88, 0xA8, 0, 5, 0x81, 0, 0, 6, 0x86, 0xDD] + ip6], linkType: .ethernet) == expected)
+        #expect(
+            Self.run([Self.ethernet + [0x88, 0xA8, 0, 5, 0x81, 0, 0, 6, 0x86, 0xDD] + ip6], linkType: .ethernet)
+                == expected
+        )
         #expect(Self.run([ip4], linkType: .rawIP) == expected)
         #expect(Self.run([ip6], linkType: .rawIP) == expected)
         #expect(Self.run([[2, 0, 0, 0] + ip4], linkType: .loopback) == expected)
         #expect(Self.run([[0, 0, 0, 24] + ip6], linkType: .openBSDLoopback) == expected)
-        #expect(Self.run([[0, 0, 0, 1, 0, 6] + [UInt8](repeating: 0, count: 8) + [8, 0] + ip4], linkType: .linuxCooked) == expected)
+        #expect(
+            Self.run([[0, 0, 0, 1, 0, 6] + [UInt8](repeating: 0, count: 8) + [8, 0] + ip4], linkType: .linuxCooked)
+                == expected
+        )
         #expect(Self.run([[0x86, 0xDD] + [UInt8](repeating: 0, count: 18) + ip6], linkType: .linuxCooked2) == expected)
-        #expect(Self.run([Self.ethernet + [8, 6] + [UInt8](repeating: 0, count: 28)], linkType: .ethernet) == [Seen(kind: .arp)])
+        #expect(
+            Self.run([Self.ethernet + [8, 6] + [UInt8](repeating: 0, count: 28)], linkType: .ethernet) == [
+                Seen(kind: .arp)
+            ]
+        )
         #expect(Self.run([Self.ipv4([8, 0, 0, 0], next: 1)]) == [Seen(kind: .icmp)])
         #expect(Self.run([Self.ipv6([128, 0, 0, 0], next: 58)]) == [Seen(kind: .icmp)])
         #expect(Self.run([Self.ipv4([0, 0, 0, 0], next: 132)]) == [Seen(kind: .other)])
@@ -110,10 +123,15 @@ import WireFormat
         let fragments4 = parts.map { Self.ipv4(Array(body[$0.0..<$0.1]), offset: $0.0, more: $0.1 < body.count) }
         let fragments6 = parts.map { part -> [UInt8] in
             let field = UInt16(part.0) | (part.1 < body.count ? 1 : 0)
-            return Self.ipv6([17, 0, UInt8(field >> 8), UInt8(field & 255), 0, 0, 0, 9] + body[part.0..<part.1], next: 44)
+            return Self.ipv6(
+                [17, 0, UInt8(field >> 8), UInt8(field & 255), 0, 0, 0, 9] + body[part.0..<part.1],
+                next: 44
+            )
         }
         for fragments in [fragments4, fragments6] {
-            for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0], [0, 0, 2, 1], [2, 1, 2, 0]] {
+            for order in [
+                [0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0], [0, 0, 2, 1], [2, 1, 2, 0],
+            ] {
                 let seen = Self.run(order.map { fragments[$0] })
                 #expect(seen.dropLast().allSatisfy { $0 == Seen(kind: .fragment) }, "\(order)")
                 #expect(seen.last == Seen(kind: .datagram, payload: Array(body.dropFirst(8))), "\(order)")
@@ -140,7 +158,12 @@ import WireFormat
     @Test func theFragmentTableIsBounded() {
         let body = Self.udp((0..<200).map { UInt8($0) })
         func part(_ identification: UInt16, last: Bool) -> [UInt8] {
-            Self.ipv4(Array(last ? body[104...] : body[..<104]), identification: identification, offset: last ? 104 : 0, more: !last)
+            Self.ipv4(
+                Array(last ? body[104...] : body[..<104]),
+                identification: identification,
+                offset: last ? 104 : 0,
+                more: !last
+            )
         }
         var few = Decapsulator(datagramLimit: 2, byteLimit: 1 << 20, timeLimit: 1000)
         var seen = Self.run([part(1, last: false), part(2, last: false), part(3, last: false)], decapsulator: &few)
@@ -160,7 +183,9 @@ import WireFormat
     @Test func whatTheRecordingCutIsToldApart() {
         let frame = Self.ipv4(Self.udp(payload))
         let seen = Self.run([frame], cutTo: 60)
-        #expect(seen == [Seen(kind: .datagram, payload: Array(payload[..<32]), problem: .cut(recorded: 60, original: 128))])
+        #expect(
+            seen == [Seen(kind: .datagram, payload: Array(payload[..<32]), problem: .cut(recorded: 60, original: 128))]
+        )
         #expect(Self.run([frame], cutTo: 10).first?.problem == .cut(recorded: 10, original: 128))
     }
 
@@ -197,7 +222,9 @@ import WireFormat
             }
             for _ in 0..<2000 {
                 var changed = frame
-                for _ in 0...generator.next(below: 4) { changed[generator.next(below: 60)] = UInt8(generator.next(below: 256)) }
+                for _ in 0...generator.next(below: 4) {
+                    changed[generator.next(below: 60)] = UInt8(generator.next(below: 256))
+                }
                 _ = Self.run([changed], linkType: linkType, decapsulator: &decapsulator)
             }
         }

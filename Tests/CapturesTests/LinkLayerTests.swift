@@ -73,7 +73,9 @@ import WireFormat
         var file = CaptureFileBuilder()
         file.section(.little)
         for frame in frames { file.interface(linkType: frame.linkType) }
-        for (index, frame) in frames.enumerated() { file.enhancedPacket(interface: UInt32(index), time: UInt64(index), frame.bytes) }
+        for (index, frame) in frames.enumerated() {
+            file.enhancedPacket(interface: UInt32(index), time: UInt64(index), frame.bytes)
+        }
         return file.bytes
     }
 
@@ -101,7 +103,10 @@ import WireFormat
         for (index, view) in views.enumerated() {
             let isVersion6 = Self.frames[index].bytes.contains(0xFD)
             let addresses = isVersion6 ? "[fd00::1]:1000 [fd00::2]:2000" : "10.0.0.1:1000 10.0.0.2:2000"
-            #expect(view == "\(addresses) 72696e670001feff", "frame \(index + 1), link type \(Self.frames[index].linkType)")
+            #expect(
+                view == "\(addresses) 72696e670001feff",
+                "frame \(index + 1), link type \(Self.frames[index].linkType)"
+            )
         }
     }
 
@@ -111,7 +116,9 @@ import WireFormat
         folder.write(Self.file(), to: "links.pcapng")
         let path = folder.file("links.pcapng")
         let fields = "-e ip.src -e ipv6.src -e udp.srcport -e ip.dst -e ipv6.dst -e udp.dstport -e udp.payload"
-        let lines = try TemporaryFolder.output(of: "tshark -n -o udp.check_checksum:FALSE -r \(path) -T fields -E separator=, \(fields)")
+        let lines = try TemporaryFolder.output(
+            of: "tshark -n -o udp.check_checksum:FALSE -r \(path) -T fields -E separator=, \(fields)"
+        )
         let theirs = lines.map { line in
             let parts = line.split(separator: ",", omittingEmptySubsequences: false)
             guard parts.count == 7 else { return line }
@@ -129,18 +136,28 @@ import WireFormat
             let cut = DecapsulatorTests.run([frame], linkType: .ethernet, cutTo: count)
             let short = DecapsulatorTests.run([Array(frame[..<count])], linkType: .ethernet)
             let payload = Array(Self.payload[..<(count - 42)])
-            #expect(cut == [.init(kind: .datagram, payload: payload, problem: .cut(recorded: count, original: frame.count))])
-            #expect(short == [.init(kind: .datagram, payload: payload, problem: .invalidLength(.ipv4, Self.version4.count))])
+            #expect(
+                cut == [.init(kind: .datagram, payload: payload, problem: .cut(recorded: count, original: frame.count))]
+            )
+            #expect(
+                short == [.init(kind: .datagram, payload: payload, problem: .invalidLength(.ipv4, Self.version4.count))]
+            )
         }
         let frame6 = DecapsulatorTests.ethernet + [0x86, 0xDD] + Self.version6
         let short = DecapsulatorTests.run([Array(frame6.dropLast(3))], linkType: .ethernet)
-        #expect(short == [.init(kind: .datagram, payload: Self.payload.dropLast(3), problem: .invalidLength(.ipv6, 16))])
+        #expect(
+            short == [.init(kind: .datagram, payload: Self.payload.dropLast(3), problem: .invalidLength(.ipv6, 16))]
+        )
     }
 
     /// Frames of other protocols must not be reported as damaged IP.
     @Test func otherProtocols() {
         #expect(DecapsulatorTests.run([[7, 0, 0, 0, 1, 2, 3]], linkType: .loopback) == [.init(kind: .other)])
-        #expect(DecapsulatorTests.run([DecapsulatorTests.ethernet + [0, 3, 0x42, 0x42, 3]], linkType: .ethernet) == [.init(kind: .other)])
+        #expect(
+            DecapsulatorTests.run([DecapsulatorTests.ethernet + [0, 3, 0x42, 0x42, 3]], linkType: .ethernet) == [
+                .init(kind: .other)
+            ]
+        )
         #expect(DecapsulatorTests.run([[1, 2, 3]], linkType: .unsupported(147)) == [.init(kind: .other)])
     }
 }

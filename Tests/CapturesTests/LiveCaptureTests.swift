@@ -120,7 +120,9 @@ struct LiveCaptureTests {
     }
 
     @Test func whatCannotBeCaptured() {
-        let interface = #expect(throws: CaptureError.self) { try LiveCapture(interface: "nosuch0", stop: StopSignals()) }
+        let interface = #expect(throws: CaptureError.self) {
+            try LiveCapture(interface: "nosuch0", stop: StopSignals())
+        }
         #expect(interface?.description == "nosuch0: there is no such interface")
         let filter = #expect(throws: CaptureError.self) { try Self.capture("no filter at all") }
         #expect(filter?.description.hasPrefix("lo: invalid capture filter: ") == true)

@@ -26,7 +26,9 @@ import WireFormat
     }
 
     @Test func byTimeAndThenInTheOrderOfTheFiles() throws {
-        let sources = [try capture(1, [1, 5, 5, 9]), try capture(2, []), try capture(3, [0, 5, 6]), try capture(4, [5])]
+        let sources = [
+            try capture(1, [1, 5, 5, 9]), try capture(2, []), try capture(3, [0, 5, 6]), try capture(4, [5]),
+        ]
         #expect(try merged(sources) == [[3, 0], [1, 1], [1, 5], [1, 5], [3, 5], [4, 5], [3, 6], [1, 9]])
     }
 
@@ -38,7 +40,9 @@ import WireFormat
     /// Merging many files with seeded times is equivalent to a stable sort.
     @Test func manyFiles() throws {
         var generator = SplitMix(state: 0x4D45)
-        let times = (0..<40).map { _ in (0..<generator.next(below: 50)).map { _ in UInt32(generator.next(below: 100)) }.sorted() }
+        let times = (0..<40).map { _ in
+            (0..<generator.next(below: 50)).map { _ in UInt32(generator.next(below: 100)) }.sorted()
+        }
         let sources = try times.enumerated().map { try capture(UInt8($0), $1) }
         let all = times.enumerated().flatMap { mark, times in times.map { [UInt8(mark), UInt8($0)] } }
         let order = all.enumerated().sorted { ($0.element[1], $0.offset) < ($1.element[1], $1.offset) }.map(\.element)
@@ -62,7 +66,9 @@ import WireFormat
         file.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1)
         file.pcapPacket(2, 0, [9, 2])
         folder.write(file.bytes + [1, 2, 3], to: "9")
-        let (packets, error) = ReadPacket.all(of: MergedPackets([try capture(1, [1, 3]), try PacketReader(path: folder.file("9"))]))
+        let (packets, error) = ReadPacket.all(
+            of: MergedPackets([try capture(1, [1, 3]), try PacketReader(path: folder.file("9"))])
+        )
         #expect(packets.map(\.bytes) == [[1, 1], [9, 2], [1, 3]])
         #expect(error?.path == folder.file("9"))
         #expect(error?.place?.framesBefore == 1)

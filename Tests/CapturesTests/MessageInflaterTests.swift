@@ -18,7 +18,9 @@ import Testing
         0x55, 0x35, 0xC3,
     ]
 
-    private func inflate(_ inflater: MessageInflater, _ bytes: [UInt8], _ method: MessageInflater.Method = .zlib) -> [UInt8]? {
+    private func inflate(_ inflater: MessageInflater, _ bytes: [UInt8], _ method: MessageInflater.Method = .zlib)
+        -> [UInt8]?
+    {
         bytes.withUnsafeBytes { bytes in inflater.inflate(bytes, method).map { Array($0) } }
     }
 
@@ -30,7 +32,9 @@ import Testing
 
     @Test func halfAMessageIsNone() {
         let inflater = MessageInflater(limit: 65_536)
-        for count in 0..<Self.compressed.count { #expect(inflate(inflater, Array(Self.compressed.prefix(count))) == nil) }
+        for count in 0..<Self.compressed.count {
+            #expect(inflate(inflater, Array(Self.compressed.prefix(count))) == nil)
+        }
         #expect(inflate(inflater, Self.compressed) == Self.message)
     }
 
@@ -63,7 +67,9 @@ import Testing
         #expect(inflate(inflater, [0x27] + Self.frame.dropFirst(), .zstd) == nil)
         #expect(inflate(inflater, [0x50, 0x2A, 0x4D, 0x18, 0, 0, 0, 0], .zstd) == nil)
         #expect(inflate(inflater, Self.compressed, .zstd) == nil && inflate(inflater, Self.frame, .zlib) == nil)
-        #expect(inflate(inflater, Self.frame, .zstd) == Self.message && inflate(inflater, Self.compressed) == Self.message)
+        #expect(
+            inflate(inflater, Self.frame, .zstd) == Self.message && inflate(inflater, Self.compressed) == Self.message
+        )
     }
 
     /// Whatever the input claims, the output never exceeds the limit, and the inflater remains usable.

@@ -29,7 +29,8 @@ import WireFormat
         #expect(reason([0xD4, 0xC3]) == "it is neither pcap nor pcapng")
         #expect(reason([0xD4, 0xC3, 0xB2, 0xA1, 2, 0]) == "it ends inside its header")
         #expect(
-            reason([0x0A, 0x0D, 0x0D, 0x0A, 28, 0, 0, 0, 1, 2, 3, 4]) == "a section header without the magic number of either byte order"
+            reason([0x0A, 0x0D, 0x0D, 0x0A, 28, 0, 0, 0, 1, 2, 3, 4])
+                == "a section header without the magic number of either byte order"
         )
         #expect(reason([0x1F, 0x8B, 9, 9, 9])?.hasPrefix("the compressed data is damaged") == true)
         var old = CaptureFileBuilder()
@@ -46,7 +47,13 @@ import WireFormat
         file.pcapPacket(1_700_000_000, 999_999, [1, 2, 3], original: 99)
         file.pcapPacket(UInt32.max, 1, [])
         let expected = [
-            ReadPacket(1_700_000_000_000_000_000 + 999_999 * nanosecondsPerUnit, .ethernet, nil, [1, 2, 3], original: 99),
+            ReadPacket(
+                1_700_000_000_000_000_000 + 999_999 * nanosecondsPerUnit,
+                .ethernet,
+                nil,
+                [1, 2, 3],
+                original: 99
+            ),
             ReadPacket(4_294_967_295_000_000_000 + nanosecondsPerUnit, .ethernet, nil, []),
         ]
         #expect(try read(file.bytes).packets == expected)
@@ -74,7 +81,9 @@ import WireFormat
         file.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1)
         let sizes = [0, 1, 1 << 16, 1, 1 << 17, 262_144, 3, 200_000]
         for (index, size) in sizes.enumerated() { file.pcapPacket(0, 0, [UInt8](repeating: UInt8(index), count: size)) }
-        let expected = sizes.enumerated().map { ReadPacket(0, .ethernet, nil, [UInt8](repeating: UInt8($0), count: $1)) }
+        let expected = sizes.enumerated().map {
+            ReadPacket(0, .ethernet, nil, [UInt8](repeating: UInt8($0), count: $1))
+        }
         #expect(try read(file.bytes).packets == expected)
         #expect(try read(CaptureFileBuilder.gzip(file.bytes)).packets == expected)
         file.pcapPacket(0, 0, [UInt8](repeating: 0, count: 262_145))
@@ -159,7 +168,9 @@ import WireFormat
         var generator = SplitMix(state: 0xDA3A)
         for _ in 0..<200 {
             var changed = whole
-            for _ in 0...generator.next(below: 3) { changed[generator.next(below: changed.count)] ^= UInt8(1 + generator.next(below: 255)) }
+            for _ in 0...generator.next(below: 3) {
+                changed[generator.next(below: changed.count)] ^= UInt8(1 + generator.next(below: 255))
+            }
             guard let (packets, error) = try? read(changed) else { continue }
             if let error { #expect(error.place?.framesBefore == packets.count && !error.description.contains("\n")) }
         }

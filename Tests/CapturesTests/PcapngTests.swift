@@ -46,8 +46,11 @@ import WireFormat
             return ReadPacket(Int64(number) * 1000, .ethernet, "eth\(number % 2)", bytes, original: 200)
         }
         #expect(try read(file.bytes).packets == expected)
-        // The block's length, interface, packet's length, and the length at its end; in either byte order each becomes far too large.
-        for (place, packets) in [(starts[2500] + 4, 2500), (starts[2500] + 8, 2500), (starts[2500] + 20, 2500), (starts[2501] - 4, 2501)] {
+        // The block's length, interface, packet's length, and the length at its end; in either byte order each becomes
+        // far too large.
+        for (place, packets) in [
+            (starts[2500] + 4, 2500), (starts[2500] + 8, 2500), (starts[2500] + 20, 2500), (starts[2501] - 4, 2501),
+        ] {
             var damaged = file.bytes
             (damaged[place + 1], damaged[place + 2]) = (1, 1)
             let (found, error) = try read(damaged)
@@ -58,7 +61,8 @@ import WireFormat
     @Test func gzipped() throws {
         let (bytes, expected) = CaptureFileBuilder.everyBlock()
         // A gzip file with two members and trailing garbage.
-        let file = CaptureFileBuilder.gzip(Array(bytes[..<1000])) + CaptureFileBuilder.gzip(Array(bytes[1000...])) + [0, 0, 0]
+        let file =
+            CaptureFileBuilder.gzip(Array(bytes[..<1000])) + CaptureFileBuilder.gzip(Array(bytes[1000...])) + [0, 0, 0]
         #expect(try read(file).packets == expected)
     }
 
@@ -71,8 +75,8 @@ import WireFormat
         #expect(reader.interfaces.map(\.snapLength) == [8, 0, 0, 0])
     }
 
-    /// tshark reads the same packets at the same times and of the same link types. (It takes the names of later sections' interfaces
-    /// from the first section, so those are not compared.)
+    /// tshark reads the same packets at the same times and of the same link types. (It takes the names of later
+    /// sections' interfaces from the first section, so those are not compared.)
     @Test(.enabled(if: access("/usr/bin/tshark", X_OK) == 0, "there is no tshark"))
     func asTsharkReadsIt() throws {
         let (bytes, expected) = CaptureFileBuilder.everyBlock()
@@ -94,7 +98,9 @@ import WireFormat
     @Test func timesAtTheEndsOfTheRange() throws {
         var file = CaptureFileBuilder()
         file.section(.little)
-        for resolution: UInt8 in [0, 28, 0x80, 0x80 | 64, 0x80 | 93] { file.interface(linkType: 1, resolution: resolution) }
+        for resolution: UInt8 in [0, 28, 0x80, 0x80 | 64, 0x80 | 93] {
+            file.interface(linkType: 1, resolution: resolution)
+        }
         file.interface(linkType: 1, resolution: 0, offset: .min)
         for interface: UInt32 in 0..<6 { file.enhancedPacket(interface: interface, time: .max, []) }
         let expected: [Int64] = [.max, 1, .max, 999_999_999, 1, .max]
@@ -107,11 +113,17 @@ import WireFormat
         let (packets, error) = try read(bytes)
         #expect(packets.count == 7)
         #expect(error?.place?.framesBefore == 7)
-        #expect(error?.description == "\(folder.file("x.pcapng")): after frame 7, at byte \(bytes.count - 1): the file ends inside a block")
+        #expect(
+            error?.description
+                == "\(folder.file("x.pcapng")): after frame 7, at byte \(bytes.count - 1): the file ends inside a block"
+        )
     }
 
     @Test func whatCannotBe() throws {
-        #expect(try reason { $0.enhancedPacket(interface: 0, time: 0, [1]) } == "a packet of interface 0, but none was described before")
+        #expect(
+            try reason { $0.enhancedPacket(interface: 0, time: 0, [1]) }
+                == "a packet of interface 0, but none was described before"
+        )
         #expect(
             try reason {
                 $0.interface(linkType: 1)
@@ -128,7 +140,9 @@ import WireFormat
                 }
             } == "an option of 500 bytes in a block that has 0 left"
         )
-        #expect(try reason { $0.interface(linkType: 1, resolution: 100) } == "an interface with an invalid time resolution")
+        #expect(
+            try reason { $0.interface(linkType: 1, resolution: 100) } == "an interface with an invalid time resolution"
+        )
         #expect(
             try reason {
                 $0.interface(linkType: 1)
@@ -164,7 +178,9 @@ import WireFormat
             file.section(order)
             file.interface(linkType: 1, name: "eth0")
             file.interface(linkType: 113, resolution: 9, offset: 5)
-            for number in 0..<4 { file.enhancedPacket(interface: UInt32(number % 2), time: 5, [UInt8](repeating: 1, count: 9 * number)) }
+            for number in 0..<4 {
+                file.enhancedPacket(interface: UInt32(number % 2), time: 5, [UInt8](repeating: 1, count: 9 * number))
+            }
             file.simplePacket([1, 2, 3, 4], original: 4)
         }
         let bytes = file.bytes
@@ -176,7 +192,9 @@ import WireFormat
         var generator = SplitMix(state: 0xB10C)
         for _ in 0..<1500 {
             var changed = bytes
-            for _ in 0...generator.next(below: 4) { changed[generator.next(below: changed.count)] = UInt8(generator.next(below: 256)) }
+            for _ in 0...generator.next(below: 4) {
+                changed[generator.next(below: changed.count)] = UInt8(generator.next(below: 256))
+            }
             guard let (packets, _) = try? read(changed) else { continue }
             #expect(packets.count <= bytes.count / 16)
         }

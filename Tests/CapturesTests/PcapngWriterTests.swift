@@ -12,7 +12,9 @@ import WireFormat
         let source = try PacketReader(path: folder.file("x.pcapng"))
         do {
             let writer = try PcapngWriter(path: folder.file("y.pcapng"))
-            while let packet = try source.next() { try writer.write(packet, from: packet.interface.map { source.interfaces[$0] }) }
+            while let packet = try source.next() {
+                try writer.write(packet, from: packet.interface.map { source.interfaces[$0] })
+            }
         }
         let copy = try PacketReader(path: folder.file("y.pcapng"))
         var (names, times, contents): ([String], [Int64], [[UInt8]]) = ([], [], [])

@@ -39,7 +39,15 @@ struct ReadPacket: Equatable {
                 disorder = CaptureError(path: "", reason: "frame \(packet.frame) follows \(result.count)")
             }
             let interface = packet.interface.map { source.interfaces[$0].name }
-            result.append(ReadPacket(packet.time, packet.linkType, interface, Array(packet.bytes), original: packet.originalLength))
+            result.append(
+                ReadPacket(
+                    packet.time,
+                    packet.linkType,
+                    interface,
+                    Array(packet.bytes),
+                    original: packet.originalLength
+                )
+            )
         }
         do throws(CaptureError) {
             while disorder == nil, let packet = try source.next() {

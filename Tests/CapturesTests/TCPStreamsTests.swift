@@ -18,7 +18,9 @@ import WireFormat
         func big(_ value: UInt32) -> [UInt8] { [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: value >> $0) } }
         let ports: [UInt8] = reversed ? [0x07, 0xD0, 0x03, 0xE8] : [0x03, 0xE8, 0x07, 0xD0]
         let header =
-            ports + big(sequence) + big(acknowledgement) + [UInt8((20 + options.count) / 4) << 4, flags.rawValue, 0xFF, 0xFF, 0, 0, 0, 0]
+            ports + big(sequence) + big(acknowledgement) + [
+                UInt8((20 + options.count) / 4) << 4, flags.rawValue, 0xFF, 0xFF, 0, 0, 0, 0,
+            ]
         var frame = DecapsulatorTests.ipv4(header + options + payload, next: 6)
         if reversed { frame.swapAt(15, 19) }
         return frame
@@ -80,8 +82,14 @@ import WireFormat
             let content = decapsulator.decapsulate(packet)
             #expect(content.kind == .segment)
             #expect(content.protocols.map(\.name.description) == ["raw", "ip", "tcp"])
-            #expect(content.sourceEndpoint == Endpoint("10.0.0.1:1000") && content.destinationEndpoint == Endpoint("10.0.0.2:2000"))
-            #expect(content.sequence == 0xFFFF_FFF0 && content.acknowledgement == 7 && content.flags == [.push, .acknowledge])
+            #expect(
+                content.sourceEndpoint == Endpoint("10.0.0.1:1000")
+                    && content.destinationEndpoint == Endpoint("10.0.0.2:2000")
+            )
+            #expect(
+                content.sequence == 0xFFFF_FFF0 && content.acknowledgement == 7
+                    && content.flags == [.push, .acknowledge]
+            )
             #expect(content.length == 3 && content.problem == nil)
             #expect(decapsulator.withPayload(of: content, in: packet) { Array($0) } == [1, 2, 3])
         }
@@ -211,7 +219,9 @@ import WireFormat
         let large = [UInt8](repeating: 0xAA, count: 60_000)
         reader.take(Self.segment([1], sequence: 0))
         // Descending, so that nothing ever closes the gap.
-        for index in 0..<40 { reader.take(Self.segment(large, sequence: 3_000_000 - UInt32(index) * 60_000), consuming: false) }
+        for index in 0..<40 {
+            reader.take(Self.segment(large, sequence: 3_000_000 - UInt32(index) * 60_000), consuming: false)
+        }
         #expect(reader.arrivals.last?.isRefused == true)
         reader.take(Self.segment([1], sequence: 1))
         #expect(reader.missing.count == 1)
@@ -241,7 +251,8 @@ import WireFormat
             var frame = Self.segment(
                 Array(Self.bytes.prefix(generator.next(below: 80))),
                 sequence: UInt32(
-                    truncatingIfNeeded: generator.next(below: 4) == 0 ? generator.next(below: 1 << 32) : generator.next(below: 3000)
+                    truncatingIfNeeded: generator.next(below: 4) == 0
+                        ? generator.next(below: 1 << 32) : generator.next(below: 3000)
                 ),
                 acknowledgement: UInt32(truncatingIfNeeded: generator.next(below: 3000)),
                 flags: TCPFlags(rawValue: UInt8(generator.next(below: 8) == 0 ? generator.next(below: 64) : 16)),

@@ -35,7 +35,9 @@ final class TemporaryFolder {
         var lines: [String] = []
         var buffer = [CChar](repeating: 0, count: 10_000)
         while fgets(&buffer, Int32(buffer.count), pipe) != nil {
-            lines.append(String(decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map(UInt8.init(bitPattern:)), as: UTF8.self))
+            lines.append(
+                String(decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+            )
         }
         return lines
     }
@@ -43,7 +45,9 @@ final class TemporaryFolder {
     deinit {
         guard path != "/tmp", let directory = opendir(path) else { return }
         while let entry = readdir(directory) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+            let name = withUnsafeBytes(of: &entry.pointee.d_name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
             if name != ".", name != ".." { unlink(file(name)) }
         }
         closedir(directory)

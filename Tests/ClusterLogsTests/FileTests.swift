@@ -15,11 +15,14 @@ struct FileTests {
         try folder.put("\(root)/sos_commands/host/hostname", "host\(node)\n")
         try folder.put("\(root)/sos_commands/date/date", "Sat Dec 26 17:00:00 EET 2026\n")
         try folder.put("\(root)/sos_commands/date/date_--utc", "Sat Dec 26 15:00:01 UTC 2026\n")
-        try folder.shell("gzip \(root)/var/log/cluster/*; ln -s /dev/zero \(root)/var/log/messages; mkfifo \(root)/var/log/syslog")
+        try folder.shell(
+            "gzip \(root)/var/log/cluster/*; ln -s /dev/zero \(root)/var/log/messages; mkfifo \(root)/var/log/syslog"
+        )
     }
 
     @Test(arguments: [
-        "", "tar cf all sos*", "tar czf all sos*", "tar cJf all --format=pax sos*", "tar cjf all sos*", "tar cf all --zstd sos*",
+        "", "tar cf all sos*", "tar czf all sos*", "tar cJf all --format=pax sos*", "tar cjf all sos*",
+        "tar cf all --zstd sos*",
         "for d in sos*; do tar cJf $d.tar.xz $d; done; tar czf all sos*.xz",
     ])
     func reportsAreReadInPlace(packing: String) throws {
@@ -53,7 +56,8 @@ struct FileTests {
         var random = RandomSource(seed: 1)
         for _ in 0..<40 {
             var bytes = whole
-            bytes[Int.random(in: 0..<min(bytes.count, 1024), using: &random)] ^= 1 << UInt8.random(in: 0..<8, using: &random)
+            bytes[Int.random(in: 0..<min(bytes.count, 1024), using: &random)] ^=
+                1 << UInt8.random(in: 0..<8, using: &random)
             let log = try reader().read(files: [("good", Array(logText(of: 2).utf8)), ("damaged", bytes)])
             #expect(log.nodes["host2"] == 2)
             #expect(log.nodes == ["host1": 1, "host2": 2] || log.hasRemark("damaged"))
@@ -63,11 +67,19 @@ struct FileTests {
     @Test func limitsAreNamed() throws {
         let folder = try TemporaryFolder()
         try folder.put("good", logText(of: 1))
-        try folder.shell("head -c 3000000 /dev/zero | gzip > messages.gz; tar cf 0 good; for n in 0 1 2; do tar cf $((n+1)) $n; done")
-        #expect(try folder.read("good", "messages.gz", with: reader { $0.limits.unpackedBytes = 1 << 20 }).hasRemark("more than 1 MiB"))
+        try folder.shell(
+            "head -c 3000000 /dev/zero | gzip > messages.gz; tar cf 0 good; for n in 0 1 2; do tar cf $((n+1)) $n; done"
+        )
+        #expect(
+            try folder.read("good", "messages.gz", with: reader { $0.limits.unpackedBytes = 1 << 20 }).hasRemark(
+                "more than 1 MiB"
+            )
+        )
         #expect(try folder.read("good", "3", with: reader { $0.limits.layers = 3 }).hasRemark("more than 3 layers"))
         #expect(try folder.read("good", ".", with: reader { $0.limits.files = 2 }).hasRemark("the limit is 2 files"))
-        #expect(try folder.read("good", ".", with: reader { $0.limits.directoryDepth = 0 }).hasRemark("directories deep"))
+        #expect(
+            try folder.read("good", ".", with: reader { $0.limits.directoryDepth = 0 }).hasRemark("directories deep")
+        )
     }
 
     @Test func theNewestEventsAreKept() throws {
@@ -81,8 +93,10 @@ struct FileTests {
     }
 
     @Test func floodsAreThinned() throws {
-        let text = (0..<Int64(100)).map { Format.syslog.line("[TOTEM ] Retransmit List: \($0)", host: "a", at: start + $0 / 50 * second) }
-            .joined()
+        let text = (0..<Int64(100)).map {
+            Format.syslog.line("[TOTEM ] Retransmit List: \($0)", host: "a", at: start + $0 / 50 * second)
+        }
+        .joined()
         let log = try reader().read(["a": text])
         #expect(log.events.count == 2 * Repeats.floodLimit && log.hasRemark("were skipped (60)"))
     }
@@ -90,12 +104,15 @@ struct FileTests {
     @Test func unusableInputIsExplained() throws {
         for (text, remedy) in [
             ("notice  [TOTEM ] FAILED TO RECEIVE\n", "set logging.timestamp"), ("LPKSHHRH\0\0", "journalctl --file"),
-            ("totem {\n}\n", "no line in a known log format"), ("Dec 26 14:00:00 a cron[1]: hello\n", "no line of corosync"),
+            ("totem {\n}\n", "no line in a known log format"),
+            ("Dec 26 14:00:00 a cron[1]: hello\n", "no line of corosync"),
         ] {
             let error = #expect(throws: LogError.self) { try reader().read(["file": text]) }
             #expect(error?.description.contains(remedy) == true, "\(text)")
         }
-        #expect(throws: LogError("/nonexistent/log: No such file or directory")) { try reader().read([LogInput(path: "/nonexistent/log")]) }
+        #expect(throws: LogError("/nonexistent/log: No such file or directory")) {
+            try reader().read([LogInput(path: "/nonexistent/log")])
+        }
     }
 
     @Test func aTextWithoutALogLineIsRefusedAsALog() throws {
@@ -115,7 +132,9 @@ struct FileTests {
         try folder.put("log", "-- Journal begins --\n" + logText(of: 1))
         try folder.shell(#"(printf '\324\303\262\241\2\0\4\0\n'; cat log) > pcap; gzip -k log pcap; : > empty"#)
         #expect(
-            ["log", "log.gz", "pcap", "pcap.gz", "empty", "absent"].filter { LogInput.holdsLogs("\(folder.path)/\($0)") } == [
+            ["log", "log.gz", "pcap", "pcap.gz", "empty", "absent"].filter {
+                LogInput.holdsLogs("\(folder.path)/\($0)")
+            } == [
                 "log", "log.gz",
             ]
         )

@@ -5,12 +5,15 @@ import Testing
 struct PacemakerMessageTests {
     private func expect(_ kind: LogEvent.Kind?, _ messages: String..., tag: String = "crmd[1]:  notice:") throws {
         for message in messages {
-            let text = "Dec 26 14:00:00 elm corosync[1]: [QB    ] server name: cmap\nDec 26 14:00:00 elm \(tag) \(message)\n"
+            let text =
+                "Dec 26 14:00:00 elm corosync[1]: [QB    ] server name: cmap\nDec 26 14:00:00 elm \(tag) \(message)\n"
             #expect(try reader().read(["messages": text]).events.first?.kind == kind, "\(message)")
         }
     }
 
-    private func result(_ action: PacemakerEvent.Action, _ outcome: PacemakerEvent.Outcome, on node: String? = "elm") -> LogEvent.Kind {
+    private func result(_ action: PacemakerEvent.Action, _ outcome: PacemakerEvent.Outcome, on node: String? = "elm")
+        -> LogEvent.Kind
+    {
         .pacemaker(.result(.init("my_db", action, on: node, outcome)))
     }
 
@@ -27,11 +30,24 @@ struct PacemakerMessageTests {
             "Operation my_db_monitor_10000: Timed Out (node=elm, call=7, timeout=20000ms)",
             "Result of monitor operation for my_db on elm: Timed out after 20s (Resource agent did not complete within 20s)"
         )
-        try expect(result(.stop, .timedOut, on: nil), "my_db_stop_0 process (PID 9) timed out", "my_db_stop_0[9] timed out after 20000ms")
-        try expect(result(.migrateTo, .failed("error"), on: nil), "LRM operation my_db_migrate_to_0 (call=3, rc=1) error")
+        try expect(
+            result(.stop, .timedOut, on: nil),
+            "my_db_stop_0 process (PID 9) timed out",
+            "my_db_stop_0[9] timed out after 20000ms"
+        )
+        try expect(
+            result(.migrateTo, .failed("error"), on: nil),
+            "LRM operation my_db_migrate_to_0 (call=3, rc=1) error"
+        )
         try expect(result(.stop, .failed("error (busy)")), "Result of stop operation for my_db on elm: error (busy)")
-        try expect(result(.monitor, .failed("not running")), "Result of monitor operation for my_db on elm: 7 (not running)")
-        try expect(result(.start, .failed("error")), "Transition 4 action 7 (my_db_start_0 on elm): expected 'ok' but got 'error'")
+        try expect(
+            result(.monitor, .failed("not running")),
+            "Result of monitor operation for my_db on elm: 7 (not running)"
+        )
+        try expect(
+            result(.start, .failed("error")),
+            "Transition 4 action 7 (my_db_start_0 on elm): expected 'ok' but got 'error'"
+        )
     }
 
     @Test func exitReasonsInAnAgentsOutput() throws {
@@ -89,7 +105,10 @@ struct PacemakerMessageTests {
             "Cluster node elm will be fenced: peer is no longer part of the cluster",
             " * Fence (reboot) elm 'peer is no longer part of the cluster'"
         )
-        try expect(.pacemaker(.fenceDecided(target: "elm", .resourceFailed("db"))), "Cluster node elm will be fenced: db:1 failed there")
+        try expect(
+            .pacemaker(.fenceDecided(target: "elm", .resourceFailed("db"))),
+            "Cluster node elm will be fenced: db:1 failed there"
+        )
         try expect(
             .pacemaker(.thresholdReached(resource: "db", node: "elm")),
             "Forcing db away from elm after 1000000 failures (max=3)",
@@ -131,7 +150,11 @@ struct PacemakerMessageTests {
             tag: "kernel:"
         )
         try expect(.trouble(.storageError), "blk_update_request: I/O error, dev sdb, sector 8", tag: "kernel:")
-        try expect(.trouble(.networkCardHang), "NETDEV WATCHDOG: eth0 (igb): transmit queue 0 timed out", tag: "kernel:")
+        try expect(
+            .trouble(.networkCardHang),
+            "NETDEV WATCHDOG: eth0 (igb): transmit queue 0 timed out",
+            tag: "kernel:"
+        )
         try expect(.trouble(.lockup), "watchdog: BUG: soft lockup - CPU#1 stuck for 23s!", tag: "kernel:")
     }
 }

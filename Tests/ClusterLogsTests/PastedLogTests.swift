@@ -36,20 +36,43 @@ struct PastedLogTests {
     func disguises(_ format: Format, seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         func pick<Choice>(_ choices: Choice...) -> Choice { choices.shuffled(using: &random)[0] }
-        let prefix = pick("", "    ", "\t", "> ", ">>> ", "N:", "N-", "    N\t", "N ", "N: ", "var/log/messages:N:", "\u{1B}[32mN\u{1B}[m:")
+        let prefix = pick(
+            "",
+            "    ",
+            "\t",
+            "> ",
+            ">>> ",
+            "N:",
+            "N-",
+            "    N\t",
+            "N ",
+            "N: ",
+            "var/log/messages:N:",
+            "\u{1B}[32mN\u{1B}[m:"
+        )
         let space = pick(nil, " ", "\u{A0}")
         var lines = Self.clean(format).enumerated().map { number, line in
-            let start = prefix.split(separator: "N", omittingEmptySubsequences: false).joined(separator: "\(number + 96)")
+            let start = prefix.split(separator: "N", omittingEmptySubsequences: false).joined(
+                separator: "\(number + 96)"
+            )
             return start + (space.map { line.split(separator: " ").joined(separator: $0) } ?? line)
         }
         if pick(true, false) { lines.reverse() }
         let text = lines.joined(separator: pick("\n", "\r\n", "\n\n"))
         let units = ("\u{FEFF}" + text).utf16.map { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        let bytes = pick(Array(text.utf8), Array(("\u{FEFF}" + text).utf8), Array(units.joined()), units.flatMap { $0.reversed() })
+        let bytes = pick(
+            Array(text.utf8),
+            Array(("\u{FEFF}" + text).utf8),
+            Array(units.joined()),
+            units.flatMap { $0.reversed() }
+        )
         try expectSame(bytes, as: format, "\(text)")
     }
 
-    @Test(arguments: [Format.syslog, .rsyslog, .logFile], [66, 72, 78]) func aMailWrapsLines(_ format: Format, column: Int) throws {
+    @Test(arguments: [Format.syslog, .rsyslog, .logFile], [66, 72, 78]) func aMailWrapsLines(
+        _ format: Format,
+        column: Int
+    ) throws {
         let quoted = Self.clean(format).flatMap { Self.wrapped($0, at: column) }.map { "> \($0)\n" }.joined()
         try expectSame(Array("Hello,\n\n\(quoted)\nAny idea?\n".utf8), as: format, "\(quoted)")
     }
@@ -73,7 +96,9 @@ struct PastedLogTests {
     }
 
     @Test func filesOfOneHostInTwoZonesAreAligned() throws {
-        let files: KeyValuePairs = ["a/corosync.log": logText(of: 1, .logFile), "a/messages": logText(of: 1, .syslog, zone: 330)]
+        let files: KeyValuePairs = [
+            "a/corosync.log": logText(of: 1, .logFile), "a/messages": logText(of: 1, .syslog, zone: 330),
+        ]
         let log = try reader().read(files)
         #expect(log.events.count == 8 && log.hasRemark("5 h 30 min 0.0 s ahead of the other logs of host1"))
     }
@@ -81,23 +106,34 @@ struct PastedLogTests {
     @Test func aSupportconfigHasLogsAndTheConfigurationInOneFile() throws {
         func section(_ title: String, _ text: String) -> String { "#==[ Log File ]======#\n# \(title)\n\(text)\n" }
         let text =
-            section("/usr/sbin/crm_mon -1", String(repeating: "output\n", count: 500)) + section("/etc/corosync/corosync.conf", "totem {}")
-            + section("/var/log/cluster/corosync.log", logText(of: 1, .logFile)) + section("/var/log/messages", logText(of: 1))
+            section("/usr/sbin/crm_mon -1", String(repeating: "output\n", count: 500))
+            + section("/etc/corosync/corosync.conf", "totem {}")
+            + section("/var/log/cluster/corosync.log", logText(of: 1, .logFile))
+            + section("/var/log/messages", logText(of: 1))
         let folder = try TemporaryFolder()
         try folder.put("scc_host1/ha.txt", text)
         try folder.shell("python3 -m zipfile -c all.zip scc_host1")
         for name in ["scc_host1/ha.txt", "all.zip"] {
             #expect(LogInput.holdsLogs("\(folder.path)/\(name)"))
             let log = try folder.read(name)
-            #expect(log.events.count == 8 && log.events.first?.line == 509 && log.configurations.map(\.text) == ["totem {}\n"])
+            #expect(
+                log.events.count == 8 && log.events.first?.line == 509
+                    && log.configurations.map(\.text) == ["totem {}\n"]
+            )
         }
     }
 
     @Test func theLimitsApplyToZipFiles() throws {
         let folder = try TemporaryFolder()
         try folder.put("good", logText(of: 1))
-        try folder.shell("head -c 3000000 /dev/zero > zeros; python3 -m zipfile -c 0 zeros good; python3 -m zipfile -c 1 0")
-        #expect(try folder.read("good", "0", with: reader { $0.limits.unpackedBytes = 1 << 20 }).hasRemark("more than 1 MiB"))
+        try folder.shell(
+            "head -c 3000000 /dev/zero > zeros; python3 -m zipfile -c 0 zeros good; python3 -m zipfile -c 1 0"
+        )
+        #expect(
+            try folder.read("good", "0", with: reader { $0.limits.unpackedBytes = 1 << 20 }).hasRemark(
+                "more than 1 MiB"
+            )
+        )
         #expect(try folder.read("good", "1", with: reader { $0.limits.layers = 1 }).hasRemark("more than 1 layers"))
         #expect(try folder.read("good", "0", with: reader { $0.limits.files = 1 }).hasRemark("the limit is 1 files"))
     }

@@ -15,7 +15,9 @@ func reader(_ change: (inout LogReader) -> Void = { _ in }) -> LogReader {
 }
 
 extension LogReader {
-    func read(_ files: KeyValuePairs<String, String>) throws -> ClusterLog { try read(files: files.map { ($0.key, Array($0.value.utf8)) }) }
+    func read(_ files: KeyValuePairs<String, String>) throws -> ClusterLog {
+        try read(files: files.map { ($0.key, Array($0.value.utf8)) })
+    }
 }
 
 extension ClusterLog {
@@ -26,9 +28,12 @@ extension ClusterLog {
 
 /// The log formats in which a corosync message can appear.
 enum Format: CaseIterable {
-    case standardError, logFile, syslog, rsyslog, rfc5424, journalPrecise, journalISO, journalFull, journalUnix, json, prettyJSON
+    case standardError, logFile, syslog, rsyslog, rfc5424, journalPrecise, journalISO, journalFull, journalUnix, json,
+        prettyJSON
 
-    var hasFraction: Bool { [.standardError, .rsyslog, .rfc5424, .journalPrecise, .journalUnix, .json, .prettyJSON].contains(self) }
+    var hasFraction: Bool {
+        [.standardError, .rsyslog, .rfc5424, .journalPrecise, .journalUnix, .json, .prettyJSON].contains(self)
+    }
     var hasZone: Bool { [.rsyslog, .rfc5424, .journalISO, .journalUnix, .json, .prettyJSON].contains(self) }
 
     /// `zone` is in minutes east of UTC; `time` is a whole number of milliseconds.
@@ -41,10 +46,13 @@ enum Format: CaseIterable {
             return buffer.prefix(count).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
         }
         let fraction = String(format: ".%06d", Int(time % second / 1000))
-        let (hours, minutes) = ((zone < 0 ? "-" : "+") + String(format: "%02d", abs(zone) / 60), String(format: "%02d", abs(zone) % 60))
+        let (hours, minutes) = (
+            (zone < 0 ? "-" : "+") + String(format: "%02d", abs(zone) / 60), String(format: "%02d", abs(zone) % 60)
+        )
         let (tagged, iso) = ("\(host) corosync[814]:   \(message)\n", format("%FT%T"))
         let fields = [
-            "__REALTIME_TIMESTAMP": "\(time / 1000)", "_HOSTNAME": host, "SYSLOG_IDENTIFIER": "corosync", "MESSAGE": "  \(message)",
+            "__REALTIME_TIMESTAMP": "\(time / 1000)", "_HOSTNAME": host, "SYSLOG_IDENTIFIER": "corosync",
+            "MESSAGE": "  \(message)",
         ].sorted { $0.key < $1.key }.map { "\"\($0.key)\" : \"\($0.value)\"" }
         return switch self {
         case .standardError: "\(format("%b %d %T"))\(fraction.prefix(4)) notice  \(message)\n"
@@ -63,7 +71,9 @@ enum Format: CaseIterable {
 }
 
 /// The log of `node`, which starts alone at `time` and then sees a ring of nodes 1 to `count` every minute.
-func history(of node: Int, among count: Int, from time: Int64 = start, rings: Int = 3) -> [(time: Int64, message: String)] {
+func history(of node: Int, among count: Int, from time: Int64 = start, rings: Int = 3) -> [(
+    time: Int64, message: String
+)] {
     var lines: [(time: Int64, message: String)] = [
         (time, "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up"),
         (time, "[TOTEM ] A new membership (\(String(node, radix: 16)).5) was formed. Members joined: \(node)"),
@@ -76,8 +86,11 @@ func history(of node: Int, among count: Int, from time: Int64 = start, rings: In
     return lines
 }
 
-func logText(of node: Int, among count: Int = 2, _ format: Format = .syslog, zone: Int = 0, ahead: Int64 = 0) -> String {
-    history(of: node, among: count).map { format.line($0.message, host: "host\(node)", at: $0.time + ahead, zone: zone) }.joined()
+func logText(of node: Int, among count: Int = 2, _ format: Format = .syslog, zone: Int = 0, ahead: Int64 = 0) -> String
+{
+    history(of: node, among: count).map {
+        format.line($0.message, host: "host\(node)", at: $0.time + ahead, zone: zone)
+    }.joined()
 }
 
 extension TemporaryFolder {

@@ -16,7 +16,13 @@ struct TimelineTests {
             let format = Format.allCases.shuffled(using: &random)[0]
             // Far enough apart that no two clocks outvote that of node 1.
             let ahead = Int64(node * 10) * second * (Bool.random(using: &random) ? 1 : -1)
-            let text = logText(of: node, among: count, format, zone: Int.random(in: -48...56, using: &random) * 15, ahead: ahead)
+            let text = logText(
+                of: node,
+                among: count,
+                format,
+                zone: Int.random(in: -48...56, using: &random) * 15,
+                ahead: ahead
+            )
             files.append(("\(node)/corosync.log", Array(text.utf8)))
             formats.append(format)
         }
@@ -28,7 +34,9 @@ struct TimelineTests {
         for node in 1...count {
             let (events, truth) = (log.events.filter { $0.node == UInt32(node) }, history(of: node, among: count))
             #expect(events.map(\.text) == truth.map(\.message), "\(formats[node - 1])")
-            #expect(zip(events, truth).allSatisfy { abs($0.time - $1.time) < (formats[node - 1].hasFraction ? 1 : second) })
+            #expect(
+                zip(events, truth).allSatisfy { abs($0.time - $1.time) < (formats[node - 1].hasFraction ? 1 : second) }
+            )
         }
     }
 
@@ -44,7 +52,8 @@ struct TimelineTests {
 
     @Test func theMajorityOfClocksIsRight() throws {
         let log = try reader().read([
-            "a": logText(of: 1, among: 3, ahead: 75 * second), "b": logText(of: 2, among: 3), "c": logText(of: 3, among: 3),
+            "a": logText(of: 1, among: 3, ahead: 75 * second), "b": logText(of: 2, among: 3),
+            "c": logText(of: 3, among: 3),
         ])
         #expect(log.hosts.map(\.first) == [start, start, start])
         #expect(log.hasRemark("local times of host1 are 1 min 15.0 s ahead of the other logs"))
@@ -56,7 +65,8 @@ struct TimelineTests {
         func side(_ node: Int, at time: Int64) -> String {
             [
                 "[TOTEM ] Token has not been received in 750 ms",
-                "[TOTEM ] A new membership (\(node).d) was formed. Members left: \(3 - node)", "[QUORUM] Members[1]: \(node)",
+                "[TOTEM ] A new membership (\(node).d) was formed. Members left: \(3 - node)",
+                "[QUORUM] Members[1]: \(node)",
             ].map { Format.syslog.line($0, host: "host\(node)", at: time) }.joined()
         }
         let log = try reader().read(["a": side(1, at: start), "b": side(2, at: start + ahead * second)])
@@ -74,7 +84,11 @@ struct TimelineTests {
         let lines = history(of: 2, among: 2).enumerated().map {
             Format.syslog.line($1.message, host: "host2", at: $1.time + ($0 >= 6 ? 30 * second : 0))
         }
-        #expect(try reader().read(["a": logText(of: 1), "b": lines.joined()]).hasRemark("the offset of host2 from the other logs varies"))
+        #expect(
+            try reader().read(["a": logText(of: 1), "b": lines.joined()]).hasRemark(
+                "the offset of host2 from the other logs varies"
+            )
+        )
     }
 
     @Test func ringsOfTwoClustersDoNotAlignClocks() throws {
@@ -95,10 +109,18 @@ struct TimelineTests {
     @Test func yearsAreCountedBackFromTheEnd() throws {
         let dates = ["Nov 30 10:00:00", "Jan  1 00:00:00", "Dec 31 23:59:59", "Jan  1 00:00:01", "Dec 26 14:00:00"]
         let text = dates.map { "\($0) a corosync[1]: [TOTEM ] FAILED TO RECEIVE\n" }.joined()
-        let expected = ["2025-11-30 10:00", "2025-12-31 23:59:59", "2026-01-01", "2026-01-01 00:00:01", "2026-12-26 14:00"]
+        let expected = [
+            "2025-11-30 10:00", "2025-12-31 23:59:59", "2026-01-01", "2026-01-01 00:00:01", "2026-12-26 14:00",
+        ]
         #expect(try reader().read(["a": text]).events.map(\.time) == expected.compactMap(LogReader.time))
-        #expect(try reader { $0.now -= 30 * 86400 }.read(["a": text]).events.last?.time == LogReader.time("2025-12-26 14:00"))
-        #expect(try reader { $0.year = 2019 }.read(["a": text]).events.last?.time == LogReader.time("2019-12-26T15:00:00+01:00"))
+        #expect(
+            try reader { $0.now -= 30 * 86400 }.read(["a": text]).events.last?.time
+                == LogReader.time("2025-12-26 14:00")
+        )
+        #expect(
+            try reader { $0.year = 2019 }.read(["a": text]).events.last?.time
+                == LogReader.time("2019-12-26T15:00:00+01:00")
+        )
         let copied = try reader { $0.now += 3 * 366 * 86400 }.read(["a": logText(of: 1), "b": logText(of: 2, .json)])
         #expect(copied.hasRemark("end in 2026") && !copied.hasRemark("corrected"))
     }
@@ -107,16 +129,22 @@ struct TimelineTests {
     private func zone(_ footer: String, standard: Int32) throws -> LogZone {
         let counts: [UInt8] = [0, 0, 0, 0, 1, 1].flatMap { (count: UInt8) -> [UInt8] in [0, 0, 0, count] }
         let type: [UInt8] = withUnsafeBytes(of: standard.bigEndian) { [UInt8]($0) }
-        let block: [UInt8] = [Array("TZif2".utf8), [UInt8](repeating: 0, count: 15), counts, type, [0, 0, 0]].flatMap { $0 }
+        let block: [UInt8] = [Array("TZif2".utf8), [UInt8](repeating: 0, count: 15), counts, type, [0, 0, 0]].flatMap {
+            $0
+        }
         return try #require(LogZone(name: "test", tzif: block + block + Array("\n\(footer)\n".utf8)))
     }
 
     @Test func theHourThatRepeatsIsToldApartByOrder() throws {
-        let text = ["01:59:00", "02:50:00", "02:10:00", "03:00:00"].map { "Oct 25 \($0) a corosync[1]: [TOTEM ] FAILED TO RECEIVE\n" }
-            .joined()
+        let text = ["01:59:00", "02:50:00", "02:10:00", "03:00:00"].map {
+            "Oct 25 \($0) a corosync[1]: [TOTEM ] FAILED TO RECEIVE\n"
+        }
+        .joined()
         let berlin = try zone("CET-1CEST,M3.5.0,M10.5.0/3", standard: 3600)
         let expected = ["2026-10-24 23:59", "2026-10-25 00:50", "2026-10-25 01:10", "2026-10-25 02:00"]
-        #expect(try reader { $0.zone = berlin }.read(["a": text]).events.map(\.time) == expected.compactMap(LogReader.time))
+        #expect(
+            try reader { $0.zone = berlin }.read(["a": text]).events.map(\.time) == expected.compactMap(LogReader.time)
+        )
         let lordHowe = try zone("<+1030>-10:30<+11>-11,M10.1.0,M4.1.0", standard: 37800)
         #expect([0, -180].map { lordHowe.offset(at: Int(start / second) + $0 * 86400) } == [39600, 37800])
     }
@@ -128,7 +156,10 @@ struct TimelineTests {
             let (ours, theirs) = (try #require(LogZone(name)), try #require(TimeZone(identifier: name)))
             for _ in 0..<200 {
                 let time = Int.random(in: 1_200_000_000...1_750_000_000, using: &random)
-                #expect(ours.offset(at: time) == theirs.secondsFromGMT(for: Date(timeIntervalSince1970: Double(time))), "\(name) \(time)")
+                #expect(
+                    ours.offset(at: time) == theirs.secondsFromGMT(for: Date(timeIntervalSince1970: Double(time))),
+                    "\(name) \(time)"
+                )
             }
         }
         #expect(LogZone("../zoneinfo/Europe/Berlin") == nil && LogZone("Europe") == nil && LogZone("") == nil)
@@ -145,7 +176,8 @@ struct TimelineTests {
     }
 
     @Test func copiesAreOneEventAndRepeatsAreNot() throws {
-        let times: [Int64] = [300_001, 300_002, 300_003].map { (milliseconds: Int64) in start + milliseconds * 1_000_000 }
+        let times: [Int64] = [300_001, 300_002, 300_003].map { (milliseconds: Int64) in start + milliseconds * 1_000_000
+        }
         let repeats = { (format: Format) -> String in
             times.map { format.line("[TOTEM ] Retransmit List: 7", host: "host1.example.com", at: $0) }
                 .joined()
@@ -164,10 +196,12 @@ struct TimelineTests {
         }
         let members = "[QUORUM] Members[4]: 1 2 3 4"
         let log = try reader().read([
-            "central": lines("a", members, "[KNET  ] link: host: 2 link: 0 is down", "[QUORUM] Members[2]: 1 2") + lines("b", members)
+            "central": lines("a", members, "[KNET  ] link: host: 2 link: 0 is down", "[QUORUM] Members[2]: 1 2")
+                + lines("b", members)
                 + lines("c", members) + lines("d", members, "[QUORUM] Members[1]: 4")
                 + "Dec 26 14:00:00 printer kernel: Linux version 6\n",
-            "pacemaker.log": "Dec 26 14:00:00.000 a pacemakerd [4] (crm_get_peer) \tinfo: Node 3 is now known as C.example.com\n",
+            "pacemaker.log":
+                "Dec 26 14:00:00.000 a pacemakerd [4] (crm_get_peer) \tinfo: Node 3 is now known as C.example.com\n",
         ])
         #expect(log.nodes == ["a": 1, "b": 2, "c": 3, "d": 4])
         #expect(try reader().read(["log": lines("a", members)]).hasRemark("do not show the node id of a"))
@@ -175,8 +209,10 @@ struct TimelineTests {
 
     @Test func aDuplicateOfItsOwnIDIsNoPeerOfANode() throws {
         let messages = [
-            "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up", "[TOTEM ] A new membership (2.9) was formed. Members joined: 2 3",
-            "[QUORUM] Members[2]: 2 3", "[TOTEM ] A new membership (2.d) was formed. Members joined: 3", "[QUORUM] Members[3]: 2 3 3",
+            "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
+            "[TOTEM ] A new membership (2.9) was formed. Members joined: 2 3",
+            "[QUORUM] Members[2]: 2 3", "[TOTEM ] A new membership (2.d) was formed. Members joined: 3",
+            "[QUORUM] Members[3]: 2 3 3",
         ]
         let third = messages.map { Format.syslog.line($0, host: "host3", at: start) }.joined()
         #expect(try reader().read(["a": logText(of: 2, among: 3), "b": third]).nodes == ["host2": 2, "host3": 3])
@@ -185,7 +221,8 @@ struct TimelineTests {
     @Test func nodesThatStartTogetherAreLookedUpOrAssumed() throws {
         func text(_ host: Int) -> String {
             let messages = [
-                "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up", "[TOTEM ] The network interface [10.0.0.\(host)] is now up.",
+                "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
+                "[TOTEM ] The network interface [10.0.0.\(host)] is now up.",
                 "[TOTEM ] A new membership (1.9) was formed. Members joined: 1 2", "[QUORUM] Members[2]: 1 2",
             ]
             return messages.map { Format.syslog.line($0, host: "host\(host)", at: start) }.joined()
@@ -210,12 +247,17 @@ struct TimelineTests {
             "pdsh": "node 7: Dec 26 14:00:00.353 notice  [TOTEM ] FAILED TO RECEIVE\n",
         ])
         #expect(log.nodes == ["alpha": 1, "host2": 2, "node 3": 3, "node 3 (2)": 3, "node 7": 7])
-        #expect(log.events.filter { $0.host == "alpha" }.suffix(2).map(\.kind) == [.quorumDevice(isReachable: false), .booted])
+        #expect(
+            log.events.filter { $0.host == "alpha" }.suffix(2).map(\.kind) == [
+                .quorumDevice(isReachable: false), .booted,
+            ]
+        )
     }
 
     @Test func corosync2NamesItsRepresentativeByAddress() throws {
         let messages = [
-            "[MAIN  ] Corosync Cluster Engine ('2.4.6'): started", "[TOTEM ] The network interface [10.0.0.5] is now up.",
+            "[MAIN  ] Corosync Cluster Engine ('2.4.6'): started",
+            "[TOTEM ] The network interface [10.0.0.5] is now up.",
             "[TOTEM ] A new membership (10.0.0.5:12) was formed. Members joined: 8",
         ]
         let log = try reader().read(["a": messages.map { Format.logFile.line($0, host: "a", at: start) }.joined()])
@@ -223,20 +265,31 @@ struct TimelineTests {
     }
 
     /// Node 2 shares no ring with node 1, and its clock is five hours behind, in one case plus a few minutes.
-    @Test(arguments: ["[MAIN  ] Node was shut down by a signal", "Connection to the CPG API failed: Library error (2)"], [0, 400])
+    @Test(
+        arguments: ["[MAIN  ] Node was shut down by a signal", "Connection to the CPG API failed: Library error (2)"],
+        [0, 400]
+    )
     func theEndOfANodeShowsItsZone(_ end: String, _ drift: Int64) throws {
         let time = start + 600 * second
-        var own = history(of: 2, among: 2).prefix(2).map { Format.syslog.line($0.message, host: "host2", at: $0.time, zone: -300) }.joined()
+        var own = history(of: 2, among: 2).prefix(2).map {
+            Format.syslog.line($0.message, host: "host2", at: $0.time, zone: -300)
+        }.joined()
         let last = Format.syslog.line(end, host: "host2", at: time - drift * second, zone: -300)
         own += end.hasPrefix("[") ? last : last.replacing("corosync[814]:  ", with: "pacemakerd[815]:  error:")
-        let ring = Format.syslog.line("[TOTEM ] A new membership (1.41) was formed. Members left: 2", host: "host1", at: time + second)
+        let ring = Format.syslog.line(
+            "[TOTEM ] A new membership (1.41) was formed. Members left: 2",
+            host: "host1",
+            at: time + second
+        )
         let log = try reader().read(["1/messages": logText(of: 1) + ring, "2/messages": own])
         let ends = log.hosts.map(\.last)
         #expect((abs(ends[0] - ends[1]) == second) == (drift == 0), "\(log.remarks)")
     }
 
     @Test func aWindowSelectsEvents() throws {
-        let log = try reader { ($0.since, $0.until) = (start + 100 * second, start + 130 * second) }.read(["a": logText(of: 1)])
+        let log = try reader { ($0.since, $0.until) = (start + 100 * second, start + 130 * second) }.read([
+            "a": logText(of: 1)
+        ])
         #expect(log.events.map(\.time) == [start + 120 * second, start + 120 * second] && log.hosts.first?.node == 1)
         #expect(throws: LogError.self) { try reader { $0.until = 0 }.read(["a": logText(of: 1)]) }
         #expect(throws: LogError.self) { try reader { $0.zoneOfNode["typo"] = .utc }.read(["a": logText(of: 1)]) }
@@ -245,7 +298,10 @@ struct TimelineTests {
     @Test(arguments: 0..<UInt64(20))
     func damagedLogsGiveAnOrderedTimelineOrAnError(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
-        let pieces = ["9", "99999999999999999999", "-", "\n", "\0", " ", "{", "}", "[", ":", "\u{202E}", "Jan", "2100", "4294967295"]
+        let pieces = [
+            "9", "99999999999999999999", "-", "\n", "\0", " ", "{", "}", "[", ":", "\u{202E}", "Jan", "2100",
+            "4294967295",
+        ]
         for _ in 0..<10 {
             let files = (1...3).map { (node: Int) -> (name: String, bytes: [UInt8]) in
                 var bytes = Array(logText(of: node, among: 3, Format.allCases.shuffled(using: &random)[0]).utf8)
@@ -259,7 +315,9 @@ struct TimelineTests {
             guard let log = try? reader().read(files: files) else { continue }
             #expect(log.events.map(\.time) == log.events.map(\.time).sorted())
             #expect(
-                log.events.allSatisfy { event in log.hosts.contains { $0.name == event.host && ($0.first...$0.last).contains(event.time) } }
+                log.events.allSatisfy { event in
+                    log.hosts.contains { $0.name == event.host && ($0.first...$0.last).contains(event.time) }
+                }
             )
         }
     }

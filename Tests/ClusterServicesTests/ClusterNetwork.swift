@@ -16,7 +16,9 @@ final class DialectNetwork<Dialect: TotemDialect> {
         var sender: CPGProcess
         var payload: [UInt8]
 
-        var description: String { "\(group) \(sender.node)/\(sender.pid) \(String(decoding: payload.prefix(20), as: UTF8.self))" }
+        var description: String {
+            "\(group) \(sender.node)/\(sender.pid) \(String(decoding: payload.prefix(20), as: UTF8.self))"
+        }
     }
 
     private let cluster: EngineCluster<HurriedProcessor>

@@ -31,7 +31,11 @@ import TotemNode
         network.start(2)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) })
         let names = (network.events[2] ?? []).drop { event in
-            if case .membership(let membership) = event { membership.members.count < 2 || membership.isTransitional } else { true }
+            if case .membership(let membership) = event {
+                membership.members.count < 2 || membership.isTransitional
+            } else {
+                true
+            }
         }.compactMap { event -> String? in
             switch event {
             case .membership: "membership"
@@ -69,7 +73,9 @@ import TotemNode
         #expect(network.send(payload, to: "g", from: 1) == nil)
         #expect(network.send(payload, to: "g", from: 1) == nil)
         #expect(network.send(payload, to: "g", from: 1) == .queueFull)
-        #expect(network.send([UInt8](repeating: 0, count: (16 << 20) + 1), to: "g", from: 1) == .tooLarge((16 << 20) + 1))
+        #expect(
+            network.send([UInt8](repeating: 0, count: (16 << 20) + 1), to: "g", from: 1) == .tooLarge((16 << 20) + 1)
+        )
     }
 
     /// The caller may have a processor forward tokens first; that changes neither the deliveries nor their order.
@@ -81,7 +87,9 @@ import TotemNode
         for id in 1...3 as ClosedRange<UInt32> { network.join("g", id) }
         network.run(.seconds(1))
         for number in 1...50 {
-            for id in 1...3 as ClosedRange<UInt32> { #expect(network.send("\(id)-\(number)", to: "g", from: id) == nil) }
+            for id in 1...3 as ClosedRange<UInt32> {
+                #expect(network.send("\(id)-\(number)", to: "g", from: id) == nil)
+            }
             network.run(.microseconds(70))
         }
         #expect(network.run(.seconds(5)) { network in (1...3).allSatisfy { network.deliveries[$0]?.count == 150 } })

@@ -16,7 +16,12 @@ import WireFormat
             var configuration = ProcessorConfiguration(nodeID: node, nodes: nodes)
             configuration.quorum = nil
             let votes = Dictionary(uniqueKeysWithValues: nodes.map { ($0, UInt32(1)) })
-            var settings = CmanOnTotemConfiguration(release, clusterName: "alpha", votes: votes, joinTime: UInt64(1000 + node))
+            var settings = CmanOnTotemConfiguration(
+                release,
+                clusterName: "alpha",
+                votes: votes,
+                joinTime: UInt64(1000 + node)
+            )
             change(&settings, node)
             configuration.cman = settings
             return configuration
@@ -84,7 +89,9 @@ import WireFormat
         ensemble.settle([1, 2, 3])
         ensemble.enter(Self.ring(12, of: 3), members: [3])
         ensemble.enter(Self.ring(16), members: [1, 2, 3])
-        for node in [1, 2] as [UInt32] { #expect(ensemble.stacks[node]?.cmanMembers == (release == .cman2 ? [1, 2] : [1, 2, 3])) }
+        for node in [1, 2] as [UInt32] {
+            #expect(ensemble.stacks[node]?.cmanMembers == (release == .cman2 ? [1, 2] : [1, 2, 3]))
+        }
     }
 
     @Test func aPartitionThatHealsIsDisallowedAndKilled() {
@@ -109,7 +116,10 @@ import WireFormat
             #expect(ensemble.stacks[1]?.cmanMembers == [1, 2])
             // The versions are compared after this node has reread its own file.
             let events = ensemble.events[1] ?? []
-            #expect(events.contains { if case .refused(.mismatch(_, from: 3)) = $0 { true } else { false } } || Self.newest(events) == 2)
+            #expect(
+                events.contains { if case .refused(.mismatch(_, from: 3)) = $0 { true } else { false } }
+                    || Self.newest(events) == 2
+            )
         }
     }
 
@@ -233,7 +243,9 @@ import WireFormat
         var short = try message(2, .reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: 1, node: 1)))
         short.bytes.removeLast(5)
         ensemble.deliver(short, from: 2, to: [1])
-        let refusals = (ensemble.events[1] ?? []).compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }
+        let refusals = (ensemble.events[1] ?? []).compactMap {
+            if case .refused(let refusal) = $0 { refusal } else { nil }
+        }
         #expect(refusals.count == 4)
         #expect(refusals.prefix(2) == [.wrongSource(claimed: 2, from: 3), .wrongSource(claimed: -1, from: 2)])
         #expect(refusals.dropFirst(2).first == .mismatch(.clusterName, from: 9))

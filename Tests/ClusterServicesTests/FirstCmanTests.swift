@@ -72,10 +72,18 @@ import WireFormat
 
     /// After a partition, several nodes wait to be admitted, and the lowest id of each partition answers them.
     @Test func anIDThatIsGrantedTwiceCountsOnceForWhoAskedForIt() {
-        let configuration = FirstCmanConfiguration(clusterName: "alpha", nodeName: "node1", nodeID: 1, votes: 1, expectedVotes: 5)
+        let configuration = FirstCmanConfiguration(
+            clusterName: "alpha",
+            nodeName: "node1",
+            nodeID: 1,
+            votes: 1,
+            expectedVotes: 5
+        )
         var cman = FirstCmanService(address: Self.address(1), configuration: configuration)
         cman.us.state = .member
-        cman.nodes += [2, 3, 4].map { FirstCmanService.Node(address: Self.address($0), id: $0, votes: 1, expectedVotes: 5) }
+        cman.nodes += [2, 3, 4].map {
+            FirstCmanService.Node(address: Self.address($0), id: $0, votes: 1, expectedVotes: 5)
+        }
         var (outbox, effects) = (Outbox(of: .totem2005), ProcessorEffects())
         var confirmation = CmanOnTotemJoinConfirmation()
         confirmation.nodeID = 4

@@ -28,7 +28,13 @@ import WireFormat
     ) {
         payload.withUnsafeBytes { payload in
             group.withUnsafeBytes { group in
-                stack.receive(payload, group: group, byteOrder: sender % 5 == 0 ? .big : .little, from: sender, into: &effects)
+                stack.receive(
+                    payload,
+                    group: group,
+                    byteOrder: sender % 5 == 0 ? .big : .little,
+                    from: sender,
+                    into: &effects
+                )
             }
         }
         stack.tokenSent()
@@ -48,7 +54,9 @@ import WireFormat
             for _ in 0..<60 {
                 var payload = message.payload
                 for _ in 0...random.next() % 3 {
-                    payload[Int(random.next() % UInt64(min(payload.count, 220)))] = UInt8(truncatingIfNeeded: random.next())
+                    payload[Int(random.next() % UInt64(min(payload.count, 220)))] = UInt8(
+                        truncatingIfNeeded: random.next()
+                    )
                 }
                 if random.next() % 8 == 0 { payload.removeLast(Int(random.next() % UInt64(payload.count))) }
                 Self.deliver(payload, group: message.group, from: UInt32(random.next() % 6), &stack, &effects)
@@ -76,13 +84,25 @@ import WireFormat
 
     /// Generations whose captures contain every kind of message that their services handle.
     private static let older: [(TotemGeneration, [String])] = [
-        (.openais080, ["openais/wt-f5586a7-form3", "openais/wt-f5586a7-cpg-small", "openais/cman2-02a34df25-dirty-qdisk"]),
-        (.openais080, ["openais/cman2-02a34df25-ports", "openais/cman2-02a34df25-barrier", "openais/wt-f5586a7-services"]),
-        (.corosync1, ["corosync/flatiron1.4-udp-form", "corosync/flatiron1.4-udpu-cpg", "openais/cman3-da8bc8bc-votes"]),
+        (
+            .openais080,
+            ["openais/wt-f5586a7-form3", "openais/wt-f5586a7-cpg-small", "openais/cman2-02a34df25-dirty-qdisk"]
+        ),
+        (
+            .openais080,
+            ["openais/cman2-02a34df25-ports", "openais/cman2-02a34df25-barrier", "openais/wt-f5586a7-services"]
+        ),
+        (
+            .corosync1,
+            ["corosync/flatiron1.4-udp-form", "corosync/flatiron1.4-udpu-cpg", "openais/cman3-da8bc8bc-votes"]
+        ),
         (.corosync2, ["corosync/needle2.4-udp-form", "corosync/needle2.4-udp-cpg"]),
     ]
 
-    @Test(arguments: older) func changedBytesOfOlderGenerationsDoNoHarm(_ generation: TotemGeneration, _ captures: [String]) throws {
+    @Test(arguments: older) func changedBytesOfOlderGenerationsDoNoHarm(
+        _ generation: TotemGeneration,
+        _ captures: [String]
+    ) throws {
         var random = RandomSource(seed: UInt64(captures.count))
         var configuration = ProcessorConfiguration(nodeID: 1, nodes: [1, 2, 3])
         configuration.cman = CmanOnTotemConfiguration(
@@ -108,7 +128,9 @@ import WireFormat
             for _ in 0..<40 {
                 var payload = message.payload
                 for _ in 0...random.next() % 3 {
-                    payload[Int(random.next() % UInt64(min(payload.count, 220)))] = UInt8(truncatingIfNeeded: random.next())
+                    payload[Int(random.next() % UInt64(min(payload.count, 220)))] = UInt8(
+                        truncatingIfNeeded: random.next()
+                    )
                 }
                 if random.next() % 8 == 0 { payload.removeLast(Int(random.next() % UInt64(payload.count))) }
                 Self.deliver(payload, group: message.group, from: UInt32(random.next() % 6), &stack, &effects)
@@ -130,24 +152,41 @@ import WireFormat
         var effects = ProcessorEffects()
         let name = try #require(CPGName("g".utf8))
         for pid in 0..<9000 as Range<UInt32> {
-            Self.deliver(try CPGProcessJoin(groupName: name, pid: pid).bytes(), group: Array("a".utf8), from: 2, &stack, &effects)
+            Self.deliver(
+                try CPGProcessJoin(groupName: name, pid: pid).bytes(),
+                group: Array("a".utf8),
+                from: 2,
+                &stack,
+                &effects
+            )
         }
         #expect(stack.processes(in: name).count == 8192)
-        let refused = effects.effects.filter { if case .event(.refused(.tableFull(service: "cpg", from: 2))) = $0 { true } else { false } }
+        let refused = effects.effects.filter {
+            if case .event(.refused(.tableFull(service: "cpg", from: 2))) = $0 { true } else { false }
+        }
         #expect(refused.count == 9000 - 8192)
     }
 
     @Test func unknownServicesAndGroupsAreNamed() throws {
         var stack = ServiceStack(configuration: ProcessorConfiguration(nodeID: 1, nodes: [1, 2]))
         var effects = ProcessorEffects()
-        Self.deliver([9, 0, 2, 0] + [UInt8](repeating: 0, count: 20), group: Array("a".utf8), from: 2, &stack, &effects)
+        Self.deliver(
+            [9, 0, 2, 0] + [UInt8](repeating: 0, count: 20),
+            group: Array("a".utf8),
+            from: 2,
+            &stack,
+            &effects
+        )
         Self.deliver([1, 2, 3], group: Array("a".utf8), from: 2, &stack, &effects)
         Self.deliver([1, 2, 3], group: Array("b".utf8), from: 2, &stack, &effects)
-        let refusals = effects.effects.compactMap { if case .event(.refused(let refusal)) = $0 { refusal } else { nil } }
+        let refusals = effects.effects.compactMap {
+            if case .event(.refused(let refusal)) = $0 { refusal } else { nil }
+        }
         let short = WireError(.truncated(needed: 4, available: 3), field: "id", offset: 0)
         #expect(
             refusals == [
-                .unknownFunction(service: 2, function: 9, from: 2), .malformed(service: "a", short, from: 2), .unknownGroup(from: 2),
+                .unknownFunction(service: 2, function: 9, from: 2), .malformed(service: "a", short, from: 2),
+                .unknownGroup(from: 2),
             ]
         )
     }
@@ -158,11 +197,24 @@ import WireFormat
         let name = try #require(CPGName("g".utf8))
         let group = Array("a".utf8)
         for sender in [1, 2] as [UInt32] {
-            Self.deliver(try CPGProcessJoin(groupName: name, pid: 5).bytes(), group: group, from: sender, &stack, &effects)
+            Self.deliver(
+                try CPGProcessJoin(groupName: name, pid: 5).bytes(),
+                group: group,
+                from: sender,
+                &stack,
+                &effects
+            )
         }
         effects.removeAll()
         func piece(_ part: CPGPartialMulticast.Part, _ bytes: [UInt8], total: Int) throws {
-            let message = CPGPartialMulticast(groupName: name, pid: 5, node: 2, part: part, count: bytes.count, total: total)
+            let message = CPGPartialMulticast(
+                groupName: name,
+                pid: 5,
+                node: 2,
+                part: part,
+                count: bytes.count,
+                total: total
+            )
             Self.deliver(try message.bytes(payload: bytes), group: group, from: 2, &stack, &effects)
         }
         // A last fragment without a first one, more data than announced, less data, and a complete message.
@@ -231,7 +283,13 @@ import WireFormat
         }
         try enter(13, [1, 2], from: [1])
         for sender in [1, 2] as [UInt32] {
-            Self.deliver(try CPGProcessJoin(groupName: name, pid: 5).bytes(), group: group, from: sender, &stack, &effects)
+            Self.deliver(
+                try CPGProcessJoin(groupName: name, pid: 5).bytes(),
+                group: group,
+                from: sender,
+                &stack,
+                &effects
+            )
         }
         // If a node has a process in the group, any process on that node may send to it.
         for pid in 0..<100 as Range<UInt32> { try begin(2, pid: pid) }

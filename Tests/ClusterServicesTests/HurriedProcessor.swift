@@ -25,7 +25,9 @@ struct HurriedProcessor: NodeEngine {
         at now: Instant,
         into effects: inout ProcessorEffects
     ) {
-        guard postponesDelivery else { return processor.receive(datagram, from: source, arrival: arrival, at: now, into: &effects) }
+        guard postponesDelivery else {
+            return processor.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
+        }
         processor.receiveBeforeDelivery(datagram, from: source, arrival: arrival, at: now, into: &effects)
         let sendsToken = effects.effects.contains { if case .transmit(_, .node) = $0 { true } else { false } }
         if sendsToken, processor.nextDeadline == .zero { tokensBeforeDelivery += 1 }

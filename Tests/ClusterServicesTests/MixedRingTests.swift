@@ -25,7 +25,10 @@ import WireFormat
         return ensemble
     }
 
-    @Test(arguments: [[.openais080, .openais080, .corosync1], [.openais080, .corosync1, .corosync1]] as [[TotemGeneration]])
+    @Test(
+        arguments: [[.openais080, .openais080, .corosync1], [.openais080, .corosync1, .corosync1]]
+            as [[TotemGeneration]]
+    )
     func bothFinishTheSixRoundsTogether(_ generations: [TotemGeneration]) {
         var ensemble = Self.ensemble(generations)
         let before = ensemble.said.count
@@ -45,7 +48,12 @@ import WireFormat
         // Node 3 is in the ring but sends nothing.
         for node in [1, 2] as [UInt32] {
             ensemble.perform(node) { stack, effects in
-                let membership = TotemMembership.change(to: Self.ring(8, of: 1), [1, 2, 3], from: [node], transitional: [node])
+                let membership = TotemMembership.change(
+                    to: Self.ring(8, of: 1),
+                    [1, 2, 3],
+                    from: [node],
+                    transitional: [node]
+                )
                 for configuration in membership { stack.receive(configuration, at: .zero, into: &effects) }
             }
         }
@@ -69,10 +77,16 @@ import WireFormat
         #expect(stacks.stacks[1]?.processes(in: name).map(\.node) == [1, 2])
         #expect(stacks.stacks[3]?.processes(in: name).map(\.node) == [3])
         stacks.enter(Self.ring(16, of: 1), members: [1, 2, 3])
-        for node in [1, 2, 3] as [UInt32] { #expect(stacks.stacks[node]?.processes(in: name).map(\.node) == [1, 2, 3], "node \(node)") }
+        for node in [1, 2, 3] as [UInt32] {
+            #expect(stacks.stacks[node]?.processes(in: name).map(\.node) == [1, 2, 3], "node \(node)")
+        }
         // Node 3 saw nodes 1 and 2 leave although they kept running, so it is notified that they have rejoined.
         let reasons = (stacks.events[3] ?? []).suffix(6).compactMap { event -> [CPGReason]? in
-            if case .group(let membership) = event { membership.joined.map(\.reason) + membership.left.map(\.reason) } else { nil }
+            if case .group(let membership) = event {
+                membership.joined.map(\.reason) + membership.left.map(\.reason)
+            } else {
+                nil
+            }
         }
         #expect(reasons.flatMap { $0 } == [.nodeUp, .nodeUp])
     }

@@ -22,7 +22,10 @@ import WireFormat
         var testDescription: String { "node \(node) of \(capture)" }
 
         /// The capture's name, including its directory.
-        var name: String { capture.hasPrefix("wt") || capture.hasPrefix("cman") ? "openais/\(capture).pcap" : "corosync/\(capture).pcap" }
+        var name: String {
+            capture.hasPrefix("wt") || capture.hasPrefix("cman")
+                ? "openais/\(capture).pcap" : "corosync/\(capture).pcap"
+        }
 
         func play() throws -> RecordedNode {
             let recording = try #require(TotemRecording.all.first { $0.name == name })
@@ -33,7 +36,8 @@ import WireFormat
             // The daemon's host information is taken from its own message.
             let join = try Self.nodeJoin(of: node, in: recording)
             if let join {
-                configuration.totem.addresses[node] = IPAddress(String(decoding: join.name.content, as: UTF8.self)).map { [$0] }
+                configuration.totem.addresses[node] = IPAddress(String(decoding: join.name.content, as: UTF8.self)).map
+                { [$0] }
                 configuration.bootTime = join.bootTimestamp
             }
             var player = RecordedNode(node: node, of: recording.generation, configuration: configuration)
@@ -70,9 +74,20 @@ import WireFormat
     // MARK: Corosync 2
 
     private static let corosync2 =
-        roles(["needle2.4-udp-form", "needle2.4-udpu-form", "needle2.4-udpu6-form", "needle2.4-udpu-rrpactive-form"], [1, 2, 3])
-        + roles(["needle2.4-udp-kill", "needle2.4-udpu-kill", "needle2.4-udp-stop", "needle2.4-udpu-stop"], [1, 2], first: [1, 2, 3])
-        + roles(["needle2.4-udp-partition", "needle2.4-udpu-partition", "needle2.4-udpu-pause"], [1, 2, 3], first: [1, 2, 3])
+        roles(
+            ["needle2.4-udp-form", "needle2.4-udpu-form", "needle2.4-udpu6-form", "needle2.4-udpu-rrpactive-form"],
+            [1, 2, 3]
+        )
+        + roles(
+            ["needle2.4-udp-kill", "needle2.4-udpu-kill", "needle2.4-udp-stop", "needle2.4-udpu-stop"],
+            [1, 2],
+            first: [1, 2, 3]
+        )
+        + roles(
+            ["needle2.4-udp-partition", "needle2.4-udpu-partition", "needle2.4-udpu-pause"],
+            [1, 2, 3],
+            first: [1, 2, 3]
+        )
         + [Role(capture: "needle2.4-udpu-confver", node: 2, first: [1, 2], configurationVersion: 3)]
 
     @Test(arguments: corosync2) func corosync2SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
@@ -80,9 +95,19 @@ import WireFormat
     // MARK: Corosync 1
 
     private static let corosync1 =
-        roles(["flatiron1.4-udp-form", "flatiron1.4-udpu-form", "flatiron1.4-udp-sober-form", "flatiron1.4-udp-nss-form"], [1, 2, 3])
+        roles(
+            [
+                "flatiron1.4-udp-form", "flatiron1.4-udpu-form", "flatiron1.4-udp-sober-form",
+                "flatiron1.4-udp-nss-form",
+            ],
+            [1, 2, 3]
+        )
         + roles(["flatiron1.4-udp-kill", "flatiron1.4-udp-stop", "flatiron1.4-udpu-stop"], [1, 2], first: [1, 2, 3])
-        + roles(["flatiron1.4-udp-partition", "flatiron1.4-udpu-partition", "flatiron1.4-udpu-pause"], [1, 2, 3], first: [1, 2, 3])
+        + roles(
+            ["flatiron1.4-udp-partition", "flatiron1.4-udpu-partition", "flatiron1.4-udpu-pause"],
+            [1, 2, 3],
+            first: [1, 2, 3]
+        )
 
     @Test(arguments: corosync1) func corosync1SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
 
@@ -109,7 +134,9 @@ import WireFormat
         openais(["wt-f5586a7-stop"], Array(openaisNodes.dropFirst(2)), first: openaisNodes)
         + openais(["wt-f5586a7-partition"], Array(openaisNodes.prefix(2)), first: openaisNodes)
 
-    @Test(arguments: openaisFormations + openaisChanges) func openaisSaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
+    @Test(arguments: openaisFormations + openaisChanges) func openaisSaysTheSame(_ role: Role) throws {
+        try compare(role, atLeast: 6)
+    }
 
     // MARK: Below cman
 
@@ -121,5 +148,7 @@ import WireFormat
         cman(["cman2-02a34df25-secauth-join3", "cman3-da8bc8bc-join3"], [1, 2, 3])
         + cman(["cman3-da8bc8bc-death", "cman3-da8bc8bc-kill"], [1, 2], first: [1, 2, 3])
 
-    @Test(arguments: belowCman) func theServicesBelowCmanSayTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
+    @Test(arguments: belowCman) func theServicesBelowCmanSayTheSame(_ role: Role) throws {
+        try compare(role, atLeast: 6)
+    }
 }

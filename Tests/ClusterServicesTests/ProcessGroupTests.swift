@@ -22,11 +22,16 @@ import WireFormat
             for number in 0..<100 {
                 for id in 1...3 as ClosedRange<UInt32> { network.send("\(id) \(number)", to: "g", from: id) }
             }
-            #expect(network.run(.seconds(60)) { network in (1...3).allSatisfy { network.deliveries[$0]?.count == 300 } }, "seed \(seed)")
+            #expect(
+                network.run(.seconds(60)) { network in (1...3).allSatisfy { network.deliveries[$0]?.count == 300 } },
+                "seed \(seed)"
+            )
             #expect(network.deliveries[1] == network.deliveries[2], "seed \(seed)")
             #expect(network.deliveries[1] == network.deliveries[3], "seed \(seed)")
             for id in 1...3 as ClosedRange<UInt32> {
-                let own = network.deliveries[1]?.filter { $0.sender.node == id }.map { String(decoding: $0.payload, as: UTF8.self) }
+                let own = network.deliveries[1]?.filter { $0.sender.node == id }.map {
+                    String(decoding: $0.payload, as: UTF8.self)
+                }
                 #expect(own == (0..<100).map { "\(id) \($0)" }, "seed \(seed)")
             }
         }
@@ -83,8 +88,16 @@ import WireFormat
         network.crash(3)
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) })
         for id in 1...2 as ClosedRange<UInt32> {
-            #expect(network.changes(of: "a", at: id).last?.left == [.init(process: CPGProcess(node: 3, pid: 100), reason: .nodeDown)])
-            #expect(network.changes(of: "b", at: id).last?.left == [.init(process: CPGProcess(node: 3, pid: 5), reason: .nodeDown)])
+            #expect(
+                network.changes(of: "a", at: id).last?.left == [
+                    .init(process: CPGProcess(node: 3, pid: 100), reason: .nodeDown)
+                ]
+            )
+            #expect(
+                network.changes(of: "b", at: id).last?.left == [
+                    .init(process: CPGProcess(node: 3, pid: 5), reason: .nodeDown)
+                ]
+            )
             #expect(network[id]?.processes(in: "a") == [CPGProcess(node: 1, pid: 100)])
             #expect(network[id]?.processes(in: "b") == [])
         }
@@ -127,7 +140,9 @@ import WireFormat
         for id in 1...3 as ClosedRange<UInt32> { #expect(network[id]?.processes(in: "g") == expected) }
     }
 
-    @Test(arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20, 5_000_000]) func largeMessagesArriveWhole(_ count: Int) {
+    @Test(arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20, 5_000_000]) func largeMessagesArriveWhole(
+        _ count: Int
+    ) {
         let network = cluster(seed: 36)
         network.join("g", 1)
         network.join("g", 2)
@@ -149,7 +164,10 @@ import WireFormat
             network.join("g", 2)
             network.run(.seconds(1))
             for number in 0..<300 {
-                #expect(network.send("\(number) " + String(repeating: "x", count: 3000), to: "g", from: 1) == nil, "seed \(seed)")
+                #expect(
+                    network.send("\(number) " + String(repeating: "x", count: 3000), to: "g", from: 1) == nil,
+                    "seed \(seed)"
+                )
                 if number == 50 { network.run(.microseconds(Int64(seed) * 37)) }
                 if number == 100 { network.crash(3) }
             }
@@ -174,7 +192,10 @@ import WireFormat
             }
             network.start(3)
             network.setLoss(0.15)
-            #expect(network.run(.seconds(120)) { network in (1...2).allSatisfy { network.deliveries[$0]?.count == 40 } }, "seed \(seed)")
+            #expect(
+                network.run(.seconds(120)) { network in (1...2).allSatisfy { network.deliveries[$0]?.count == 40 } },
+                "seed \(seed)"
+            )
             #expect(network.deliveries[1] == network.deliveries[2], "seed \(seed)")
             #expect(network.refusals(at: 1) == [], "seed \(seed)")
             #expect(network.refusals(at: 2) == [], "seed \(seed)")

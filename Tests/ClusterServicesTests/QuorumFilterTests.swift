@@ -27,12 +27,22 @@ import WireFormat
         }
 
         func ring(isTransitional: Bool = false, isPrimary: Bool? = nil) {
-            let membership = TotemMembership(isTransitional: isTransitional, ring: id, members: [1], joined: [], left: [])
+            let membership = TotemMembership(
+                isTransitional: isTransitional,
+                ring: id,
+                members: [1],
+                joined: [],
+                left: []
+            )
             take(.membership(membership), isPrimary: isPrimary)
         }
 
         func votes(_ isQuorate: Bool) {
-            take(.quorum(VoteQuorum(ring: id, quorum: 1, totalVotes: 1, expectedVotes: 1, isQuorate: isQuorate, votes: [:])))
+            take(
+                .quorum(
+                    VoteQuorum(ring: id, quorum: 1, totalVotes: 1, expectedVotes: 1, isQuorate: isQuorate, votes: [:])
+                )
+            )
         }
 
         func synchronise(_ isQuorate: Bool) {
@@ -45,7 +55,8 @@ import WireFormat
         private func pass(_ effects: ProcessorEffects, _ isPrimary: Bool?) {
             filter.pass(effects, isPrimary: isPrimary) { output, effects in
                 switch output {
-                case .event(.message(_, _, let payload)): lines.append(String(decoding: effects.bytes(payload), as: UTF8.self))
+                case .event(.message(_, _, let payload)):
+                    lines.append(String(decoding: effects.bytes(payload), as: UTF8.self))
                 case .event(.membership(let ring)) where !ring.isTransitional: lines.append("ring")
                 case .event: break
                 case .withheld: lines.append("withheld")
@@ -56,7 +67,8 @@ import WireFormat
     }
 
     @Test(arguments: [
-        (true, true, ["open", "old", "ring", "new"]), (true, false, ["open", "closed", "withheld", "ring", "withheld"]),
+        (true, true, ["open", "old", "ring", "new"]),
+        (true, false, ["open", "closed", "withheld", "ring", "withheld"]),
         (false, true, ["withheld", "ring", "open", "new"]), (false, false, ["withheld", "ring", "withheld"]),
     ])
     func messagesOfAChangeWaitForTheAnswer(_ before: Bool, _ after: Bool, _ expected: [String]) {

@@ -89,7 +89,11 @@ import WireFormat
         }
         network.run(.seconds(1))
         for id in 1...2 as ClosedRange<UInt32> {
-            #expect((network.events[id] ?? []).contains { if case .configuration(.reload, from: 2) = $0 { true } else { false } })
+            #expect(
+                (network.events[id] ?? []).contains {
+                    if case .configuration(.reload, from: 2) = $0 { true } else { false }
+                }
+            )
         }
         let older = DialectNetwork<Corosync1>(nodes: [1], seed: 7)
         older.start(1)

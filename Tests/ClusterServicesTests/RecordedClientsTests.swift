@@ -27,7 +27,8 @@ private struct ClientLog {
                 if words[1] == "START" { logs[last].pid = UInt32(words[2].dropFirst(4)) ?? 0 }
                 guard words[1] == "CONFCHG" || words[1] == "DELIVER" else { continue }
                 let group = String(words[2].dropFirst("group=".count))
-                let text = words[1] == "DELIVER" ? words[3...6].joined(separator: " ") : words[3...].joined(separator: " ")
+                let text =
+                    words[1] == "DELIVER" ? words[3...6].joined(separator: " ") : words[3...].joined(separator: " ")
                 logs[last].lines[group, default: []].append(text)
             }
         }
@@ -75,12 +76,15 @@ extension RecordedNode {
 /// their clients.
 @Suite struct RecordedClients {
     @Test(arguments: [
-        "3.1.7-udpu-cpg", "3.1.7-udp-cpg", "3.1.7-udpu-large", "3.1.7-udpu-stop", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udp-kill",
+        "3.1.7-udpu-cpg", "3.1.7-udp-cpg", "3.1.7-udpu-large", "3.1.7-udpu-stop", "3.1.7-udp-stop", "3.1.7-udpu-kill",
+        "3.1.7-udp-kill",
         "3.1.7-udpu6-kill", "3.1.7-udp-partition", "3.1.7-udp-recovery", "3.1.7-udpu-loss", "3.1.7-udp-loss",
         "needle2.4-udp-cpg", "needle2.4-udpu-cpg", "needle2.4-udp-large", "needle2.4-udp-stop", "needle2.4-udpu-stop",
-        "needle2.4-udp-kill", "needle2.4-udpu-kill", "needle2.4-udp-partition", "needle2.4-udpu-partition", "needle2.4-udpu-small",
+        "needle2.4-udp-kill", "needle2.4-udpu-kill", "needle2.4-udp-partition", "needle2.4-udpu-partition",
+        "needle2.4-udpu-small",
         "needle2.4-udpu-loss", "needle2.4-udp-aes256-sha1-small", "needle2.4-udpu-secauth-small",
-        "flatiron1.4-udpu-cpg", "flatiron1.4-udp-large", "flatiron1.4-udpu-large", "flatiron1.4-udp-stop", "flatiron1.4-udpu-stop",
+        "flatiron1.4-udpu-cpg", "flatiron1.4-udp-large", "flatiron1.4-udpu-large", "flatiron1.4-udp-stop",
+        "flatiron1.4-udpu-stop",
         "flatiron1.4-udp-kill", "flatiron1.4-udp-partition", "flatiron1.4-udpu-partition", "flatiron1.4-udp-recovery",
         "flatiron1.4-udp-nss-small", "flatiron1.4-udpu-sober-large",
     ])
@@ -100,7 +104,10 @@ extension RecordedNode {
                 // The daemon of node 3 is killed with its client; the log ends there.
                 let isKilled = name.hasSuffix("kill") && log.node == 3
                 let ours = player.log(of: log.pid, in: group)
-                #expect((isKilled ? Array(ours.prefix(lines.count)) : ours) == lines, "client \(log.node).\(log.name) in group \(group)")
+                #expect(
+                    (isKilled ? Array(ours.prefix(lines.count)) : ours) == lines,
+                    "client \(log.node).\(log.name) in group \(group)"
+                )
                 compared += lines.count
             }
         }
@@ -170,7 +177,8 @@ private struct OpenaisClientLog {
         var list = ""
         return words[3...].map { word in
             if ["members", "left", "joined"].contains(word) { list = word }
-            return list == "members" && word.contains("/") ? word.split(separator: "/").prefix(2).joined(separator: "/") : word
+            return list == "members" && word.contains("/")
+                ? word.split(separator: "/").prefix(2).joined(separator: "/") : word
         }.joined(separator: " ")
     }
 }
@@ -192,7 +200,9 @@ extension RecordedNode {
             case .group(let membership) where membership.group == "\(group)\0":
                 if membership.joined.contains(where: { $0.process == client }) { isMember = true }
                 guard isMember else { continue }
-                func changes(_ list: [CPGMembership.Change]) -> [String] { list.map { "\(text($0.process))/r\($0.reason.rawValue)" } }
+                func changes(_ list: [CPGMembership.Change]) -> [String] {
+                    list.map { "\(text($0.process))/r\($0.reason.rawValue)" }
+                }
                 let ownLeave = membership.left.first { $0.process == client }
                 if ownLeave?.reason != .processDown {
                     let words = ["members"] + membership.members.map(text) + ["left"] + changes(membership.left)

@@ -77,7 +77,9 @@ import TotemWire
         // Node 1 expects 2 votes in that capture, because of an earlier event.
         + roles(["cman3-da8bc8bc-death"], [2], first: all)
         + roles(["cman3-da8bc8bc-barrier", "cman3-da8bc8bc-votes"], all, first: all)
-        + [1, 2].map { Role(capture: "cman2-02a34df25-two-node", node: $0, votes: [1: 1, 2: 1], expectedVotes: 1, twoNode: true) }
+        + [1, 2].map {
+            Role(capture: "cman2-02a34df25-two-node", node: $0, votes: [1: 1, 2: 1], expectedVotes: 1, twoNode: true)
+        }
         + all.map { Role(capture: "cman2-02a34df25-barrier", node: $0, first: all, barriers: $0 < 3 ? ["bar0"] : []) }
         + [1, 2].map {
             Role(
@@ -156,7 +158,11 @@ import TotemWire
     @Test func votesFollowTheAdministrator() throws {
         let player = try Role(capture: "cman3-da8bc8bc-votes", node: 3, first: Self.all).play()
         let quorums = player.events.compactMap { event, _ in
-            if case .cman(.quorum(let quorum)) = event { [quorum.expectedVotes, quorum.totalVotes, quorum.quorum] } else { nil }
+            if case .cman(.quorum(let quorum)) = event {
+                [quorum.expectedVotes, quorum.totalVotes, quorum.quorum]
+            } else {
+                nil
+            }
         }
         // `cman_tool status` after each command: expected votes 5 and 3, votes of node 2 3 and 1.
         #expect(quorums == [[5, 3, 3], [3, 3, 2], [3, 5, 3], [3, 3, 2]])

@@ -81,7 +81,12 @@ struct RecordedNode {
         let before = members
         members = ring.members
         self.ring = ring.id
-        for configuration in TotemMembership.change(to: ring.totemRing, ring.members, from: before, transitional: transitional) {
+        for configuration in TotemMembership.change(
+            to: ring.totemRing,
+            ring.members,
+            from: before,
+            transitional: transitional
+        ) {
             stack.receive(configuration, at: .zero, into: &effects)
         }
         collect()
@@ -89,7 +94,9 @@ struct RecordedNode {
 
     /// Up to corosync 2, the messages of a singleton ring do not reach the wire.
     private mutating func enterUnrecordedRing(before next: RecordedRing) {
-        guard generation < .corosync3, generation > .totem2005, let origin = next.origins[node], origin != ring, origin.sequence > 0 else {
+        guard generation < .corosync3, generation > .totem2005, let origin = next.origins[node], origin != ring,
+            origin.sequence > 0
+        else {
             return
         }
         // Neither do the messages that a daemon sends before its first ring.
@@ -114,7 +121,12 @@ struct RecordedNode {
 
     private mutating func deliver(_ message: RecordedMessage) {
         if message.sender == node, let group = message.group.withUnsafeBytes({ ServiceGroup(name: $0) }) {
-            let said = SaidMessage(group: group, bytes: message.payload, generation: generation, byteOrder: message.byteOrder)
+            let said = SaidMessage(
+                group: group,
+                bytes: message.payload,
+                generation: generation,
+                byteOrder: message.byteOrder
+            )
             if said.isOfServices || group == .cman { recorded.append(said) }
             if case .cman(let order)? = said.message?.body { carryOut(order, said.bytes) }
         }
@@ -140,7 +152,10 @@ struct RecordedNode {
         case .portClosed(let port): _ = stack.close(port: port.port)
         case .portEnquiry: _ = stack.isListening(target, port: 1)
         case .barrier(let barrier) where barrier.subcmd == CmanOnTotemBarrier.Operation.wait.rawValue:
-            let name = String(decoding: (0..<33).prefix { barrier.name.bytes[$0] != 0 }.map { barrier.name.bytes[$0] }, as: UTF8.self)
+            let name = String(
+                decoding: (0..<33).prefix { barrier.name.bytes[$0] != 0 }.map { barrier.name.bytes[$0] },
+                as: UTF8.self
+            )
             _ = stack.register(barrier: name, nodes: name.hasSuffix("0") ? 0 : 3)
             _ = stack.wait(barrier: name)
         case .killNode(let kill) where kill.reason == CmanOnTotemKill.Reason.cmanTool.rawValue:
@@ -188,7 +203,10 @@ struct RecordedNode {
         )
         for member in ring.members {
             let alone = RingID(representative: member, sequence: firstSequence)
-            ensemble.enter(RecordedRing(id: alone, representativeAddress: address(of: alone)).totemRing, members: [member])
+            ensemble.enter(
+                RecordedRing(id: alone, representativeAddress: address(of: alone)).totemRing,
+                members: [member]
+            )
         }
         if generation == .totem2005, let founder = ring.members.first {
             // The first cman admits only one node at a time.
@@ -209,7 +227,8 @@ extension SaidMessage {
     /// Whether a service sends this message on its own behalf, not for a client.
     var isOfServices: Bool {
         switch kind {
-        case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine, .cmapMulticast, .cpgDownList,
+        case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine,
+            .cmapMulticast, .cpgDownList,
             .cpgDownListOld, .cpgJoinList, .voteQuorumNodeInfo, .clmNodeJoin:
             true
         case .evt(.channelCommand), .ckpt(.syncCheckpoint): true
@@ -221,7 +240,11 @@ extension SaidMessage {
 extension RecordedRing {
     /// The ring id in the processor's form.
     var totemRing: TotemRingID {
-        TotemRingID(representative: id.representative, sequence: id.sequence, representativeAddress: representativeAddress)
+        TotemRingID(
+            representative: id.representative,
+            sequence: id.sequence,
+            representativeAddress: representativeAddress
+        )
     }
 }
 

@@ -43,7 +43,11 @@ import TotemNode
         + roles(["3.1.7-udp-partition", "3.1.7-udpu-pause", "3.1.7-udp-pause"], [1, 2, 3])
         + roles(["3.1.7-udp-recovery"], [2, 3])
         // With a third-party processor that omits required messages. Node 1 has a process from before the capture.
-        + roles(["3.1.7-udpu-foreign-none", "3.1.7-udpu-foreign-build", "3.1.7-udpu-foreign-sync"], [2], first: [1, 2])
+        + roles(
+            ["3.1.7-udpu-foreign-none", "3.1.7-udpu-foreign-build", "3.1.7-udpu-foreign-sync"],
+            [2],
+            first: [1, 2]
+        )
         + [Role(capture: "3.1.7-udpu-confver", node: 2, first: [1, 2], configurationVersion: 3)]
 
     @Test(arguments: changes) func whatFollowsAChangeOfTheRingIsTheSame(_ role: Role) throws {

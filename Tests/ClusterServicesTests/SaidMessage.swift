@@ -10,7 +10,9 @@ struct SaidMessage: Equatable, CustomStringConvertible {
     var byteOrder = ByteOrder.little
 
     var kind: ServiceMessageKind? {
-        bytes.withUnsafeBytes { try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: byteOrder).kind }
+        bytes.withUnsafeBytes {
+            try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: byteOrder).kind
+        }
     }
 
     /// The parsed message.
@@ -29,7 +31,8 @@ struct SaidMessage: Equatable, CustomStringConvertible {
         }
         copy.bytes = cleaner.bytes
         switch message.body {
-        case .syncServiceBuild(let build): copy.clear(from: bytes.count - 4 * (SyncServiceBuild.capacity - Int(build.serviceListEntries)))
+        case .syncServiceBuild(let build):
+            copy.clear(from: bytes.count - 4 * (SyncServiceBuild.capacity - Int(build.serviceListEntries)))
         case .cpgDownList(let list): copy.clear(from: bytes.count - 4 * (CPGDownList.capacity - Int(list.leftNodes)))
         case .cpgDownListOld(let list): copy.clear(from: bytes.count - 4 * (CPGDownList.capacity - Int(list.leftNodes)))
         default: break

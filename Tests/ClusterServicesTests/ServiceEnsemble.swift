@@ -42,7 +42,8 @@ struct ServiceEnsemble {
             let before = rings[node] ?? []
             let transitional = members.filter { before.contains($0) && rings[$0] == before }
             perform(node) { stack, effects in
-                for configuration in TotemMembership.change(to: ring, members, from: before, transitional: transitional) {
+                for configuration in TotemMembership.change(to: ring, members, from: before, transitional: transitional)
+                {
                     stack.receive(configuration, at: .zero, into: &effects)
                 }
             }
@@ -103,7 +104,9 @@ extension ServiceStack {
 extension TotemMembership {
     /// The transitional and regular configurations that take a member from a ring of `before` to `ring` of `members`.
     /// `transitional` are the members that come from the same ring.
-    static func change(to ring: TotemRingID, _ members: [UInt32], from before: [UInt32], transitional: [UInt32]) -> [TotemMembership] {
+    static func change(to ring: TotemRingID, _ members: [UInt32], from before: [UInt32], transitional: [UInt32])
+        -> [TotemMembership]
+    {
         return [
             TotemMembership(
                 isTransitional: true,

@@ -12,7 +12,9 @@ import TotemWire
         #expect(synchroniser.current == nil)
         #expect(synchroniser.receive(own, from: 1) == .waiting)
         #expect(synchroniser.current == nil)
-        #expect(synchroniser.receive(SyncServiceBuild(ring, services: [1, 2, 77], of: .corosync3), from: 2) == .waiting)
+        #expect(
+            synchroniser.receive(SyncServiceBuild(ring, services: [1, 2, 77], of: .corosync3), from: 2) == .waiting
+        )
         var turns: [Int32] = []
         var progress: [Synchroniser.Progress] = []
         for _ in 0..<4 {
@@ -23,7 +25,11 @@ import TotemWire
             progress.append(synchroniser.receive(barrier, from: 1))
         }
         #expect(turns == [0, 1, 2, 77])
-        #expect(progress == [.activate(service: 0), .activate(service: 1), .activate(service: 2), .activateLast(service: 77)])
+        #expect(
+            progress == [
+                .activate(service: 0), .activate(service: 1), .activate(service: 2), .activateLast(service: 77),
+            ]
+        )
     }
 
     @Test func aRingWithoutServicesIsSynchronisedAtOnce() {

@@ -17,7 +17,10 @@ import WireFormat
 
     /// Nodes 1 and 2 in a ring with the silent node 3. Processes 11 and 12 of node 1 are in a group.
     private static func ensemble(_ generation: TotemGeneration) -> ServiceEnsemble {
-        var ensemble = ServiceEnsemble([1, 2].map { ProcessorConfiguration(nodeID: $0, nodes: [1, 2, 3]) }, of: generation)
+        var ensemble = ServiceEnsemble(
+            [1, 2].map { ProcessorConfiguration(nodeID: $0, nodes: [1, 2, 3]) },
+            of: generation
+        )
         ensemble.enter(ring(4), members: [1, 2])
         ensemble.perform(1) { stack, _ in for pid in [11, 12] as [UInt32] { _ = stack.join(group, pid: pid) } }
         ensemble.settle([1, 2])

@@ -170,7 +170,9 @@ import TotemNode
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2, 3, 4) })
         network.isolate([1, 2])
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2) && $0.isCluster(3, 4) })
-        for id in [1, 2, 3, 4] as [UInt32] { #expect(network[id]?.quorum?.isQuorate == winners.contains(id), "node \(id)") }
+        for id in [1, 2, 3, 4] as [UInt32] {
+            #expect(network[id]?.quorum?.isQuorate == winners.contains(id), "node \(id)")
+        }
         network.heal()
         #expect(network.run(.seconds(30)) { $0.isCluster(1, 2, 3, 4) })
         for id in [1, 2, 3, 4] as [UInt32] { #expect(network[id]?.quorum?.isQuorate == true) }
@@ -211,7 +213,9 @@ import TotemNode
         }
         later.start(1, 2)
         #expect(later.run(.seconds(30)) { $0.isCluster(1, 2) })
-        for id in [1, 2] as [UInt32] { #expect(later[id]?.quorum?.expectedVotes == 5 && later[id]?.quorum?.isQuorate == false) }
+        for id in [1, 2] as [UInt32] {
+            #expect(later[id]?.quorum?.expectedVotes == 5 && later[id]?.quorum?.isQuorate == false)
+        }
         later.perform(1) { #expect($0.reconfigure(expectedVotes: 2, at: $1, into: &$2)) }
         later.run(.seconds(1))
         for id in [1, 2] as [UInt32] { #expect(later[id]?.quorum?.expectedVotes == 5) }

@@ -27,7 +27,9 @@ import WireFormat
             return times
         }
         #expect(times(1) != times(2))
-        for seed in 1...20 as ClosedRange<UInt64> { #expect(times(seed).last ?? .zero <= Instant(nanoseconds: 1_000_000_000)) }
+        for seed in 1...20 as ClosedRange<UInt64> {
+            #expect(times(seed).last ?? .zero <= Instant(nanoseconds: 1_000_000_000))
+        }
     }
 
     /// A bond's MAC address has changed because its other port became active.
@@ -47,7 +49,9 @@ import WireFormat
     /// The expected bytes follow RFC 5227 section 2.1.1 and RFC 826.
     @Test func framesForIPv4() throws {
         let frames = AddressFrames(address: IPAddress(ipv4: 0x0A00_0003), hardware: Self.own)
-        let head: [UInt8] = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 1, 8, 6, 0, 1, 8, 0, 6, 4, 0, 1, 2, 0, 0, 0, 0, 1]
+        let head: [UInt8] = [
+            255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 1, 8, 6, 0, 1, 8, 0, 6, 4, 0, 1, 2, 0, 0, 0, 0, 1,
+        ]
         #expect(try frames.probe() == head + [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 10, 0, 0, 3])
         #expect(try frames.announcement() == head + [10, 0, 0, 3, 0, 0, 0, 0, 0, 0, 10, 0, 0, 3])
 

@@ -19,7 +19,12 @@ import WireFormat
     private func recorder(_ change: (inout FlightRecorder.Limits) -> Void = { _ in }) -> FlightRecorder {
         var limits = FlightRecorder.Limits()
         change(&limits)
-        return FlightRecorder(directory: "\(folder.path)/recordings", name: "alpha", limits: limits, logger: Logger(label: "test"))
+        return FlightRecorder(
+            directory: "\(folder.path)/recordings",
+            name: "alpha",
+            limits: limits,
+            logger: Logger(label: "test")
+        )
     }
 
     private func fill(_ recorder: FlightRecorder, _ numbers: Range<Int>) {
@@ -42,7 +47,9 @@ import WireFormat
     private func numbers(in path: String) throws -> [Int] {
         try CaptureFile.datagrams(atPath: path).map { datagram in
             #expect(datagram.source == source && datagram.destination == target)
-            return try #require(Int(String(decoding: datagram.payload.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self)))
+            return try #require(
+                Int(String(decoding: datagram.payload.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self))
+            )
         }
     }
 
@@ -106,7 +113,10 @@ import WireFormat
         recorder.record("ring", at: start)
         let reader = try PacketReader(path: try file(of: recorder))
         let packet = try #require(try reader.next())
-        #expect(Array(packet.bytes) == [1, 2, 3] && packet.linkType == .linuxCooked && packet.originalLength == 90 && packet.time == 5)
+        #expect(
+            Array(packet.bytes) == [1, 2, 3] && packet.linkType == .linuxCooked && packet.originalLength == 90
+                && packet.time == 5
+        )
     }
 
     @Test func theNewFileStaysWhenTheClockWasSetBack() throws {
@@ -122,7 +132,9 @@ import WireFormat
         let kept = "\(folder.path)/recordings"
         try FileManager.default.createDirectory(atPath: kept, withIntermediateDirectories: false)
         let older = ["alpha-request-20200101T000000Z.pcapng", "alpha-request-20200102T000000Z.pcapng"]
-        let others = ["alpha-new-ring-20200101T000000Z.pcapng", "beta-request-20200101T000000Z.pcapng", "alpha-request-notes.txt"]
+        let others = [
+            "alpha-new-ring-20200101T000000Z.pcapng", "beta-request-20200101T000000Z.pcapng", "alpha-request-notes.txt",
+        ]
         for name in older + others { try Data().write(to: URL(fileURLWithPath: "\(kept)/\(name)")) }
         let recorder = recorder()
         fill(recorder, 0..<1)

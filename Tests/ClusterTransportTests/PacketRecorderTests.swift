@@ -46,7 +46,10 @@ import WireFormat
                 if let datagrams = try? CaptureFile.datagrams(atPath: copy), datagrams.count >= expected {
                     return datagrams.map { Array($0.payload) }
                 }
-                try #require(MonotonicClock.now() < end, "\(all.count) bytes came, which are no \(expected) whole datagrams")
+                try #require(
+                    MonotonicClock.now() < end,
+                    "\(all.count) bytes came, which are no \(expected) whole datagrams"
+                )
             }
         }
     }

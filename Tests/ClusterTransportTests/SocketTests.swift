@@ -11,7 +11,11 @@ import WireFormat
     @Test func aNodeSendsEverythingFromItsOwnAddress() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(1)).interface
         let first = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(1), 0), on: interface, hops: 1)
-        let second = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(2), first.local.port), on: interface, hops: 1)
+        let second = try DatagramSocket.node(
+            at: Endpoint(LoopbackDatagrams.loopback(2), first.local.port),
+            on: interface,
+            hops: 1
+        )
         let group = Endpoint(try interface.broadcast(for: IPAddress(ipv4: 0x7F00_0001)), first.local.port)
         // Two processes of one host share the broadcast address.
         let hearers = try (0..<2).map { _ in try DatagramSocket.receivingGroup(group, on: interface) }
@@ -81,10 +85,14 @@ import WireFormat
     @Test func aDatagramIsRepeatedToEveryTarget() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(7)).interface
         let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(7), 0), on: interface, hops: 1)
-        let receivers = try (8...9).map { try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback($0), 0), on: interface, hops: 1) }
+        let receivers = try (8...9).map {
+            try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback($0), 0), on: interface, hops: 1)
+        }
         var batch = SendBatch()
         for text in ["first", "second"] {
-            let stored = try #require(Array(text.utf8).withUnsafeBytes { batch.add($0, to: receivers[0].local, through: sender) })
+            let stored = try #require(
+                Array(text.utf8).withUnsafeBytes { batch.add($0, to: receivers[0].local, through: sender) }
+            )
             for number in 1..<100 { batch.add(stored, to: receivers[number % 2].local, through: sender) }
         }
         batch.flush(through: sender)
@@ -103,7 +111,9 @@ import WireFormat
         // 45 full datagrams and a remainder.
         let bytes = (0..<45_700).map { UInt8(truncatingIfNeeded: $0 / 1000) }
         var batch = SendBatch()
-        let stored = try #require(bytes.withUnsafeBytes { batch.add($0, segment: 1000, to: receiver.local, through: sender) })
+        let stored = try #require(
+            bytes.withUnsafeBytes { batch.add($0, segment: 1000, to: receiver.local, through: sender) }
+        )
         batch.add(stored, to: receiver.local, through: sender)
         batch.flush(through: sender)
         #expect(batch.sent == 92 && batch.failed == 0)
@@ -144,7 +154,9 @@ import WireFormat
         var incoming = ReceiveBatch()
         for (receiver, wanted) in zip(receivers, sent) {
             var received: [[UInt8]] = []
-            while incoming.receive(from: receiver) > 0 { received += (0..<incoming.count).map { Array(incoming.bytes($0)) } }
+            while incoming.receive(from: receiver) > 0 {
+                received += (0..<incoming.count).map { Array(incoming.bytes($0)) }
+            }
             #expect(received == wanted)
         }
     }

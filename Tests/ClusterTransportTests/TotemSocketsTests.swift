@@ -108,7 +108,9 @@ import WireFormat
         // lldpd, then tcpdump.
         let others = title + "0000000000000000 3      3    88cc   2     1 0      0      21233\n"
         #expect(!PacketTaps.names(recorderIn: others))
-        #expect(PacketTaps.names(recorderIn: others + "0000000000000000 3      3    0003   0     1 0      0      40713\n"))
+        #expect(
+            PacketTaps.names(recorderIn: others + "0000000000000000 3      3    0003   0     1 0      0      40713\n")
+        )
     }
 
     @Test func nothingElseOvertakesAMessage() throws {

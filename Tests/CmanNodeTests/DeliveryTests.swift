@@ -6,7 +6,11 @@ import WireFormat
 
 @Suite struct Delivery {
     /// A network of `count` members.
-    private func cluster(_ count: Int, seed: UInt64 = 1, _ configure: (Int, inout CmanConfiguration) -> Void = { _, _ in }) throws
+    private func cluster(
+        _ count: Int,
+        seed: UInt64 = 1,
+        _ configure: (Int, inout CmanConfiguration) -> Void = { _, _ in }
+    ) throws
         -> TestNetwork
     {
         let network = TestNetwork(count, seed: seed, configure: configure)
@@ -16,7 +20,9 @@ import WireFormat
         return network
     }
 
-    @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func messagesArriveOnceAndInOrderThoughPacketsAreLost(_ seed: UInt64) throws {
+    @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func messagesArriveOnceAndInOrderThoughPacketsAreLost(_ seed: UInt64)
+        throws
+    {
         // With the defaults, four consecutive losses get a node declared dead, which is not the subject of this test.
         let network = try cluster(4, seed: seed) { _, configuration in
             configuration.timers.maxRetries = 30
@@ -35,7 +41,9 @@ import WireFormat
         #expect(isDone, "seed \(seed): \(network.received.map(\.count)) \(network.description)")
         for receiver in 0..<4 {
             for sender in 0..<4 where sender != receiver {
-                let texts = network.received[receiver].map { String(decoding: $0, as: UTF8.self) }.filter { $0.hasPrefix("\(sender).") }
+                let texts = network.received[receiver].map { String(decoding: $0, as: UTF8.self) }.filter {
+                    $0.hasPrefix("\(sender).")
+                }
                 #expect(texts == (0..<50).map { "\(sender).\($0)" }, "seed \(seed)")
             }
         }
@@ -44,7 +52,9 @@ import WireFormat
     @Test func oneMessageIsOutstandingAtATime() throws {
         let network = try cluster(3)
         for number in 0..<5 { _ = try network.send("\(number)", from: 0) }
-        let data = { (network: TestNetwork) in network.log.filter { if case .data = $0.packet.body { $0.node == 0 } else { false } }.count }
+        let data = { (network: TestNetwork) in
+            network.log.filter { if case .data = $0.packet.body { $0.node == 0 } else { false } }.count
+        }
         #expect(data(network) == 1)
         _ = network.run(until: { $0.received[1].count == 5 }, atMost: .seconds(2))
         #expect(data(network) == 5)
@@ -87,7 +97,10 @@ import WireFormat
             try #require(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
             network.with(1) { node, _, _ in node.restoreLastReliableSequences([1: sequence]) }
             network.join(1)
-            #expect(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(10)), "\(sequence): \(network.description)")
+            #expect(
+                network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(10)),
+                "\(sequence): \(network.description)"
+            )
         }
     }
 
@@ -145,7 +158,11 @@ import WireFormat
         let silence = network.now
         let questions = { (network: TestNetwork) in
             network.log.filter { entry in
-                if entry.node == 0, case .hello = entry.packet.body { !entry.packet.header.flags.contains(.noAck) } else { false }
+                if entry.node == 0, case .hello = entry.packet.body {
+                    !entry.packet.header.flags.contains(.noAck)
+                } else {
+                    false
+                }
             }.count
         }
         // The first probe is due when the last HELLO is 21 - 10 s old.
@@ -158,7 +175,9 @@ import WireFormat
         }
         try #require(network.run(until: isFull, atMost: .milliseconds(4500)))
         #expect(questions(network) == 0)
-        let tags = network.events[1].compactMap { if case .message(let message) = $0 { message.heldAcknowledgement } else { nil } }
+        let tags = network.events[1].compactMap {
+            if case .message(let message) = $0 { message.heldAcknowledgement } else { nil }
+        }
         let tag = try #require(tags.first)
         network.with(1) { node, now, effects in node.acknowledge(tag, at: now, into: &effects) }
         network.run(.seconds(30))
@@ -173,7 +192,8 @@ import WireFormat
         try #require(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
         let blocked = try network.send("later", from: 0, port: 11)
         let free = try network.send("now", from: 0, port: 5)
-        let wasSent = { (tag: CmanTag) in network.events[0].contains { if case .sent(tag) = $0 { true } else { false } } }
+        let wasSent = { (tag: CmanTag) in network.events[0].contains { if case .sent(tag) = $0 { true } else { false } }
+        }
         #expect(wasSent(free) && !wasSent(blocked))
         network.join(1)
         try #require(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(60)))
@@ -200,10 +220,14 @@ import WireFormat
         let network = try cluster(2)
         let node = network.nodes[1].id
         for port in [UInt8(11), 12] {
-            network.with(0) { engine, now, effects in engine.probeListener(node: node, port: port, at: now, into: &effects) }
+            network.with(0) { engine, now, effects in
+                engine.probeListener(node: node, port: port, at: now, into: &effects)
+            }
         }
         network.run(.milliseconds(100))
-        let answers = network.events[0].compactMap { if case .listener(node, let port, let answer) = $0 { (port, answer) } else { nil } }
+        let answers = network.events[0].compactMap {
+            if case .listener(node, let port, let answer) = $0 { (port, answer) } else { nil }
+        }
         #expect(answers.map(\.0) == [11, 12])
         #expect(answers.map(\.1) == [true, false])
         network.with(1) { engine, now, effects in engine.closePort(11, at: now, into: &effects) }
@@ -221,9 +245,13 @@ import WireFormat
         }
         network.run(.milliseconds(100))
         for index in 0..<3 {
-            #expect(network.events[index].contains { if case .barrier("ready", .completed) = $0 { true } else { false } })
+            #expect(
+                network.events[index].contains { if case .barrier("ready", .completed) = $0 { true } else { false } }
+            )
         }
-        network.with(0) { node, now, effects in node.enterBarrier(name: "alone", count: 2, timeout: .seconds(5), at: now, into: &effects) }
+        network.with(0) { node, now, effects in
+            node.enterBarrier(name: "alone", count: 2, timeout: .seconds(5), at: now, into: &effects)
+        }
         network.run(.seconds(6))
         #expect(network.events[0].contains { if case .barrier("alone", .timedOut) = $0 { true } else { false } })
     }

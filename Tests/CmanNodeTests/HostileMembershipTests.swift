@@ -25,8 +25,8 @@ import WireFormat
         return try packet.bytes()
     }
 
-    /// STARTTRANS and views repeat the addresses. 11 are more than a node can have, 80 more than fit together with another node, 120
-    /// more than a datagram of the protocol holds, 4000 nearly fill what UDP can carry.
+    /// STARTTRANS and views repeat the addresses. 11 are more than a node can have, 80 more than fit together with
+    /// another node, 120 more than a datagram of the protocol holds, 4000 nearly fill what UDP can carry.
     @Test(arguments: [11, 80, 120, 4000]) func aRequestWithMoreAddressesThanFitIsRefused(_ count: Int) throws {
         let network = try cluster()
         var request = CmanJoinRequest()
@@ -62,13 +62,19 @@ import WireFormat
             if case .memberUp(let member) = event { told.insert(member.id) }
             if case .memberDown(let member, _) = event { told.remove(member.id) }
         }
-        #expect(told == Set(network.nodes[0].members.filter { $0.state == .member && $0.id != network.nodes[0].id }.map(\.id)))
+        #expect(
+            told
+                == Set(
+                    network.nodes[0].members.filter { $0.state == .member && $0.id != network.nodes[0].id }.map(\.id)
+                )
+        )
         #expect(told.contains(victim))
     }
 
     /// Random mutations of the packets of joins, normal operation and failures, sent by members and non-members. Every
     /// node that is still a member at the end must work.
-    @Test(arguments: [1, 2, 3, 22, 37, 64, 76, 80, 86, 87, 102, 104, 111, 123, 124, 130, 146] as [UInt64]) func changedPacketsDoNoHarm(
+    @Test(arguments: [1, 2, 3, 22, 37, 64, 76, 80, 86, 87, 102, 104, 111, 123, 124, 130, 146] as [UInt64])
+    func changedPacketsDoNoHarm(
         _ seed: UInt64
     ) throws {
         let network = try cluster()
@@ -77,7 +83,9 @@ import WireFormat
         network.run(.seconds(30))
         network.join(2)
         try #require(network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(100)))
-        let samples = try network.log.filter { if case .hello = $0.packet.body { false } else { true } }.map { try $0.packet.bytes() }
+        let samples = try network.log.filter { if case .hello = $0.packet.body { false } else { true } }.map {
+            try $0.packet.bytes()
+        }
         var random = RandomSource(seed: seed)
         for _ in 0..<4000 {
             var datagram = samples[Int(random.next() % UInt64(samples.count))]
@@ -85,7 +93,8 @@ import WireFormat
             for place in [2, 4] { datagram[place] = UInt8(random.next() % 64) }
             for _ in 0..<(random.next() % 4) {
                 let place = 12 + Int(random.next() % UInt64(datagram.count - 12))
-                datagram[place] = random.next() % 2 == 0 ? UInt8(random.next() % 8) : UInt8(truncatingIfNeeded: random.next())
+                datagram[place] =
+                    random.next() % 2 == 0 ? UInt8(random.next() % 8) : UInt8(truncatingIfNeeded: random.next())
             }
             if random.next() % 8 == 0 { datagram.removeLast(Int(random.next() % UInt64(datagram.count))) }
             let target = Int(random.next() % 3)
@@ -94,7 +103,9 @@ import WireFormat
             let address = source < 3 ? network.addresses[source] : Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)
             network.inject(datagram, from: address, to: target)
             network.run(.milliseconds(Int64(random.next() % 40)))
-            for index in 0..<3 where network.nodes[index].state == .left || network.nodes[index].state == .rejected { network.join(index) }
+            for index in 0..<3 where network.nodes[index].state == .left || network.nodes[index].state == .rejected {
+                network.join(index)
+            }
         }
         network.run(.seconds(600))
         #expect(network.nodes.allSatisfy { !$0.isInTransition }, "seed \(seed): \(network.description)")

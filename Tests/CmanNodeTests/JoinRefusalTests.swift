@@ -125,7 +125,10 @@ import WireFormat
         }
         for index in 0..<3 {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(90)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(90)),
+                "\(network.description)"
+            )
         }
         // Keeps the transition from completing.
         var isHeldUp = true
@@ -135,7 +138,10 @@ import WireFormat
         network.with(2) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         network.run(.milliseconds(500))
         network.join(3)
-        try #require(network.run(until: { $0.nodes[3].state == .joinWait }, atMost: .seconds(12)), "\(network.description)")
+        try #require(
+            network.run(until: { $0.nodes[3].state == .joinWait }, atMost: .seconds(12)),
+            "\(network.description)"
+        )
         isHeldUp = false
         #expect(network.run(until: { $0.agree([0, 1, 3]) }, atMost: .seconds(90)), "\(network.description)")
     }

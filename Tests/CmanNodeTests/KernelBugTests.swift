@@ -21,14 +21,18 @@ import Testing
         let network = TestNetwork(2) { _, configuration in configuration.allowsUnsafeSizes = isAllowed }
         try #require(network.formCluster())
         for size in [730, 731, 1460, 1461] {
-            do throws(CmanSendError) { _ = try network.send(text(size), from: 0) } catch { #expect(error == .tooLarge(size)) }
+            do throws(CmanSendError) { _ = try network.send(text(size), from: 0) } catch {
+                #expect(error == .tooLarge(size))
+            }
         }
         network.run(.seconds(1))
         #expect(network.received[1].map(\.count) == (isAllowed ? [730, 731, 1460, 1461] : [730, 1461]))
     }
 
     @Test func ourViewsStayBelowThem() throws {
-        let network = TestNetwork(18) { index, configuration in configuration.nodeName = "node\(index + 10).cluster.example" }
+        let network = TestNetwork(18) { index, configuration in
+            configuration.nodeName = "node\(index + 10).cluster.example"
+        }
         try #require(network.formCluster())
         let sizes = network.log.compactMap { entry -> Int? in
             switch entry.packet.body {
@@ -39,7 +43,8 @@ import Testing
         #expect(sizes.max() == 2 + 14 * 51)
     }
 
-    /// When a member dies just after it has voted on a join, the others disagree about the new node (docs/protocol/cman-membership.md#b6).
+    /// When a member dies just after it has voted on a join, the others disagree about the new node
+    /// (docs/protocol/cman-membership.md#b6).
     @Test func aKernelThatDiesAtTheEndOfAJoinCostsAnother() throws {
         let network = TestNetwork(4, profile: .kernel)
         for index in 0..<3 { network.join(index) }
@@ -52,8 +57,8 @@ import Testing
         #expect(!network.agree((0..<4).filter { $0 != victim }), "\(network.description)")
     }
 
-    /// Node 2 has restarted unnoticed when two members lose power. One survivor is still removing it when the other admits it
-    /// (docs/protocol/cman-membership.md#b6). Whether they overlap depends on the phases of their HELLOs.
+    /// Node 2 has restarted unnoticed when two members lose power. One survivor is still removing it when the other
+    /// admits it (docs/protocol/cman-membership.md#b6). Whether they overlap depends on the phases of their HELLOs.
     @Test func aKernelThatRejoinsWhileTwoAreDeadCostsAnother() throws {
         let outcomes = try (0..<5).map { phase in
             let network = TestNetwork(5, profile: .kernel)

@@ -20,7 +20,14 @@ import WireFormat
         #expect(answers.contains { if case .listenResp = $0.body { true } else { false } })
         let sequence = try #require(peers.node.outstandingSequence)
         let flags = CmanFlags(rawValue: CmanFlags.noAck.rawValue.byteSwapped)
-        let reply = try peers.say(.ack(CmanAck()), from: 2, flags: flags, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
+        let reply = try peers.say(
+            .ack(CmanAck()),
+            from: 2,
+            flags: flags,
+            sequence: 0,
+            port: CmanPort.protocol,
+            acknowledging: sequence
+        )
         #expect(reply.isEmpty, "nobody acknowledges an acknowledgement")
         #expect(peers.node.outstandingSequence == nil)
         // The retransmitted request is recognised as a duplicate.
@@ -37,7 +44,10 @@ import WireFormat
         }
         for index in 0..<4 {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)),
+                "\(network.description)"
+            )
         }
         #expect(network.nodes.map(\.id) == [1, 4096, 4097, 4098])
         _ = try network.send("x", from: 3, to: 4097)
@@ -47,7 +57,9 @@ import WireFormat
 
     /// The longest cluster name; with one more byte, every join is refused (capture 11e).
     @Test(arguments: [(15, CmanState.member), (16, .rejected)]) func clusterNames(_ length: Int, _ state: CmanState) {
-        let network = TestNetwork(2) { _, configuration in configuration.clusterName = String(repeating: "c", count: length) }
+        let network = TestNetwork(2) { _, configuration in
+            configuration.clusterName = String(repeating: "c", count: length)
+        }
         network.join(0)
         #expect(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
         network.join(1)
@@ -59,11 +71,17 @@ import WireFormat
         let network = TestNetwork(6) { index, configuration in
             configuration.nodeName = "\(index)".padding(to: 254)
             for number in 1..<10 {
-                configuration.addresses.append(Endpoint(IPAddress(ipv4: 0x0B00_0000 + UInt32(number) << 8 + UInt32(index)), 6809))
+                configuration.addresses.append(
+                    Endpoint(IPAddress(ipv4: 0x0B00_0000 + UInt32(number) << 8 + UInt32(index)), 6809)
+                )
             }
         }
         try #require(network.formCluster(), "\(network.description)")
-        #expect(network.log.contains { if case .masterView(let list) = $0.packet.body { list.sequenceFlags == 1 } else { false } })
+        #expect(
+            network.log.contains {
+                if case .masterView(let list) = $0.packet.body { list.sequenceFlags == 1 } else { false }
+            }
+        )
     }
 
     /// A master announces a joining node with more addresses than fit in any packet of a view. Our node must still be

@@ -30,7 +30,10 @@ import WireFormat
         let network = TestNetwork(2, seed: seed) { _, configuration in configuration.mayFormCluster = true }
         network.join(0)
         network.join(1)
-        #expect(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(120)), "seed \(seed): \(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(120)),
+            "seed \(seed): \(network.description)"
+        )
     }
 
     @Test(arguments: CmanConfiguration.Profile.allCases, [2, 3, 5, 8])
@@ -75,7 +78,9 @@ import WireFormat
         for index in [1, 2] { network.join(index) }
         try #require(network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(100)), "\(network.description)")
         let change = { (network: TestNetwork, index: Int, parameter: CmanParameter, value: UInt32) -> Bool in
-            let isTaken = network.with(index) { node, now, effects in node.reconfigure(parameter, value: value, at: now, into: &effects) }
+            let isTaken = network.with(index) { node, now, effects in
+                node.reconfigure(parameter, value: value, at: now, into: &effects)
+            }
             network.run(.milliseconds(100))
             return isTaken
         }
@@ -96,7 +101,9 @@ import WireFormat
         try #require(network.formCluster(), "\(network.description)")
         network.with(2) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         try #require(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(10)), "\(network.description)")
-        #expect(!network.with(1) { node, now, effects in node.reconfigure(.nodeVotes, value: 0, at: now, into: &effects) })
+        #expect(
+            !network.with(1) { node, now, effects in node.reconfigure(.nodeVotes, value: 0, at: now, into: &effects) }
+        )
         network.run(.milliseconds(100))
         #expect(network.nodes[0].quorum.isQuorate && network.nodes[1].quorum.isQuorate)
         #expect(network.nodes[0].quorum.totalVotes == 2)
@@ -135,7 +142,9 @@ import WireFormat
         #expect(network.nodes[1].id == id)
     }
 
-    @Test(arguments: CmanConfiguration.Profile.allCases) func aCrashIsNoticed(_ profile: CmanConfiguration.Profile) throws {
+    @Test(arguments: CmanConfiguration.Profile.allCases) func aCrashIsNoticed(_ profile: CmanConfiguration.Profile)
+        throws
+    {
         let network = TestNetwork(4, profile: profile) { index, configuration in
             if index > 0 { configuration.timers.joinWait = .seconds(100) }
         }
@@ -195,12 +204,17 @@ import WireFormat
         try #require(network.formCluster(), "\(network.description)")
         network.stop(0)
         network.stop(4)
-        #expect(network.run(until: { $0.agree([1, 2, 3, 5]) }, atMost: .seconds(120)), "seed \(seed): \(network.description)")
+        #expect(
+            network.run(until: { $0.agree([1, 2, 3, 5]) }, atMost: .seconds(120)),
+            "seed \(seed): \(network.description)"
+        )
     }
 
     @Test func theMasterDiesInATransition() {
         let network = TestNetwork(4)
-        let started = { (network: TestNetwork) in network.log.contains { $0.node == 0 && $0.packet.body.name.description == "masterview" } }
+        let started = { (network: TestNetwork) in
+            network.log.contains { $0.node == 0 && $0.packet.body.name.description == "masterview" }
+        }
         network.join(0)
         #expect(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
         for index in 1..<3 {
@@ -215,7 +229,9 @@ import WireFormat
         #expect(network.run(until: { $0.agree([1]) }, atMost: .seconds(120)), "\(network.description)")
     }
 
-    @Test(arguments: CmanConfiguration.Profile.allCases) func twoNodesMastersAtOnceAgreeInTheEnd(_ profile: CmanConfiguration.Profile)
+    @Test(arguments: CmanConfiguration.Profile.allCases) func twoNodesMastersAtOnceAgreeInTheEnd(
+        _ profile: CmanConfiguration.Profile
+    )
         throws
     {
         let network = TestNetwork(5, profile: profile) { index, configuration in
@@ -225,7 +241,11 @@ import WireFormat
         // Two nodes leave at the same moment, so two masters compete.
         network.with(3) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         network.with(4) { node, now, effects in
-            node.kill(node: node.members[0].id == node.id ? node.members[1].id : node.members[0].id, at: now, into: &effects)
+            node.kill(
+                node: node.members[0].id == node.id ? node.members[1].id : node.members[0].id,
+                at: now,
+                into: &effects
+            )
         }
         #expect(
             network.run(
@@ -264,7 +284,10 @@ import WireFormat
             network.join(0)
             #expect(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
             network.join(1)
-            #expect(network.run(until: { $0.nodes[1].state == .rejected }, atMost: .seconds(20)), "\(network.description)")
+            #expect(
+                network.run(until: { $0.nodes[1].state == .rejected }, atMost: .seconds(20)),
+                "\(network.description)"
+            )
             #expect(network.agree([0]))
         }
     }

@@ -16,7 +16,10 @@ import WireFormat
         }
         for index in 0..<4 {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)),
+                "\(network.description)"
+            )
         }
         return network
     }
@@ -32,10 +35,16 @@ import WireFormat
             network.run(.seconds(2))
         }
         change(.nodeVotes, 3)
-        #expect(network.nodes.allSatisfy { $0.quorum.totalVotes == 6 && $0.quorum.quorum == 4 }, "\(network.description)")
+        #expect(
+            network.nodes.allSatisfy { $0.quorum.totalVotes == 6 && $0.quorum.quorum == 4 },
+            "\(network.description)"
+        )
         #expect(network.nodes.allSatisfy { node in node.members.first { $0.id == UInt32(sender + 1) }?.votes == 3 })
         change(.expectedVotes, 2)
-        #expect(network.nodes.allSatisfy { $0.quorum.expectedVotes == 2 && $0.quorum.quorum == 4 }, "\(network.description)")
+        #expect(
+            network.nodes.allSatisfy { $0.quorum.expectedVotes == 2 && $0.quorum.quorum == 4 },
+            "\(network.description)"
+        )
         change(.configVersion, 5)
         // The version decides which node may rejoin, whichever member it asks. The view vote still succeeds.
         for version in [UInt32(1), 5] {
@@ -60,7 +69,10 @@ import WireFormat
             network.with(leaver) { node, now, effects in node.leave(removed: isRemoved, at: now, into: &effects) }
             let rest = (0..<4).filter { $0 != leaver }
             #expect(network.run(until: { $0.agree(rest) }, atMost: .seconds(30)), "\(network.description)")
-            #expect(rest.allSatisfy { network.nodes[$0].quorum.quorum == (isRemoved ? 2 : 3) }, "\(network.description)")
+            #expect(
+                rest.allSatisfy { network.nodes[$0].quorum.quorum == (isRemoved ? 2 : 3) },
+                "\(network.description)"
+            )
         }
     }
 
@@ -68,7 +80,9 @@ import WireFormat
     @Test(arguments: CmanConfiguration.Profile.allCases, [(0, 3), (1, 2), (0, 2), (1, 3)])
     func whoIsKilledLeaves(_ others: CmanConfiguration.Profile, _ pair: (killer: Int, victim: Int)) throws {
         let network = try cluster(others)
-        network.with(pair.killer) { node, now, effects in node.kill(node: UInt32(pair.victim + 1), at: now, into: &effects) }
+        network.with(pair.killer) { node, now, effects in
+            node.kill(node: UInt32(pair.victim + 1), at: now, into: &effects)
+        }
         let rest = (0..<4).filter { $0 != pair.victim }
         #expect(network.run(until: { $0.agree(rest) }, atMost: .seconds(40)), "\(network.description)")
         #expect(network.nodes[pair.victim].state == .left)
@@ -92,7 +106,9 @@ import WireFormat
         }
         // An original node that arrives late must already have registered the barrier, as its applications do.
         for index in 0..<4 {
-            network.with(index) { node, _, _ in for name in ["all", "late"] { node.registerBarrier(name: name, count: 4) } }
+            network.with(index) { node, _, _ in
+                for name in ["all", "late"] { node.registerBarrier(name: name, count: 4) }
+            }
         }
         enter("all", [0, 1, 2, 3], 4)
         #expect(results("all") == Array(repeating: [.completed], count: 4))
@@ -122,7 +138,9 @@ import WireFormat
     }
 
     /// If the queried node dies before it replies, the requester is notified and can continue to send.
-    @Test(arguments: CmanConfiguration.Profile.allCases) func aNodeVanishesBeforeItAnswers(_ others: CmanConfiguration.Profile) throws {
+    @Test(arguments: CmanConfiguration.Profile.allCases) func aNodeVanishesBeforeItAnswers(
+        _ others: CmanConfiguration.Profile
+    ) throws {
         let network = try cluster(others)
         network.stop(3)
         network.with(0) { node, now, effects in node.probeListener(node: 4, port: 11, at: now, into: &effects) }
@@ -131,7 +149,12 @@ import WireFormat
         let answers = network.events[0].filter { if case .listener = $0 { true } else { false } }
         #expect(answers.count == 1)
         #expect(answers.contains { if case .listener(4, 11, nil) = $0 { true } else { false } })
-        #expect(network.run(until: { $0.events[0].contains { if case .sent(tag) = $0 { true } else { false } } }, atMost: .seconds(10)))
+        #expect(
+            network.run(
+                until: { $0.events[0].contains { if case .sent(tag) = $0 { true } else { false } } },
+                atMost: .seconds(10)
+            )
+        )
     }
 
     /// A node that is in no service group also receives their barriers and messages, and only acknowledges them.
@@ -147,7 +170,9 @@ import WireFormat
         }
         network.run(.seconds(3))
         for index in [1, 3] {
-            let completed = network.events[index].filter { if case .barrier(_, .completed) = $0 { true } else { false } }
+            let completed = network.events[index].filter {
+                if case .barrier(_, .completed) = $0 { true } else { false }
+            }
             #expect(completed.count == 2)
         }
         #expect([0, 2].allSatisfy { network.events[$0].count == events[$0] })
@@ -164,7 +189,10 @@ import WireFormat
         }
         for index in 0..<2 {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(100)),
+                "\(network.description)"
+            )
         }
         var lost = 0
         network.isLost = { from, to, packet in
@@ -173,7 +201,10 @@ import WireFormat
             return true
         }
         network.join(2)
-        #expect(network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(count < 3 ? 25 : 100)), "\(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(count < 3 ? 25 : 100)),
+            "\(network.description)"
+        )
         #expect(lost == count)
     }
 }

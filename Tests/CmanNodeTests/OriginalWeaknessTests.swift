@@ -5,8 +5,8 @@ import Testing
 import WireFormat
 
 /// Input that harms the original implementations is refused and reported, and changes no state. The numbers are those
-/// of docs/protocol/cman-membership.md#unsafe-input, and the probes those of docs/protocol/cman-membership.md#packets-from-non-members
-/// (captures 13c and 13d).
+/// of docs/protocol/cman-membership.md#unsafe-input, and the probes those of
+/// docs/protocol/cman-membership.md#packets-from-non-members (captures 13c and 13d).
 @Suite struct OriginalWeaknesses {
     private static let stranger = Endpoint(IPAddress(ipv4: 0x0A00_0032), 6809)
 
@@ -72,7 +72,9 @@ import WireFormat
         let heard = network.events[0].count
         network.inject(datagram, from: source, to: 0)
         let answers = network.log[logged...].map(\.packet)
-        let refusals = network.events[0][heard...].compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }
+        let refusals = network.events[0][heard...].compactMap {
+            if case .refused(let refusal) = $0 { refusal } else { nil }
+        }
         #expect(refusals.contains(where: isExpected), "\(refusals)", sourceLocation: location)
         #expect(network.nodes.map(Standing.init) == before, sourceLocation: location)
         network.run(.seconds(40))
@@ -82,7 +84,9 @@ import WireFormat
 
     private func isMalformed(_ refusal: CmanRefusal) -> Bool { if case .malformed = refusal { true } else { false } }
     private func isStranger(_ refusal: CmanRefusal) -> Bool { if case .stranger = refusal { true } else { false } }
-    private func isWrongAddress(_ refusal: CmanRefusal) -> Bool { if case .wrongAddress = refusal { true } else { false } }
+    private func isWrongAddress(_ refusal: CmanRefusal) -> Bool {
+        if case .wrongAddress = refusal { true } else { false }
+    }
     private func isForeign(_ refusal: CmanRefusal) -> Bool { if case .foreignCluster = refusal { true } else { false } }
     private func isUnexpected(_ refusal: CmanRefusal) -> Bool { if case .unexpected = refusal { true } else { false } }
 
@@ -100,7 +104,13 @@ import WireFormat
         _ = try network.send("x", from: 0)
         let sequence = try #require(network.outstandingSequence(of: 0))
         for index in [1, 2] {
-            let ack = try bytes(.ack(CmanAck()), port: 0, acknowledgement: sequence, from: network.nodes[index].id, flags: .noAck)
+            let ack = try bytes(
+                .ack(CmanAck()),
+                port: 0,
+                acknowledgement: sequence,
+                from: network.nodes[index].id,
+                flags: .noAck
+            )
             network.inject(ack, from: Self.stranger, to: 0)
         }
         #expect(network.outstandingSequence(of: 0) == sequence)
@@ -139,8 +149,10 @@ import WireFormat
     }
 
     /// 4, and D1, D2, D5 of capture 13d.
-    @Test(arguments: [(1, 1), (2, 4), (3, 9)] as [(UInt8, UInt32)]) func aReconfigFromAStranger(_ parameter: UInt8, _ value: UInt32) throws
-    {
+    @Test(arguments: [(1, 1), (2, 4), (3, 9)] as [(UInt8, UInt32)]) func aReconfigFromAStranger(
+        _ parameter: UInt8,
+        _ value: UInt32
+    ) throws {
         let network = try cluster()
         var reconfig = CmanReconfig()
         reconfig.parameter = parameter
@@ -241,7 +253,8 @@ import WireFormat
     }
 
     /// 10: STARTTRANS and NOMINATE whose addresses and name extend past the end of the packet.
-    @Test(arguments: [1, 300, 65_535] as [UInt16]) func aTransitionWithAddressesThatAreNotThere(_ count: UInt16) throws {
+    @Test(arguments: [1, 300, 65_535] as [UInt16]) func aTransitionWithAddressesThatAreNotThere(_ count: UInt16) throws
+    {
         let network = try cluster()
         var start = CmanTransitionStart()
         start.reason = CmanTransitionReason.removeNode.rawValue
@@ -283,7 +296,11 @@ import WireFormat
         message.level = 200
         message.data = Array("default".utf8)
         let before = network.nodes.map(Standing.init)
-        network.inject(try bytes(.serviceManager(message), port: 2, from: network.nodes[1].id), from: network.addresses[1], to: 0)
+        network.inject(
+            try bytes(.serviceManager(message), port: 2, from: network.nodes[1].id),
+            from: network.addresses[1],
+            to: 0
+        )
         let answers = network.log.compactMap { entry -> CmanServiceManagerMessage? in
             if case .serviceManager(let answer) = entry.packet.body { answer } else { nil }
         }
@@ -299,7 +316,13 @@ import WireFormat
         message.type = type
         message.globalID = 0x0100_0003
         if type == 3 { message.memberCount = 3 }
-        var datagram = try bytes(.serviceManager(message), port: 2, from: network.nodes[1].id, to: network.nodes[0].id, flags: [])
+        var datagram = try bytes(
+            .serviceManager(message),
+            port: 2,
+            from: network.nodes[1].id,
+            to: network.nodes[0].id,
+            flags: []
+        )
         var answers = probe(network, datagram, from: network.addresses[1], reported: isUnexpected)
         #expect(answers.map(\.body.name.description) == ["ack"])
         datagram[2] += 1
@@ -336,11 +359,15 @@ import WireFormat
     }
 
     /// 19, and probes A4 and A5: a different address, and the right address with a different port.
-    @Test(arguments: [stranger, Endpoint(IPAddress(ipv4: 0x0A00_0002), 7000)]) func aMemberSpeaksFromAnotherAddress(_ source: Endpoint)
+    @Test(arguments: [stranger, Endpoint(IPAddress(ipv4: 0x0A00_0002), 7000)]) func aMemberSpeaksFromAnotherAddress(
+        _ source: Endpoint
+    )
         throws
     {
         let network = try cluster()
-        #expect(probe(network, try bytes(.kill, from: network.nodes[1].id), from: source, reported: isWrongAddress).isEmpty)
+        #expect(
+            probe(network, try bytes(.kill, from: network.nodes[1].id), from: source, reported: isWrongAddress).isEmpty
+        )
     }
 
     /// Probe A10: a message for another node is not acknowledged.
@@ -370,7 +397,10 @@ import WireFormat
         for index in [1, 2] {
             network.with(index) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
             try #require(
-                network.run(until: { $0.nodes[0].members.filter { $0.state == .member }.count == 3 - index }, atMost: .seconds(30))
+                network.run(
+                    until: { $0.nodes[0].members.filter { $0.state == .member }.count == 3 - index },
+                    atMost: .seconds(30)
+                )
             )
             network.run(.seconds(2))
         }

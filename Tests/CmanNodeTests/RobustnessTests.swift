@@ -18,11 +18,20 @@ import WireFormat
         #expect(network.received.map(\.count) == [4, 4, 4, 4, 4], "seed \(seed)")
         // A native member leaves and a proxy replaces it, as in an upgrade.
         network.with(4) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
-        #expect(network.run(until: { $0.agree([0, 1, 2, 3]) }, atMost: .seconds(60)), "seed \(seed): \(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 1, 2, 3]) }, atMost: .seconds(60)),
+            "seed \(seed): \(network.description)"
+        )
         network.stop(2)
-        #expect(network.run(until: { $0.agree([0, 1, 3]) }, atMost: .seconds(90)), "seed \(seed): \(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 1, 3]) }, atMost: .seconds(90)),
+            "seed \(seed): \(network.description)"
+        )
         network.join(4)
-        #expect(network.run(until: { $0.agree([0, 1, 3, 4]) }, atMost: .seconds(90)), "seed \(seed): \(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 1, 3, 4]) }, atMost: .seconds(90)),
+            "seed \(seed): \(network.description)"
+        )
     }
 
     @Test(arguments: Array(1...16) as [UInt64]) func nodesJoinThoughPacketsAreLost(_ seed: UInt64) throws {
@@ -67,7 +76,10 @@ import WireFormat
         try #require(network.run(until: { $0.nodes[1].isInTransition }, atMost: .seconds(5)))
         network.with(1) { node, now, effects in node.leave(removed: false, at: now, into: &effects) }
         #expect(network.nodes[1].state != .left)
-        #expect(network.run(until: { $0.agree([0, 2]) && $0.nodes[1].state == .left }, atMost: .seconds(10)), "\(network.description)")
+        #expect(
+            network.run(until: { $0.agree([0, 2]) && $0.nodes[1].state == .left }, atMost: .seconds(10)),
+            "\(network.description)"
+        )
     }
 
     /// A node sends no HELLO between STARTTRANS(NEWNODE) and the end of its barrier, and never before it has an id.
@@ -83,10 +95,13 @@ import WireFormat
                 } else {
                     joining.remove(entry.node)
                 }
-            case .barrier(let message) where message.phase == CmanBarrierPhase.complete.rawValue: joining.remove(entry.node)
+            case .barrier(let message) where message.phase == CmanBarrierPhase.complete.rawValue:
+                joining.remove(entry.node)
             case .hello(let hello):
                 #expect(entry.packet.header.sourceID != 0)
-                if hello.flags & CmanHello.masterFlag == 0 { #expect(!joining.contains(entry.node), "at \(entry.time)") }
+                if hello.flags & CmanHello.masterFlag == 0 {
+                    #expect(!joining.contains(entry.node), "at \(entry.time)")
+                }
             default: break
             }
         }

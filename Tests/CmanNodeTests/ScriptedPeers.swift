@@ -132,11 +132,23 @@ struct ScriptedPeers {
         for phase in [CmanBarrierPhase.wait, .complete] {
             barrier.phase = phase.rawValue
             for id in node.members.filter({ $0.state == .member && $0.id != node.id }).map(\.id) {
-                try say(.barrier(barrier), from: id, port: CmanPort.protocol, acknowledging: node.outstandingSequence ?? 0)
+                try say(
+                    .barrier(barrier),
+                    from: id,
+                    port: CmanPort.protocol,
+                    acknowledging: node.outstandingSequence ?? 0
+                )
             }
             while let sequence = node.outstandingSequence {
                 for id in node.members.filter({ $0.state == .member && $0.id != node.id }).map(\.id) {
-                    try say(.ack(CmanAck()), from: id, flags: .noAck, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
+                    try say(
+                        .ack(CmanAck()),
+                        from: id,
+                        flags: .noAck,
+                        sequence: 0,
+                        port: CmanPort.protocol,
+                        acknowledging: sequence
+                    )
                 }
             }
         }
@@ -147,7 +159,14 @@ struct ScriptedPeers {
         var sent: [CmanPacket] = []
         while let sequence = node.outstandingSequence {
             for id in living {
-                sent += try say(.ack(CmanAck()), from: id, flags: .noAck, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
+                sent += try say(
+                    .ack(CmanAck()),
+                    from: id,
+                    flags: .noAck,
+                    sequence: 0,
+                    port: CmanPort.protocol,
+                    acknowledging: sequence
+                )
             }
         }
         return sent

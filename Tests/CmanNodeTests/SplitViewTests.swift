@@ -9,7 +9,9 @@ import WireFormat
 /// 31 others are scripted.
 @Suite struct SplitViews {
     /// 32 nodes fill 2 packets with names of 40 bytes, 4 with the names of capture 14, and 7 with the longest names.
-    @Test(arguments: [(40, 2), (109, 4), (254, 7)]) func aJoinerTakesAListInParts(_ nameLength: Int, _ count: Int) throws {
+    @Test(arguments: [(40, 2), (109, 4), (254, 7)]) func aJoinerTakesAListInParts(_ nameLength: Int, _ count: Int)
+        throws
+    {
         var bench = try ScriptedPeers(nameLength: nameLength)
         #expect(bench.parts().count == count)
         #expect(try bench.confirm())
@@ -20,7 +22,9 @@ import WireFormat
     }
 
     /// Reordered and duplicated parts are reassembled.
-    @Test(arguments: [[3, 2, 1, 0], [1, 0, 3, 2], [0, 0, 1, 1, 2, 3], [3, 0, 1, 2]]) func aJoinerPutsPartsInOrder(_ order: [Int]) throws {
+    @Test(arguments: [[3, 2, 1, 0], [1, 0, 3, 2], [0, 0, 1, 1, 2, 3], [3, 0, 1, 2]]) func aJoinerPutsPartsInOrder(
+        _ order: [Int]
+    ) throws {
         var bench = try ScriptedPeers(nameLength: 109)
         #expect(try bench.confirm(order))
         #expect(bench.node.members.count == 33)
@@ -71,7 +75,14 @@ import WireFormat
         let answers = try bench.say(.startTrans(start), from: 1)
         #expect(answers.contains { if case .startAck = $0.body { true } else { false } })
         let sequence = try #require(bench.node.outstandingSequence)
-        try bench.say(.ack(CmanAck()), from: 1, flags: .noAck, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
+        try bench.say(
+            .ack(CmanAck()),
+            from: 1,
+            flags: .noAck,
+            sequence: 0,
+            port: CmanPort.protocol,
+            acknowledging: sequence
+        )
     }
 
     private func opinions(_ packets: [CmanPacket]) -> [UInt8] {
@@ -103,7 +114,11 @@ import WireFormat
         let parts = view(bench, nameLength: nameLength)
         for (index, part) in parts.enumerated() {
             let isLast = index == parts.count - 1
-            let answers = try bench.say(.masterView(part), from: 1, flags: isLast ? [.multicast, .replyExpected] : .multicast)
+            let answers = try bench.say(
+                .masterView(part),
+                from: 1,
+                flags: isLast ? [.multicast, .replyExpected] : .multicast
+            )
             #expect(answers.contains { if case .ack = $0.body { true } else { false } })
             #expect(opinions(answers) == (isLast ? [1] : []))
             // The retransmission of a part whose acknowledgement was lost.
@@ -124,7 +139,14 @@ import WireFormat
         for part in parts { answers += try bench.say(.masterView(part), from: 1) }
         #expect(opinions(answers) == [0])
         let sequence = try #require(bench.node.outstandingSequence)
-        try bench.say(.ack(CmanAck()), from: 1, flags: .noAck, sequence: 0, port: CmanPort.protocol, acknowledging: sequence)
+        try bench.say(
+            .ack(CmanAck()),
+            from: 1,
+            flags: .noAck,
+            sequence: 0,
+            port: CmanPort.protocol,
+            acknowledging: sequence
+        )
         answers.removeAll()
         for part in view(bench, nameLength: 109) { answers += try bench.say(.masterView(part), from: 1) }
         #expect(opinions(answers) == [1])
@@ -182,7 +204,9 @@ import WireFormat
                 guard case .startTrans(let start) = packet.body else { continue }
                 var answer = CmanStartAck()
                 answer.generation = start.generation
-                for id in members { next += try bench.say(.startAck(answer), from: id, flags: [], acknowledging: packet.header.sequence) }
+                for id in members {
+                    next += try bench.say(.startAck(answer), from: id, flags: [], acknowledging: packet.header.sequence)
+                }
             }
             if let sequence = bench.node.outstandingSequence {
                 for id in members {

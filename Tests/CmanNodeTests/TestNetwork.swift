@@ -46,13 +46,20 @@ final class TestNetwork {
             }
         }
         for (index, address) in addresses.enumerated() {
-            var configuration = CmanConfiguration(clusterName: "alpha", nodeName: "node\(index + 1)", addresses: [address])
+            var configuration = CmanConfiguration(
+                clusterName: "alpha",
+                nodeName: "node\(index + 1)",
+                addresses: [address]
+            )
             configuration.expectedVotes = UInt32(count)
             configuration.profile = profile
             configuration.listeningPorts = [11]
             configuration.mayFormCluster = index == 0
             configure(index, &configuration)
-            cluster.start(CmanNode(configuration: configuration, seed: seed &+ UInt64(index)), on: cluster.addHost(at: [address]))
+            cluster.start(
+                CmanNode(configuration: configuration, seed: seed &+ UInt64(index)),
+                on: cluster.addHost(at: [address])
+            )
         }
         cluster.observer = { [unowned self] index, event, effects in
             if case .message(let message) = event {
@@ -62,7 +69,9 @@ final class TestNetwork {
             events[index].append(event)
         }
         network.tap = { [unowned self] time, source, _, datagram in
-            guard let index = addresses.firstIndex(of: source), let packet = try? CmanPacket(reading: datagram) else { return }
+            guard let index = addresses.firstIndex(of: source), let packet = try? CmanPacket(reading: datagram) else {
+                return
+            }
             log.append((time, index, packet))
         }
     }
@@ -139,8 +148,8 @@ final class TestNetwork {
         }
     }
 
-    /// Whether each of these nodes sees the same members as those that share its generation. A partition may have left several clusters,
-    /// which never merge (docs/protocol/cman-membership.md#partition).
+    /// Whether each of these nodes sees the same members as those that share its generation. A partition may have left
+    /// several clusters, which never merge (docs/protocol/cman-membership.md#partition).
     func agreeByGeneration(_ indices: [Int]) -> Bool {
         let nodes = nodes
         return indices.allSatisfy { index in

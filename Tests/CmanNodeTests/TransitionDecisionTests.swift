@@ -60,17 +60,28 @@ import WireFormat
         let network = TestNetwork(4)
         for index in 0..<3 {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)),
+                "\(network.description)"
+            )
         }
         network.join(3)
         let begins = network.run(
             until: {
-                $0.log.contains { if case .startTrans(let start) = $0.packet.body { start.nodeName == Array("node4".utf8) } else { false } }
+                $0.log.contains {
+                    if case .startTrans(let start) = $0.packet.body {
+                        start.nodeName == Array("node4".utf8)
+                    } else {
+                        false
+                    }
+                }
             },
             atMost: .seconds(60)
         )
         try #require(begins)
-        let master = try #require(network.log.last { if case .startTrans = $0.packet.body { true } else { false } }?.node)
+        let master = try #require(
+            network.log.last { if case .startTrans = $0.packet.body { true } else { false } }?.node
+        )
         // Long enough for all to receive STARTTRANS, but not ENDTRANS.
         network.run(.microseconds(200))
         network.stop(master)
@@ -79,7 +90,8 @@ import WireFormat
         var counted: Set<Int> = []
         let agree = network.run(
             until: { network in
-                for index in rest where network.nodes[index].members.contains(where: { $0.name == "node4" && $0.state == .member }) {
+                for index in rest
+                where network.nodes[index].members.contains(where: { $0.name == "node4" && $0.state == .member }) {
                     counted.insert(index)
                 }
                 return network.agree(rest)
@@ -98,8 +110,12 @@ import WireFormat
         var restarts = 0
         while peers.node.state == .master, peers.now < Instant.zero + .seconds(1000) {
             for packet in peers.wait() + (try peers.acknowledgeAll()) {
-                guard case .startTrans(let start) = packet.body, !packet.header.flags.contains(.allInterfaces) else { continue }
-                if start.reason == CmanTransitionReason.restart.rawValue, packet.header.flags.contains(.replyExpected) { restarts += 1 }
+                guard case .startTrans(let start) = packet.body, !packet.header.flags.contains(.allInterfaces) else {
+                    continue
+                }
+                if start.reason == CmanTransitionReason.restart.rawValue, packet.header.flags.contains(.replyExpected) {
+                    restarts += 1
+                }
             }
         }
         #expect(peers.node.state == .left)

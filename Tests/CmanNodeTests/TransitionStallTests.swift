@@ -18,7 +18,8 @@ import WireFormat
 
     /// Capture 02-join3-k, in which node3 joins a cluster of two: 20.004 to 21.006.
     @Test func daemonsWaitForASecond() throws {
-        let packets = try TestSupport.datagrams(of: "cman/02-join3-k.pcap").compactMap { datagram -> (Instant, CmanPacket)? in
+        let packets = try TestSupport.datagrams(of: "cman/02-join3-k.pcap").compactMap {
+            datagram -> (Instant, CmanPacket)? in
             guard let packet = datagram.payload.withUnsafeBytes({ try? CmanPacket(reading: $0) }) else { return nil }
             return (Instant(nanoseconds: datagram.time), packet)
         }
@@ -35,7 +36,10 @@ import WireFormat
         try #require(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
         for index in [1, 2] {
             network.join(index)
-            try #require(network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)), "\(network.description)")
+            try #require(
+                network.run(until: { $0.agree(Array(0...index)) }, atMost: .seconds(60)),
+                "\(network.description)"
+            )
         }
         return try span(network.log.map { (time: $0.time, packet: $0.packet) })
     }

@@ -17,7 +17,9 @@ private func rewritten(_ packet: CmanPacket, _ bytes: [UInt8]) throws -> [UInt8]
     #expect(try rewritten(packet, frame.bytes) == frame.bytes)
 }
 
-@Test(arguments: ExampleFrame.all) func everyTruncationIsAnErrorWithItsPlaceOrAShorterMessage(_ frame: ExampleFrame) throws {
+@Test(arguments: ExampleFrame.all) func everyTruncationIsAnErrorWithItsPlaceOrAShorterMessage(_ frame: ExampleFrame)
+    throws
+{
     for length in 0..<frame.bytes.count {
         let part = Array(frame.bytes[..<length])
         switch Result(catching: { () throws(WireError) in try read(part) }) {
@@ -127,7 +129,8 @@ private func rewritten(_ packet: CmanPacket, _ bytes: [UInt8]) throws -> [UInt8]
 /// Check values of docs/protocol/cman.md#cluster-number and of the captures (`lctest` 6718, `other` 3436).
 @Test(
     arguments: [
-        ("a", 0x0061), ("ab", 0x0124), ("test", 0x068E), ("alpha", 0x0C61), ("mycluster", 0xDDB4), ("alpha_cluster", 0xC4B4),
+        ("a", 0x0061), ("ab", 0x0124), ("test", 0x068E), ("alpha", 0x0C61), ("mycluster", 0xDDB4),
+        ("alpha_cluster", 0xC4B4),
         ("cluster1", 0x6899), ("lctest", 6718), ("matest", 6718), ("other", 3436), ("abcdefghijklmnop", 65422),
     ] as [(String, UInt16)]
 ) func clusterNumbers(_ name: String, _ number: UInt16) {

@@ -6,10 +6,16 @@ import WireFormat
 /// (docs/protocol/cman-services.md#kernel-dlm).
 enum DLMExamples {
     /// Bytes with `values` at their offsets.
-    static func bytes(_ count: Int, _ values: [(offset: Int, value: UInt64, size: Int)], _ text: (offset: Int, String)? = nil) -> [UInt8] {
+    static func bytes(
+        _ count: Int,
+        _ values: [(offset: Int, value: UInt64, size: Int)],
+        _ text: (offset: Int, String)? = nil
+    ) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         for value in values {
-            for index in 0..<value.size { bytes[value.offset + index] = UInt8(truncatingIfNeeded: value.value >> (8 * index)) }
+            for index in 0..<value.size {
+                bytes[value.offset + index] = UInt8(truncatingIfNeeded: value.value >> (8 * index))
+            }
         }
         if let text { bytes.replaceSubrange(text.offset..<text.offset + text.1.utf8.count, with: text.1.utf8) }
         return bytes
@@ -28,7 +34,10 @@ enum DLMExamples {
     }
 
     static func header(_ generation: DLMGeneration, command: UInt64, length: Int, flags: UInt64 = 0) -> [UInt8] {
-        let rest = bytes(12, [(0, command, 1), (1, flags, 1), (2, UInt64(length), 2), (4, 0x0102_0304, 4), (8, 0x0100_0002, 4)])
+        let rest = bytes(
+            12,
+            [(0, command, 1), (1, flags, 1), (2, UInt64(length), 2), (4, 0x0102_0304, 4), (8, 0x0100_0002, 4)]
+        )
         return (generation.version.map { bytes(4, [(0, UInt64($0), 4)]) } ?? []) + rest
     }
 
@@ -44,7 +53,8 @@ enum DLMExamples {
     }
 
     static func query(_ generation: DLMGeneration) -> [UInt8] {
-        header(generation, command: 30, length: generation.headerSize + 12) + bytes(12, [(0, 5, 4), (4, 6, 4), (8, 7, 4)])
+        header(generation, command: 30, length: generation.headerSize + 12)
+            + bytes(12, [(0, 5, 4), (4, 6, 4), (8, 7, 4)])
     }
 
     /// Two locks, one with ranges.
@@ -63,7 +73,8 @@ enum DLMExamples {
         + Array("vg00".utf8)
 
     static func recoveryMessage(type: UInt64, _ data: [UInt8]) -> [UInt8] {
-        secondHeader(length: 32 + data.count, command: 2) + bytes(16, [(0, type, 4), (4, 0x11, 4), (8, 0x1234_5678_9ABC, 8)]) + data
+        secondHeader(length: 32 + data.count, command: 2)
+            + bytes(16, [(0, type, 4), (4, 0x11, 4), (8, 0x1234_5678_9ABC, 8)]) + data
     }
 
     static func secondHeader(length: Int, command: UInt64) -> [UInt8] {
@@ -71,13 +82,19 @@ enum DLMExamples {
     }
 
     /// A list of two resources and their masters, with the record that ends it.
-    static let resources: [UInt8] = [0, 0, 0, 2, 0, 3, 0, 0, 1, 2, 3, 0, 0, 0, 1, 0, 1, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0, 0]
+    static let resources: [UInt8] = [
+        0, 0, 0, 2, 0, 3, 0, 0, 1, 2, 3, 0, 0, 0, 1, 0, 1, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0, 0,
+    ]
 
     static let all: [(generation: DLMGeneration, name: String, bytes: [UInt8])] =
         [DLMGeneration.unversioned, .first].flatMap { generation in
             [
-                (generation, "dlm.lock-request", lockRequest(generation)), (generation, "dlm.lock-reply", lockReply(generation)),
-                (generation, "dlm.recover-message", recovery(generation, isReply: false, subcommand: 3, Array("vg00".utf8))),
+                (generation, "dlm.lock-request", lockRequest(generation)),
+                (generation, "dlm.lock-reply", lockReply(generation)),
+                (
+                    generation, "dlm.recover-message",
+                    recovery(generation, isReply: false, subcommand: 3, Array("vg00".utf8))
+                ),
                 (generation, "dlm.recover-reply", recovery(generation, isReply: true, subcommand: 1, [5])),
                 (generation, "dlm.recover-reply", recovery(generation, isReply: true, subcommand: 2, resources)),
                 (generation, "dlm.recover-reply", recovery(generation, isReply: true, subcommand: 3, [0, 0, 0, 2])),
@@ -88,7 +105,10 @@ enum DLMExamples {
             (.second, "dlm.msg-request", message), (.second, "dlm.rcom-status", recoveryMessage(type: 1, [])),
             (.second, "dlm.rcom-status-reply", recoveryMessage(type: 5, bytes(16, [(0, 32, 4)]))),
             (.second, "dlm.rcom-status-reply", recoveryMessage(type: 5, [])),
-            (.second, "dlm.rcom-names-reply", recoveryMessage(type: 6, [0, 2, 0x61, 0x62, 0, 1, 0x63, 0xFF, 0xFF, 0, 0])),
+            (
+                .second, "dlm.rcom-names-reply",
+                recoveryMessage(type: 6, [0, 2, 0x61, 0x62, 0, 1, 0x63, 0xFF, 0xFF, 0, 0])
+            ),
             (.second, "dlm.rcom-lookup", recoveryMessage(type: 3, Array("vg00".utf8))),
             (
                 .second, "dlm.rcom-lock",
@@ -127,16 +147,22 @@ enum DLMExamples {
         #expect(record.header.lockspace == 0x0100_0002)
         #expect(record.trailing.count == 0)
         #expect(try Self.rewritten(record, example.bytes) == example.bytes)
-        #expect(example.bytes.withUnsafeBytes { DLMFraming(startOf: $0) } == .record(example.generation, length: example.bytes.count))
+        #expect(
+            example.bytes.withUnsafeBytes { DLMFraming(startOf: $0) }
+                == .record(example.generation, length: example.bytes.count)
+        )
     }
 
-    @Test(arguments: [DLMGeneration.unversioned, .first]) func fieldsHaveTheirValues(_ generation: DLMGeneration) throws {
+    @Test(arguments: [DLMGeneration.unversioned, .first]) func fieldsHaveTheirValues(_ generation: DLMGeneration) throws
+    {
         let request = try Self.read(DLMExamples.lockRequest(generation), generation)
         guard case .request(let lock) = request.body else {
             Issue.record("not a request")
             return
         }
-        #expect(lock.remoteLockID == 0xAABB_CCDD && lock.flags == 0x80 && lock.pid == 4711 && lock.valueBlockSequence == 3)
+        #expect(
+            lock.remoteLockID == 0xAABB_CCDD && lock.flags == 0x80 && lock.pid == 4711 && lock.valueBlockSequence == 3
+        )
         #expect(lock.requestedMode == 5 && lock.notices == 3 && request.resourceName == Array("vg00".utf8))
         #expect(request.header.lockID == 0x0102_0304)
 
@@ -161,16 +187,23 @@ enum DLMExamples {
     /// The kernel sends 4 bytes too few for each lock; every field that is there is read.
     @Test(arguments: 1...12, [false, true]) func queryRepliesThatLackTheirEnd(_ count: Int, _ hasRanges: Bool) throws {
         let size = hasRanges ? 56 : 24
-        let locks = (1...count).flatMap { DLMExamples.bytes(size, [(0, 2, 1), (3, UInt64($0), 4), (23, hasRanges ? 1 : 0, 1)]) }
+        let locks = (1...count).flatMap {
+            DLMExamples.bytes(size, [(0, 2, 1), (3, UInt64($0), 4), (23, hasRanges ? 1 : 0, 1)])
+        }
         let sent = Array(locks.dropLast(4 * count))
-        let bytes = DLMExamples.header(.first, command: 31, length: 72 + sent.count) + DLMExamples.bytes(56, [(0, UInt64(count), 4)]) + sent
+        let bytes =
+            DLMExamples.header(.first, command: 31, length: 72 + sent.count)
+            + DLMExamples.bytes(56, [(0, UInt64(count), 4)]) + sent
         let record = try Self.read(bytes, .first)
         guard case .queryReply(let reply) = record.body else {
             Issue.record("not a reply to a query")
             return
         }
         #expect(reply.isShort && reply.count == count && reply.locks.count(where: \.isWhole) == sent.count / size)
-        #expect(reply.locks.map(\.lockID).filter { $0 != 0 } == (1...count).filter { ($0 - 1) * size + 7 <= sent.count }.map { UInt32($0) })
+        #expect(
+            reply.locks.map(\.lockID).filter { $0 != 0 }
+                == (1...count).filter { ($0 - 1) * size + 7 <= sent.count }.map { UInt32($0) }
+        )
         #expect(try Self.rewritten(record, bytes) == bytes)
         // Any other length is an error.
         #expect(throws: WireError.self) { try Self.read(bytes.dropLast(), .first) }
@@ -194,7 +227,8 @@ enum DLMExamples {
         for count in 0..<example.bytes.count {
             let part = Array(example.bytes[..<count])
             switch part.withUnsafeBytes({ DLMFraming(startOf: $0) }) {
-            case .record(let generation, let length): #expect(generation == example.generation && length == example.bytes.count)
+            case .record(let generation, let length):
+                #expect(generation == example.generation && length == example.bytes.count)
             // Without a version, a record can be recognised only when it is complete.
             case .incomplete: #expect(count < DLMFraming.longestHeader || example.generation == .unversioned)
             case .none: Issue.record("no record after \(count) bytes")

@@ -96,7 +96,15 @@ struct EarlierFrame: Sendable, CustomTestStringConvertible {
             "01 01 0f 00 14 00 61 0c 00 00 20 00 02 00 00 00 01 00 00 00 | 0d ee ee ee 03 00 00 00 03 00 00 00 04 00 00 00"
         ),
         // A big-endian sender before 2004-11-30.
-        EarlierFrame(.cman3, "hello", "01 01 07 00 00 00 61 0c 00 19 00 00 01 00 00 00 00 00 00 00 | 04 02 01 00 01 00 00 00"),
-        EarlierFrame(.cman4, "startack", "01 01 0f 00 14 00 61 0c 00 00 20 00 02 00 00 00 01 00 00 00 | 0d ee ee ee 03 00 00 00"),
+        EarlierFrame(
+            .cman3,
+            "hello",
+            "01 01 07 00 00 00 61 0c 00 19 00 00 01 00 00 00 00 00 00 00 | 04 02 01 00 01 00 00 00"
+        ),
+        EarlierFrame(
+            .cman4,
+            "startack",
+            "01 01 0f 00 14 00 61 0c 00 00 20 00 02 00 00 00 01 00 00 00 | 0d ee ee ee 03 00 00 00"
+        ),
     ]
 }

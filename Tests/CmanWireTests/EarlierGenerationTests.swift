@@ -3,7 +3,9 @@ import Testing
 import WireFormat
 
 private func read(_ bytes: [UInt8], _ generation: CmanGeneration) throws(WireError) -> CmanPacket {
-    let result = bytes.withUnsafeBytes { buffer in Result { () throws(WireError) in try CmanPacket(reading: buffer, of: generation) } }
+    let result = bytes.withUnsafeBytes { buffer in
+        Result { () throws(WireError) in try CmanPacket(reading: buffer, of: generation) }
+    }
     return try result.get()
 }
 
@@ -25,7 +27,9 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
         if packet.body.name.description != "data" { #expect(packet.payload.count == 0) }
     }
 
-    @Test(arguments: EarlierFrame.all) func everyTruncationIsAnErrorWithItsPlaceOrAShorterMessage(_ frame: EarlierFrame) throws {
+    @Test(arguments: EarlierFrame.all) func everyTruncationIsAnErrorWithItsPlaceOrAShorterMessage(_ frame: EarlierFrame)
+        throws
+    {
         for length in 0..<frame.frame.bytes.count {
             let part = Array(frame.frame.bytes[..<length])
             switch Result(catching: { () throws(WireError) in try read(part, frame.generation) }) {
@@ -44,7 +48,8 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
 
     @Test func evidenceTells() throws {
         func told(_ generation: CmanGeneration, _ name: String) throws -> CmanGenerations {
-            evidence(try #require(EarlierFrame.all.last { $0.generation == generation && $0.frame.name == name })).generations
+            evidence(try #require(EarlierFrame.all.last { $0.generation == generation && $0.frame.name == name }))
+                .generations
         }
         #expect(try told(.cman2a, "ack") == CmanGenerations(.cman2a))
         #expect(try told(.cman2b, "ack") == CmanGenerations(.cman2b))
@@ -55,7 +60,9 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
         #expect(try told(.cman3, "startack") == CmanGenerations(.cman3))
         #expect(try told(.cman4, "startack") == [CmanGenerations(.cman4), CmanGenerations(.cman5)])
         #expect(try told(.cman3, "hello") == .long)
-        for (major, expected) in [(3, CmanGenerations(.cman3)), (4, CmanGenerations(.cman4)), (5, CmanGenerations(.cman5)), (6, .long)] {
+        for (major, expected) in [
+            (3, CmanGenerations(.cman3)), (4, CmanGenerations(.cman4)), (5, CmanGenerations(.cman5)), (6, .long),
+        ] {
             var bytes = try #require(ExampleFrame.all.first { $0.name == "joinreq" }).bytes
             bytes[20 + 12] = UInt8(major)
             let evidence = bytes.withUnsafeBytes { CmanEvidence(of: $0, hasShortHeader: false) }
@@ -63,17 +70,25 @@ private func evidence(_ frame: EarlierFrame) -> CmanEvidence {
             #expect(evidence.isClaim == (expected != .long))
         }
         let nodeDown = try #require(ExampleFrame.all.first { $0.name == "nodedown" }).bytes
-        #expect(nodeDown.withUnsafeBytes { CmanEvidence(of: $0, hasShortHeader: false) }.generations == CmanGenerations(.cman5))
+        #expect(
+            nodeDown.withUnsafeBytes { CmanEvidence(of: $0, hasShortHeader: false) }.generations
+                == CmanGenerations(.cman5)
+        )
     }
 
     @Test func fieldsHaveTheirValues() throws {
         func packet(_ generation: CmanGeneration, _ name: String) throws -> CmanPacket {
-            try read(try #require(EarlierFrame.all.last { $0.generation == generation && $0.frame.name == name }).frame.bytes, generation)
+            try read(
+                try #require(EarlierFrame.all.last { $0.generation == generation && $0.frame.name == name }).frame
+                    .bytes,
+                generation
+            )
         }
         let hello = try packet(.cman2a, "hello")
         #expect(hello.header.flags == [.noAck, .multicast, .allInterfaces])
         #expect(hello.header.sequence == 7 && hello.header.acknowledgement == 0 && hello.header.sourceID == 1)
-        guard case .ack(let oldAck) = try packet(.cman2a, "ack").body, case .startAck(let start) = try packet(.cman3, "startack").body,
+        guard case .ack(let oldAck) = try packet(.cman2a, "ack").body,
+            case .startAck(let start) = try packet(.cman3, "startack").body,
             case .startAck(let laterStart) = try packet(.cman4, "startack").body
         else {
             Issue.record("other bodies")

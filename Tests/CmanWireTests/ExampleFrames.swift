@@ -55,9 +55,15 @@ struct ExampleFrame: Sendable, CustomTestStringConvertible {
             02 00 1a 99 0a 00 00 03 00 00 00 00 00 00 00 00 | 6e 6f 64 65 33 00
             """
         ),
-        ExampleFrame("startack", "01 01 0f 00 14 00 61 0c 00 00 20 00 02 00 00 00 01 00 00 00 | 0d 00 00 00 03 00 00 00"),
+        ExampleFrame(
+            "startack",
+            "01 01 0f 00 14 00 61 0c 00 00 20 00 02 00 00 00 01 00 00 00 | 0d 00 00 00 03 00 00 00"
+        ),
         ExampleFrame("viewack", "01 01 10 00 15 00 61 0c 00 00 00 00 02 00 00 00 01 00 00 00 | 0c 01"),
-        ExampleFrame("nodedown", "01 01 1e 00 00 00 61 0c 00 00 08 00 01 00 00 00 00 00 00 00 | 12 06 00 00 03 00 00 00"),
+        ExampleFrame(
+            "nodedown",
+            "01 01 1e 00 00 00 61 0c 00 00 08 00 01 00 00 00 00 00 00 00 | 12 06 00 00 03 00 00 00"
+        ),
         ExampleFrame("leave", "01 01 28 00 21 00 61 0c 00 00 01 00 02 00 00 00 01 00 00 00 | 03 00"),
         ExampleFrame(
             "sm-join-req",
@@ -76,7 +82,10 @@ struct ExampleFrame: Sendable, CustomTestStringConvertible {
         // The remaining messages, which that page omits, constructed from their layouts.
         ExampleFrame("listenreq", "00 00 02 00 00 00 61 0c 40 00 20 00 02 00 00 00 01 00 00 00 | 02 0b 00 aa 34 12"),
         ExampleFrame("portclosed", "00 00 03 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 | 04 0b"),
-        ExampleFrame("reconfig", "01 01 04 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 | 08 01 bb cc 05 00 00 00"),
+        ExampleFrame(
+            "reconfig",
+            "01 01 04 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 | 08 01 bb cc 05 00 00 00"
+        ),
         ExampleFrame("kill", "01 01 05 00 00 00 61 0c 00 00 01 00 02 00 00 00 03 00 00 00 | 05"),
         ExampleFrame(
             "joinconf",

@@ -13,7 +13,9 @@ import WireFormat
         let datagrams = try TestSupport.datagrams(of: name).filter { $0.destination.port == 6809 }
         #expect(!datagrams.isEmpty)
         for datagram in datagrams {
-            let result = datagram.payload.withUnsafeBytes { buffer in Result { () throws(WireError) in try CmanPacket(reading: buffer) } }
+            let result = datagram.payload.withUnsafeBytes { buffer in
+                Result { () throws(WireError) in try CmanPacket(reading: buffer) }
+            }
             switch result {
             case .success(let packet):
                 #expect(
@@ -23,11 +25,17 @@ import WireFormat
                 if case .unknown = packet.body { Issue.record("\(name) frame \(datagram.frame): unknown command") }
                 if case .data = packet.body {
                 } else {
-                    #expect(packet.payload.count == 0, "\(name) frame \(datagram.frame): bytes behind \(packet.body.name)")
+                    #expect(
+                        packet.payload.count == 0,
+                        "\(name) frame \(datagram.frame): bytes behind \(packet.body.name)"
+                    )
                 }
             case .failure(let error):
                 // Probe D3 of this capture: a packet of 8 bytes.
-                #expect(name.contains("13d") && datagram.payload.count < CmanHeader.size, "\(name) frame \(datagram.frame): \(error)")
+                #expect(
+                    name.contains("13d") && datagram.payload.count < CmanHeader.size,
+                    "\(name) frame \(datagram.frame): \(error)"
+                )
             }
         }
     }
@@ -35,7 +43,8 @@ import WireFormat
     /// The message counts match those of the tool that recorded the captures (captures/cman/README.md).
     @Test(arguments: try recordedCounts()) func areAsManyAsWereCounted(_ counts: RecordedCounts) throws {
         var found: [String: Int] = [:]
-        for datagram in try TestSupport.datagrams(of: "cman/\(counts.capture)") where datagram.payload.count >= CmanHeader.size {
+        for datagram in try TestSupport.datagrams(of: "cman/\(counts.capture)")
+        where datagram.payload.count >= CmanHeader.size {
             let packet = try datagram.payload.withUnsafeBytes { try CmanPacket(reading: $0) }
             var name = packet.body.name.description
             if case .barrier(let barrier) = packet.body {
@@ -55,7 +64,9 @@ import WireFormat
     static func recordedCounts() throws -> [RecordedCounts] {
         var capture = ""
         var result: [RecordedCounts] = []
-        for line in try String(contentsOfFile: "\(TestSupport.folder)/cman/README.md", encoding: .utf8).split(separator: "\n") {
+        for line in try String(contentsOfFile: "\(TestSupport.folder)/cman/README.md", encoding: .utf8).split(
+            separator: "\n"
+        ) {
             if line.hasPrefix("## ") { capture = String(line.dropFirst(3)) }
             guard line.hasPrefix("Packets: "), let list = line.split(separator: ";").last else { continue }
             var messages: [String: Int] = [:]

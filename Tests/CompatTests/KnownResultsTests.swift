@@ -32,7 +32,10 @@ import Testing
     }
 
     @Test func theFirstPatternThatMatchesCounts() throws {
-        let known = try KnownResults(yaml: "cells:\n  '*/kill/plain/*': unsupported\n  '*/kill/*': defect, flaky\n", file: "known.yaml")
+        let known = try KnownResults(
+            yaml: "cells:\n  '*/kill/plain/*': unsupported\n  '*/kill/*': defect, flaky\n",
+            file: "known.yaml"
+        )
         #expect(known.expected(of: "a+b/kill/plain/old") == ["unsupported"])
         #expect(known.allows(.defect(of: ["a"]), of: "a+b/kill/hashed/old"))
         #expect(known.allows(.pass, of: "a+b/kill/hashed/old"))
@@ -41,7 +44,10 @@ import Testing
         #expect(try KnownResults(yaml: KnownResults([]).yaml, file: "known.yaml").entries.isEmpty)
     }
 
-    @Test(arguments: ["cells:\n  a: laboratory failure\n", "cells:\n  a: passs\n", "cell:\n  a: pass\n", "cells:\n  a: ''\n", "- a\n", ""])
+    @Test(arguments: [
+        "cells:\n  a: laboratory failure\n", "cells:\n  a: passs\n", "cell:\n  a: pass\n", "cells:\n  a: ''\n", "- a\n",
+        "",
+    ])
     func aMistakeIsRefused(_ text: String) {
         #expect(throws: FixtureError.self) { try KnownResults(yaml: text, file: "known.yaml") }
     }
@@ -50,7 +56,9 @@ import Testing
     func patternsMatchLikeRegularExpressions(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         func word(_ letters: String) -> String {
-            String((0..<Int.random(in: 0...6, using: &random)).compactMap { _ in letters.randomElement(using: &random) })
+            String(
+                (0..<Int.random(in: 0...6, using: &random)).compactMap { _ in letters.randomElement(using: &random) }
+            )
         }
         for _ in 0..<200 {
             let (name, pattern) = (word("ab/"), word("ab/**"))

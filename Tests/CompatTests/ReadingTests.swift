@@ -17,7 +17,10 @@ import Testing
 
     @Test func theDefaultsProfileSetsNothingThatHasADefault() throws {
         let pair = Pair(old: try Samples.build("a"), new: try Samples.build("b"), throughRelay: false)
-        let text = Cell(pair: pair, scenario: .form, profile: .defaults, representative: .old).trial.configuration(.direct, version: 1)
+        let text = Cell(pair: pair, scenario: .form, profile: .defaults, representative: .old).trial.configuration(
+            .direct,
+            version: 1
+        )
         #expect(text.hasPrefix("totem {\n    version: 2\n    cluster_name: compat\n}\n"))
     }
 
@@ -31,7 +34,9 @@ import Testing
     @Test func aPrefixMustLoadItsOwnKnetAndACryptoModule() throws {
         let folder = try TemporaryFolder()
         try FileManager.default.createDirectory(atPath: folder.path + "/sbin", withIntermediateDirectories: true)
-        for tool in ["", "-quorumtool", "-cfgtool", "-cmapctl"] { try Files.write("", to: "\(folder.path)/sbin/corosync\(tool)") }
+        for tool in ["", "-quorumtool", "-cfgtool", "-cmapctl"] {
+            try Files.write("", to: "\(folder.path)/sbin/corosync\(tool)")
+        }
         let build = try Build(name: "a", location: folder.path)
         func fault(_ paths: Set<String>, ownsKnet: Bool = true) -> RunFailure.Kind? {
             LoadedLibraries.fault(
@@ -55,11 +60,16 @@ import Testing
         var random = RandomSource(seed: seed)
         let head = [UInt8](repeating: 0, count: 152)
         for _ in 0..<100 {
-            let nodes = (0..<Int.random(in: 1...5, using: &random)).map { _ in UInt32.random(in: 1...UInt32.max, using: &random) }
-            let view = [UInt8](aligned: [4]) + head + [UInt8](aligned: [UInt32(nodes.count), 0, 0] + nodes.flatMap { [$0, 7, 1] })
+            let nodes = (0..<Int.random(in: 1...5, using: &random)).map { _ in
+                UInt32.random(in: 1...UInt32.max, using: &random)
+            }
+            let view =
+                [UInt8](aligned: [4]) + head
+                + [UInt8](aligned: [UInt32(nodes.count), 0, 0] + nodes.flatMap { [$0, 7, 1] })
             #expect(try group.read(view) == .view(nodes.sorted()))
             let load = Load(tag: "t", count: 1, size: Int.random(in: 1...600, using: &random))
-            let message = [UInt8](aligned: [5]) + head + [UInt8](aligned: [UInt32(load.size), nodes[0], 7]) + load.contents[0]
+            let message =
+                [UInt8](aligned: [5]) + head + [UInt8](aligned: [UInt32(load.size), nodes[0], 7]) + load.contents[0]
             #expect(try group.read(message) == .message(load.messages(of: nodes[0])[0]))
             for event in [view, message] {
                 #expect(try group.read(Array(event.prefix(Int.random(in: 0..<event.count, using: &random)))) == nil)
@@ -71,8 +81,13 @@ import Testing
     func quorumtoolIsReadInAnyOrderOfNodes(seed: UInt64) {
         var random = RandomSource(seed: seed)
         let nodes = Array(UInt32(1)...UInt32.random(in: 1...9, using: &random))
-        let head = ["Quorate:          No", "Expected votes:   12", "Quorum:           7 Activity blocked", "    Nodeid      Votes Name"]
-        let report = QuorumReport(quorumtool: head + nodes.shuffled(using: &random).map { "         \($0)          1 node\($0)" })
+        let head = [
+            "Quorate:          No", "Expected votes:   12", "Quorum:           7 Activity blocked",
+            "    Nodeid      Votes Name",
+        ]
+        let report = QuorumReport(
+            quorumtool: head + nodes.shuffled(using: &random).map { "         \($0)          1 node\($0)" }
+        )
         #expect(report.members == nodes)
         #expect(report.quorum == RingQuorum(expectedVotes: 12, neededVotes: 7, isQuorate: false))
         #expect(QuorumReport(quorumtool: ["Cannot initialize QUORUM service"]) == QuorumReport())
@@ -117,7 +132,8 @@ import Testing
 
     @Test func logsContradictEachOtherByOrderOrWithinAMembership() {
         let (a, b) = (
-            DeliveryLog.Entry.message(.init(sender: 1, length: 1, hash: 1)), DeliveryLog.Entry.message(.init(sender: 2, length: 1, hash: 2))
+            DeliveryLog.Entry.message(.init(sender: 1, length: 1, hash: 1)),
+            DeliveryLog.Entry.message(.init(sender: 2, length: 1, hash: 2))
         )
         func contradicts(_ one: [DeliveryLog.Entry], _ other: [DeliveryLog.Entry]) -> Bool {
             DeliveryLog(entries: one).contradiction(since: 0, with: DeliveryLog(entries: other), since: 0) != nil

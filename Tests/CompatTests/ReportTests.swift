@@ -9,7 +9,9 @@ import Testing
 @Suite struct ReportTests {
     @Test func textFromADaemonStaysText() throws {
         let report = try Samples.report(Samples.run { _ in RunFailure(.failed, "<script>\u{1B}[2J\"") }.results)
-        for text in [report.html, report.junit] { #expect(!text.contains("<script>") && text.contains("&lt;script&gt;")) }
+        for text in [report.html, report.junit] {
+            #expect(!text.contains("<script>") && text.contains("&lt;script&gt;"))
+        }
         for text in [report.html, report.junit, report.text, try report.json] { #expect(!text.contains("\u{1B}")) }
         #expect(report.junit.contains("failures=\"1\""))
         let document = try #require(try JSONSerialization.jsonObject(with: Data(report.json.utf8)) as? [String: Any])
@@ -17,7 +19,8 @@ import Testing
         #expect(cell["result"] as? String == "defect")
         #expect(cell["defective"] as? [String] == ["a", "b"])
         #expect(
-            cell["command"] as? String == "ringbridge compat kill --build a=ours --build b=ours --profile encrypted --representative old"
+            cell["command"] as? String
+                == "ringbridge compat kill --build a=ours --build b=ours --profile encrypted --representative old"
         )
     }
 
@@ -66,7 +69,8 @@ import Testing
 
     private func survey(_ name: String) throws -> WireSurvey {
         var survey = WireSurvey()
-        try CaptureReading.forEachPacket(of: try FixtureCatalogue(directory: TestSupport.folder + "/..").fixture(name)) { packet in
+        try CaptureReading.forEachPacket(of: try FixtureCatalogue(directory: TestSupport.folder + "/..").fixture(name))
+        { packet in
             guard packet.dialect != nil else { return }
             survey.record(packet)
             for carried in packet.carries { survey.record(carried, in: packet) }
@@ -85,16 +89,23 @@ import Testing
 
     @Test func theWireDiffNamesWhoSendsWhat() throws {
         typealias Feature = WireSurvey.Feature
-        let common = [Feature(aspect: .kind, message: "token"): 9, Feature(aspect: .length, message: "token", detail: "60"): 9]
+        let common = [
+            Feature(aspect: .kind, message: "token"): 9, Feature(aspect: .length, message: "token", detail: "60"): 9,
+        ]
         let extra = [
-            Feature(aspect: .kind, message: "service.unknown"): 2, Feature(aspect: .flag, message: "token", detail: "flags 0x8"): 3,
+            Feature(aspect: .kind, message: "service.unknown"): 2,
+            Feature(aspect: .flag, message: "token", detail: "flags 0x8"): 3,
             Feature(aspect: .length, message: "token", detail: "80"): 1,
         ]
         var results = try Samples.run { _ in nil }.results
-        results[0].runs[0].wire = ["a": WireSurvey(counts: common), "b": WireSurvey(counts: common.merging(extra, uniquingKeysWith: +))]
+        results[0].runs[0].wire = [
+            "a": WireSurvey(counts: common), "b": WireSurvey(counts: common.merging(extra, uniquingKeysWith: +)),
+        ]
         let differences = try #require(try Samples.report(results).sections.first?.wireDifferences)
         #expect(
-            differences.map { "\($0.sentOnlyBy) \($0.message) \($0.aspect) \($0.count)" } == ["b service.unknown kind 2", "b token flag 3"]
+            differences.map { "\($0.sentOnlyBy) \($0.message) \($0.aspect) \($0.count)" } == [
+                "b service.unknown kind 2", "b token flag 3",
+            ]
         )
     }
 }

@@ -23,7 +23,9 @@ import Testing
     }
 
     @Test func aFailureThatDoesNotRepeatIsFlaky() throws {
-        #expect(try verdict { $0.isMixed && $0.directory.hasSuffix("run-1") ? failure : nil } == .flaky(failed: 1, of: 3))
+        #expect(
+            try verdict { $0.isMixed && $0.directory.hasSuffix("run-1") ? failure : nil } == .flaky(failed: 1, of: 3)
+        )
     }
 
     @Test func aRefusedFileIsUnsupported() throws {

@@ -45,7 +45,9 @@ import Testing
             let lines = result.output.split(separator: "\n").map(String.init)
             let oldLines = old.split(separator: "\n").map(String.init)
             try #require(lines.count == oldLines.count)
-            for (new, old) in zip(lines, oldLines) { #expect(try JSONValue(new).difference(from: try JSONValue(old)) == nil) }
+            for (new, old) in zip(lines, oldLines) {
+                #expect(try JSONValue(new).difference(from: try JSONValue(old)) == nil)
+            }
         case "csv":
             let columns = columnsOfCSV(result.output)
             for (title, values) in columnsOfCSV(old) { #expect(columns[title] == values, "column \(title)") }

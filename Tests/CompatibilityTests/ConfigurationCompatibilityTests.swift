@@ -5,7 +5,8 @@ import Testing
 
 /// Configuration files of earlier versions say what they said.
 @Suite struct ConfigurationCompatibilityTests {
-    /// Beside each file stands what it was read as, value by value (`*.values`). Whoever renames a property renames it there too.
+    /// Beside each file stands what it was read as, value by value (`*.values`). Whoever renames a property renames it
+    /// there too.
     @Test(arguments: Release.all) func filesAreReadToTheSameValues(_ release: Release) throws {
         let temporary = try TemporaryFolder()
         let folder = "\(temporary.path)/configuration"
@@ -14,7 +15,10 @@ import Testing
         // The daemons' own files name a key from where the program runs, which is not here.
         for name in names where name.hasSuffix(".conf") {
             let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
-                .replacing("keyfile: ", with: "keyfile: \(folder)/").replacing("keyfile=\"", with: "keyfile=\"\(folder)/")
+                .replacing("keyfile: ", with: "keyfile: \(folder)/").replacing(
+                    "keyfile=\"",
+                    with: "keyfile=\"\(folder)/"
+                )
             try text.write(toFile: "\(folder)/\(name)", atomically: false, encoding: .utf8)
         }
         let read = names.filter { $0.hasSuffix(".values") }.map { String($0.dropLast(".values".count)) }
@@ -38,12 +42,16 @@ import Testing
 
     private func values(of path: String) throws -> [String] {
         if path.hasSuffix("-new.conf") {
-            return reflectedValues(of: try RelaySettings(old: path.replacing("-new.conf", with: "-old.conf"), new: path))
+            return reflectedValues(
+                of: try RelaySettings(old: path.replacing("-new.conf", with: "-old.conf"), new: path)
+            )
         }
         if try String(contentsOfFile: path, encoding: .utf8).contains("protocol: ") {
             return reflectedValues(of: try NodeConfiguration(contentsOf: path, name: nil))
         }
-        if path.hasSuffix(".conf") { return reflectedValues(of: try NodeConfiguration(contentsOf: path, name: "node2")) }
+        if path.hasSuffix(".conf") {
+            return reflectedValues(of: try NodeConfiguration(contentsOf: path, name: "node2"))
+        }
         return reflectedValues(of: try BridgeSettings(contentsOf: path))
     }
 }

@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 import WireFormat
 
-/// A package upgrade restarts neither the relay nor the guard, so either may later share `relay.beat` with a released version of the other.
+/// A package upgrade restarts neither the relay nor the guard, so either may later share `relay.beat` with a released
+/// version of the other.
 @Suite struct HeartbeatCompatibilityTests {
     /// A line of `relay/heartbeats.txt`.
     struct Sample {
@@ -37,7 +38,10 @@ import WireFormat
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
             try Data(sample.content).write(to: file)
             let heartbeat = try Heartbeat(path: file.path)
-            #expect(heartbeat.watchdogTimeout == sample.timeout && heartbeat.lastBeat == sample.beat && heartbeat.details == nil)
+            #expect(
+                heartbeat.watchdogTimeout == sample.timeout && heartbeat.lastBeat == sample.beat
+                    && heartbeat.details == nil
+            )
             #expect(heartbeat.isWatched(at: sample.watch) && !heartbeat.isWatched(at: sample.watch + .seconds(60)))
             // The released process still has the file mapped.
             #expect(try Data(contentsOf: file).starts(with: sample.content))
@@ -51,7 +55,9 @@ import WireFormat
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
             let heartbeat = try Heartbeat(path: file.path)
             heartbeat.beat(at: sample.beat)
-            heartbeat.claim(.init(limit: .seconds(1), started: nil, isStandIn: false, daemon: Endpoint(IPAddress(ipv4: 1), 5406)))
+            heartbeat.claim(
+                .init(limit: .seconds(1), started: nil, isStandIn: false, daemon: Endpoint(IPAddress(ipv4: 1), 5406))
+            )
             heartbeat.expect(within: sample.timeout)
             heartbeat.watch(at: sample.watch)
             var expected = sample.content

@@ -35,7 +35,8 @@ enum JSONValue: Decodable, Equatable {
         }
     }
 
-    /// What of `old` is not in this value, or is another; nil when all of it is there. Keys and elements may have been added.
+    /// What of `old` is not in this value, or is another; nil when all of it is there. Keys and elements may have been
+    /// added.
     func difference(from old: JSONValue, at path: String = "") -> String? {
         switch (old, self) {
         case (.object(let old), .object(let new)):
@@ -49,7 +50,8 @@ enum JSONValue: Decodable, Equatable {
             for (index, element) in old.enumerated() {
                 guard let place = rest.firstIndex(where: { $0.difference(from: element) == nil }) else {
                     let counterpart = new.indices.contains(index) ? new[index] : .null
-                    return counterpart.difference(from: element, at: "\(path)[\(index)]") ?? "\(path)[\(index)] stands elsewhere"
+                    return counterpart.difference(from: element, at: "\(path)[\(index)]")
+                        ?? "\(path)[\(index)] stands elsewhere"
                 }
                 rest = rest[(place + 1)...]
             }
@@ -62,7 +64,8 @@ enum JSONValue: Decodable, Equatable {
     /// Whether every key of `old` is here with a value of the same type, whatever the values are.
     func hasShape(of old: JSONValue) -> Bool {
         switch (old, self) {
-        case (.object(let old), .object(let new)): old.allSatisfy { key, value in new[key]?.hasShape(of: value) == true }
+        case (.object(let old), .object(let new)):
+            old.allSatisfy { key, value in new[key]?.hasShape(of: value) == true }
         case (.list(let old), .list(let new)): old.allSatisfy { element in new.contains { $0.hasShape(of: element) } }
         case (.null, .null), (.flag, .flag), (.text, .text): true
         case (.integer, .integer), (.integer, .large), (.large, .integer), (.large, .large), (.number, .number): true
@@ -70,7 +73,8 @@ enum JSONValue: Decodable, Equatable {
         }
     }
 
-    /// Every key path with the JSON type of its value, such as `.nodes[].id: number`. The elements of a list count together.
+    /// Every key path with the JSON type of its value, such as `.nodes[].id: number`. The elements of a list count
+    /// together.
     func keyTypes(at path: String = "") -> Set<String> {
         switch self {
         case .null: []
@@ -78,7 +82,8 @@ enum JSONValue: Decodable, Equatable {
         case .integer, .large, .number: ["\(path): number"]
         case .text: ["\(path): string"]
         case .list(let elements): Set(["\(path): array"] + elements.flatMap { $0.keyTypes(at: "\(path)[]") })
-        case .object(let values): Set(["\(path): object"] + values.flatMap { $0.value.keyTypes(at: "\(path).\($0.key)") })
+        case .object(let values):
+            Set(["\(path): object"] + values.flatMap { $0.value.keyTypes(at: "\(path).\($0.key)") })
         }
     }
 

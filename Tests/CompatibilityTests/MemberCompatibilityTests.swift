@@ -5,16 +5,22 @@ import NodeProgram
 import TestSupport
 import Testing
 
-/// `ringbridge node` as a program that drives it knows it: the commands that it takes, and what its events have in them.
+/// `ringbridge node` as a program that drives it knows it: the commands that it takes, and what its events have in
+/// them.
 @Suite(Lanes(2)) struct MemberCompatibilityTests {
-    /// `members/*.steps` tells a conversation of two members: who is run, told a line, waited for until it says something, or to end.
-    /// What the members of that release said is beside it.
-    @Test(arguments: Release.all, ["cman", "corosync"]) func eventsHaveEveryKey(_ release: Release, _ kind: String) throws {
+    /// `members/*.steps` tells a conversation of two members: who is run, told a line, waited for until it says
+    /// something, or to end. What the members of that release said is beside it.
+    @Test(arguments: Release.all, ["cman", "corosync"]) func eventsHaveEveryKey(_ release: Release, _ kind: String)
+        throws
+    {
         let folder = try TemporaryFolder()
         let site = try LoopbackSite()
         let network = "\(site.address(1))".dropLast()
         let configuration = try release.text(of: "members/\(kind).yaml").replacing("127.9.1.", with: network)
-            .replacing("port: 20009", with: "port: \(site.legacyPort)").replacing("port: 45009", with: "port: \(site.totemPort)")
+            .replacing("port: 20009", with: "port: \(site.legacyPort)").replacing(
+                "port: 45009",
+                with: "port: \(site.totemPort)"
+            )
         var members: [Substring: NodeClient] = [:]
         for step in try release.lines(of: "members/\(kind).steps") {
             let words = step.split(separator: " ", maxSplits: 2)
@@ -24,11 +30,13 @@ import Testing
                 let path = try folder.write("\(words[0]).yaml", configuration.replacing("$ID", with: words[0]))
                 members[words[0]] = try NodeClient(
                     executable: BuiltProgram.path,
-                    arguments: ["node", "--config", path, "--json"] + (kind == "cman" ? [] : ["--state", "\(folder.path)/state"]),
+                    arguments: ["node", "--config", path, "--json"]
+                        + (kind == "cman" ? [] : ["--state", "\(folder.path)/state"]),
                     log: "\(folder.path)/log"
                 )
             case "say": #expect(try #require(members[words[0]]).send(rest))
-            case "wait": try wait(for: try #require(members[words[0]]), step) { $0.lines.contains { $0.contains(rest) } }
+            case "wait":
+                try wait(for: try #require(members[words[0]]), step) { $0.lines.contains { $0.contains(rest) } }
             case "end":
                 let member = try #require(members[words[0]])
                 try wait(for: member, step) { $0.process.exitStatus() != nil }
@@ -42,7 +50,10 @@ import Testing
         try #require(!old.isEmpty)
         for line in old {
             let event = try JSONValue(line)
-            #expect(events.contains { $0["event"] == event["event"] && $0.hasShape(of: event) }, "nobody said anything like \(line)")
+            #expect(
+                events.contains { $0["event"] == event["event"] && $0.hasShape(of: event) },
+                "nobody said anything like \(line)"
+            )
         }
     }
 

@@ -4,7 +4,8 @@ import StatusAPI
 import TestSupport
 import Testing
 
-/// Given the same status, the monitor offers the routes, metrics, labels and event keys that a released monitor offered.
+/// Given the same status, the monitor offers the routes, metrics, labels and event keys that a released monitor
+/// offered.
 @Suite(Lanes(2), .enabled(if: access(Monitor.curl, X_OK) == 0, "needs curl")) struct MonitorCompatibilityTests {
     private static let cases: [(Release, String)] =
         Release.having("monitor").flatMap { release in ["bridge", "relay", "none"].map { (release, $0) } }
@@ -35,7 +36,10 @@ import Testing
         let old = fields(inStream: try release.text(of: "monitor/relay.stream"))
         try #require(old.contains("event: status"))
         let file = try monitor.folder.write("stream", "")
-        let client = try monitor.startClient(["--no-buffer", "--header", "Accept: text/event-stream", "--output", file], "/events")
+        let client = try monitor.startClient(
+            ["--no-buffer", "--header", "Accept: text/event-stream", "--output", file],
+            "/events"
+        )
         defer { client.send(signal: SIGKILL) }
         try Program.wait(for: "a stream with \(old.sorted())", in: monitor.folder.path) {
             old.isSubset(of: fields(inStream: try String(contentsOfFile: file, encoding: .utf8)))
@@ -45,7 +49,9 @@ import Testing
     /// The type of each metric, and the name and labels of each series without its value.
     private func series(in metrics: String) -> Set<Substring> {
         let lines = metrics.split(separator: "\n").filter { !$0.hasPrefix("# HELP") }
-        return Set(lines.map { line in line.hasPrefix("#") ? line : line[..<(line.lastIndex(of: " ") ?? line.endIndex)] })
+        return Set(
+            lines.map { line in line.hasPrefix("#") ? line : line[..<(line.lastIndex(of: " ") ?? line.endIndex)] }
+        )
     }
 
     /// The event names, the keys of the data, and the names of the other fields of server-sent events.
@@ -77,20 +83,27 @@ private final class Monitor {
         let names = ["bridge": "status", "relay": "relay-status", "gateway": "gateway-status"]
         let status = names[program].map { "outputs/\($0).json" }
         endpoint = try status.map { try release.serveStatus($0, at: "\(folder.path)/program.sock") }
-        process = try Program.start(["monitor", "--socket", "program.sock", "--listen", "\(folder.path)/http"], in: folder.path)
+        process = try Program.start(
+            ["monitor", "--socket", "program.sock", "--listen", "\(folder.path)/http"],
+            in: folder.path
+        )
         try Program.wait(for: "the monitor", in: folder.path) {
             try request("GET", "/status").statusAndType.first == (status == nil ? "503" : "200")
         }
     }
 
     func startClient(_ options: [String], _ path: String, output: ChildProcess.Stream = .null) throws -> ChildProcess {
-        let arguments = ["--silent", "--noproxy", "*", "--unix-socket", "\(folder.path)/http"] + options + ["http://localhost\(path)"]
+        let arguments =
+            ["--silent", "--noproxy", "*", "--unix-socket", "\(folder.path)/http"] + options + [
+                "http://localhost\(path)"
+            ]
         return try ChildProcess(Self.curl, arguments, output: output)
     }
 
     func request(_ method: String, _ path: String) throws -> (statusAndType: [String], body: String) {
         let (head, body) = (try folder.write("head", ""), try folder.write("body", ""))
-        let options = (method == "HEAD" ? ["--head"] : ["--request", method]) + ["--write-out", "%{http_code} %{content_type}"]
+        let options =
+            (method == "HEAD" ? ["--head"] : ["--request", method]) + ["--write-out", "%{http_code} %{content_type}"]
         let client = try startClient(options + ["--output", body], path, output: .file(head))
         try Program.wait(for: "\(method) \(path)", in: folder.path) { client.exitStatus() != nil }
         let words = try String(contentsOfFile: head, encoding: .utf8).prefix { $0 != ";" }.split(separator: " ")

@@ -15,15 +15,18 @@ enum Program {
         var errors: String
     }
 
-    /// Starts the command in `folder`, which also is its runtime directory and gets its log as `log`. It is killed with the result.
+    /// Starts the command in `folder`, which also is its runtime directory and gets its log as `log`. It is killed with
+    /// the result.
     static func start(_ arguments: [String], in folder: String) throws -> ChildProcess {
-        let command = ["-C", folder, "RUNTIME_DIRECTORY=\(folder)", "PATH=\(folder):/usr/bin:/bin", BuiltProgram.path] + arguments
+        let command =
+            ["-C", folder, "RUNTIME_DIRECTORY=\(folder)", "PATH=\(folder):/usr/bin:/bin", BuiltProgram.path] + arguments
         return try ChildProcess("/usr/bin/env", command, error: .file("\(folder)/log"))
     }
 
     /// Puts tools into `folder` that answer as the healthy corosync did beside which the released relay ran, as node 3.
     static func installCorosyncTools(in folder: TemporaryFolder) throws {
-        let script = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("recorded-tool").path
+        let script = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("recorded-tool")
+            .path
         for name in ["corosync-cmapctl", "corosync-cpgtool", "corosync-quorumtool"] {
             try FileManager.default.createSymbolicLink(atPath: "\(folder.path)/\(name)", withDestinationPath: script)
         }

@@ -6,7 +6,9 @@ func reflectedValues(of subject: Any, at path: String = "") -> [String] {
         guard let wrapped = mirror.children.first else { return ["\(path) = nil"] }
         return reflectedValues(of: wrapped.value, at: path)
     case .collection:
-        let elements = mirror.children.enumerated().flatMap { reflectedValues(of: $0.element.value, at: "\(path)[\($0.offset)]") }
+        let elements = mirror.children.enumerated().flatMap {
+            reflectedValues(of: $0.element.value, at: "\(path)[\($0.offset)]")
+        }
         return ["\(path).count = \(mirror.children.count)"] + elements
     case .dictionary:
         let entries = mirror.children.map { Array(Mirror(reflecting: $0.value).children) }

@@ -13,7 +13,8 @@ import WireFormat
 
 /// Relays of different versions work in one cluster, and `ringbridge status` works with a relay of another version.
 @Suite(Lanes(2)) struct RelayCompatibilityTests {
-    /// The released three-node cluster on the loopback interface, with ports of its own. Greetings cover the addresses, but not the ports.
+    /// The released three-node cluster on the loopback interface, with ports of its own. Greetings cover the addresses,
+    /// but not the ports.
     private struct Cluster {
         let folder: TemporaryFolder
         let site: LoopbackSite
@@ -29,8 +30,11 @@ import WireFormat
             try release.copy("configuration", to: "\(folder.path)/configuration")
             let old = try release.text(of: "relay/old.conf").replacing("5405", with: "\(site.totemPort)")
             // The relay also takes the port above the new one, so neighbouring sites must be two apart.
-            let new = try release.text(of: "relay/\(protection).conf").replacing("5406", with: "\(site.legacyPort * 2 - 30_000)")
-                .replacing("keyfile: ", with: "keyfile: \(folder.path)/")
+            let new = try release.text(of: "relay/\(protection).conf").replacing(
+                "5406",
+                with: "\(site.legacyPort * 2 - 30_000)"
+            )
+            .replacing("keyfile: ", with: "keyfile: \(folder.path)/")
             settings = try RelaySettings(old: try folder.write("old.conf", old), new: try folder.write("new.conf", new))
             self.release = release
             self.protection = protection
@@ -48,21 +52,28 @@ import WireFormat
         func open(_ datagram: [UInt8]) throws -> [UInt8] {
             guard let envelope else { return datagram }
             var room = [UInt8](repeating: 0, count: 65_536)
-            let plain = room.withUnsafeMutableBytes { room in datagram.withUnsafeBytes { envelope.open($0, to: room).map { Array($0) } } }
+            let plain = room.withUnsafeMutableBytes { room in
+                datagram.withUnsafeBytes { envelope.open($0, to: room).map { Array($0) } }
+            }
             return try #require(plain, "the key does not authenticate the datagram")
         }
 
         func relayEndpoint(of node: Int) -> Endpoint { Endpoint(settings.nodes[node - 1].address, settings.relayPort) }
 
         func startRelay(of node: Int) throws -> ChildProcess {
-            let relay = try Program.start(["relay", "--old", "old.conf", "--new", "new.conf", "--node", "node\(node)"], in: folder.path)
+            let relay = try Program.start(
+                ["relay", "--old", "old.conf", "--new", "new.conf", "--node", "node\(node)"],
+                in: folder.path
+            )
             try Program.wait(for: "the relay's status", in: folder.path) { status != nil }
             return relay
         }
 
         /// The answer of the running relay.
         var status: JSONValue? {
-            (try? StatusEndpoint.ask("\(folder.path)/relay.sock")).flatMap { try? JSONValue(String(decoding: $0, as: UTF8.self)) }
+            (try? StatusEndpoint.ask("\(folder.path)/relay.sock")).flatMap {
+                try? JSONValue(String(decoding: $0, as: UTF8.self))
+            }
         }
     }
 
@@ -73,12 +84,16 @@ import WireFormat
     func greetingsKeepTheirBytes(_ release: Release, _ protection: String) throws {
         let cluster = try Cluster(release, protection)
         let meanings: [(name: String, progress: RelayProgress, oldForm: RingForm?)] = [
-            ("mixed", .mixed, nil), ("complete", .complete, nil), ("aside", .aside, nil), ("old-form", .mixed, .addressed),
+            ("mixed", .mixed, nil), ("complete", .complete, nil), ("aside", .aside, nil),
+            ("old-form", .mixed, .addressed),
         ]
         for meaning in meanings {
             let released = try cluster.open(try cluster.released(meaning.name, from: 2))
             var greeting = try released.withUnsafeBytes { try RelayGreeting(reading: $0) }
-            #expect(greeting.node == 2 && greeting.progress == meaning.progress && greeting.oldForm == meaning.oldForm, "\(meaning.name)")
+            #expect(
+                greeting.node == 2 && greeting.progress == meaning.progress && greeting.oldForm == meaning.oldForm,
+                "\(meaning.name)"
+            )
             var effects = RelayEffects()
             let range = try effects.keep(&greeting)
             // Released relays ignore what follows their last field.
@@ -92,7 +107,9 @@ import WireFormat
         let peer = try DatagramSocket(bindingTo: cluster.relayEndpoint(of: 2), role: .node)
         let relay = try cluster.startRelay(of: 3)
         defer { relay.send(signal: SIGKILL) }
-        let (greeting, expected) = (try cluster.released("mixed", from: 2), try cluster.open(try cluster.released("mixed", from: 3)))
+        let (greeting, expected) = (
+            try cluster.released("mixed", from: 2), try cluster.open(try cluster.released("mixed", from: 3))
+        )
         var hasGreeted = false
         try Program.wait(for: "greetings in both directions", in: cluster.folder.path) {
             send(greeting, from: peer, to: cluster.relayEndpoint(of: 3))
@@ -113,7 +130,10 @@ import WireFormat
         let peer = try DatagramSocket(bindingTo: cluster.relayEndpoint(of: 2), role: .node)
         let relay = try cluster.startRelay(of: 3)
         defer { relay.send(signal: SIGKILL) }
-        let daemon = try DatagramSocket(bindingTo: Endpoint(cluster.settings.nodes[2].address, cluster.settings.newPort), role: .node)
+        let daemon = try DatagramSocket(
+            bindingTo: Endpoint(cluster.settings.nodes[2].address, cluster.settings.newPort),
+            role: .node
+        )
         let greeting = try cluster.released("mixed", from: 2)
         try Program.wait(for: "the released relay's packet at the daemon", in: cluster.folder.path) {
             for datagram in [greeting, packet] { send(datagram, from: peer, to: cluster.relayEndpoint(of: 3)) }
@@ -146,7 +166,11 @@ import WireFormat
         for hasGuard in [true, false] {
             let folder = try TemporaryFolder()
             try Program.installCorosyncTools(in: folder)
-            let endpoint = try release.serveStatus(name, at: "\(folder.path)/relay.sock", changes: ["hasGuard": hasGuard])
+            let endpoint = try release.serveStatus(
+                name,
+                at: "\(folder.path)/relay.sock",
+                changes: ["hasGuard": hasGuard]
+            )
             defer { withExtendedLifetime(endpoint) {} }
             let result = try Program.run(["status", "--socket", "relay.sock", "--json"], in: folder.path)
             let status = try JSONValue(result.output)

@@ -13,13 +13,16 @@ struct Release: Sendable, CustomStringConvertible {
 
     /// Every release whose files are kept.
     static let all: [Release] = {
-        let released = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Released").path
+        let released = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Released")
+            .path
         let names = (try? FileManager.default.contentsOfDirectory(atPath: released)) ?? []
         return names.filter { !$0.contains(".") }.sorted().map { Release(description: $0, folder: "\(released)/\($0)") }
     }()
 
     /// The releases that have the file or directory `name`; earlier ones lack the feature.
-    static func having(_ name: String) -> [Release] { all.filter { FileManager.default.fileExists(atPath: "\($0.folder)/\(name)") } }
+    static func having(_ name: String) -> [Release] {
+        all.filter { FileManager.default.fileExists(atPath: "\($0.folder)/\(name)") }
+    }
 
     /// The bytes of the file `name`, inflated where it is compressed.
     func bytes(of name: String) throws -> [UInt8] {
@@ -46,9 +49,12 @@ struct Release: Sendable, CustomStringConvertible {
     }
 
     /// The words of each line of the text file `name`, without comments.
-    func rows(of name: String) throws -> [[String]] { try lines(of: name).map { $0.split(separator: " ").map(String.init) } }
+    func rows(of name: String) throws -> [[String]] {
+        try lines(of: name).map { $0.split(separator: " ").map(String.init) }
+    }
 
-    /// Answers at the Unix socket `path` with the released status `name`, dated so that it stays fresh and with `changes` applied.
+    /// Answers at the Unix socket `path` with the released status `name`, dated so that it stays fresh and with
+    /// `changes` applied.
     func serveStatus(_ name: String, at path: String, changes: [String: Any] = [:]) throws -> StatusEndpoint {
         var status = try #require(try JSONSerialization.jsonObject(with: Data(try bytes(of: name))) as? [String: Any])
         status["time"] = StatusTime.fresh
@@ -64,7 +70,8 @@ struct Release: Sendable, CustomStringConvertible {
     func copy(_ name: String = "", to path: String) throws {
         // Of a path that ends with a slash, copyItem makes an empty folder.
         try FileManager.default.copyItem(atPath: name.isEmpty ? folder : "\(folder)/\(name)", toPath: path)
-        for key in ["\(path)/authkey", "\(path)/configuration/authkey"] where FileManager.default.fileExists(atPath: key) {
+        for key in ["\(path)/authkey", "\(path)/configuration/authkey"]
+        where FileManager.default.fileExists(atPath: key) {
             try FileManager.default.setAttributes([.posixPermissions: 0o400], ofItemAtPath: key)
         }
     }

@@ -11,7 +11,9 @@ import Testing
         for line in try release.lines(of: "state/numbers.txt") {
             let words = line.split(separator: " ")
             let kind = try #require(UInt32(words[1]).flatMap(StateFile.Kind.init(rawValue:)))
-            expected[String(words[0]), default: [:]][kind, default: [:]][try #require(UInt32(words[2]))] = UInt64(words[3])
+            expected[String(words[0]), default: [:]][kind, default: [:]][try #require(UInt32(words[2]))] = UInt64(
+                words[3]
+            )
         }
         try #require(!expected.isEmpty)
         for (name, numbers) in expected {

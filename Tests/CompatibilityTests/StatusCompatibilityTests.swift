@@ -16,7 +16,9 @@ import Testing
     }
 
     @Test func someReleasedStatusHasTheKeysOfAFailedProxy() throws {
-        let proxies = try Release.all.flatMap { try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies }
+        let proxies = try Release.all.flatMap {
+            try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies
+        }
         #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
     }
 
@@ -25,7 +27,9 @@ import Testing
         let document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
         #expect(document.totem.name == "totem")
         #expect(StatusText.render(document).contains("\ntotem: quorate, "))
-        let json = try #require(try JSONSerialization.jsonObject(with: Data(try StatusCoding.encode(document).utf8)) as? [String: Any])
+        let json = try #require(
+            try JSONSerialization.jsonObject(with: Data(try StatusCoding.encode(document).utf8)) as? [String: Any]
+        )
         var sides: [String: NSDictionary] = [:]
         for name in ["corosync", "totem"] {
             var side = try #require(json[name] as? [String: Any])
@@ -41,7 +45,9 @@ import Testing
         var document = try StatusCoding.decode(Data(old))
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
         let past = 1e9
-        for (time, problems, status) in [(StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1)] {
+        for (time, problems, status) in [
+            (StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1),
+        ] {
             (document.time, document.clock, document.problems) = (time, nil, problems)
             endpoint.publish(document)
             let text = try Program.run(["status", "--socket", "bridge.sock"], in: folder.path)

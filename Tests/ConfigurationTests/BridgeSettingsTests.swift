@@ -102,8 +102,9 @@ import WireFormat
         ("name: node1", "name: other", "cluster.conf", 3, "no counterpart"),
     ]
 
-    @Test(arguments: faults) func namesFileLineAndRemedy(_ fault: (old: String, new: String, file: String, line: Int, part: String)) throws
-    {
+    @Test(arguments: faults) func namesFileLineAndRemedy(
+        _ fault: (old: String, new: String, file: String, line: Int, part: String)
+    ) throws {
         let error = #expect(throws: ConfigurationError.self) {
             try Self.read(
                 yaml: Self.yaml.replacing(fault.old, with: fault.new),
@@ -126,7 +127,8 @@ import WireFormat
     }
 
     @Test func oneClusterConfServesBothSides() throws {
-        let ring = "{ clusterConf: cluster.conf, dialect: openais-0.80, addresses: { node1: 10.0.1.1, node2: 10.0.1.2 } }"
+        let ring =
+            "{ clusterConf: cluster.conf, dialect: openais-0.80, addresses: { node1: 10.0.1.1, node2: 10.0.1.2 } }"
         let yaml = Self.yaml.replacing("{ corosyncConf: corosync.conf, interface: eth2 }", with: ring)
         let conf = Self.clusterConf.replacing("votes=\"1\"/>", with: "votes=\"1\" nodeid=\"1\"/>")
         let settings = try Self.read(yaml: yaml, clusterConf: conf)

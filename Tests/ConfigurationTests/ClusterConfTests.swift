@@ -135,7 +135,10 @@ import WireFormat
         let group = IPAddress("239.192.211.136")
         let rhel5 = try conf.corosyncConf(of: .openais080)
         #expect(rhel5.networks == [TotemNetwork(port: 5405, group: group), TotemNetwork(port: 5405, group: group)])
-        #expect(rhel5.redundantRing.mode == .active && rhel5.nodes.map(\.addresses) == [1, 2].map { ["127.0.0.\($0)", "127.0.1.\($0)"] })
+        #expect(
+            rhel5.redundantRing.mode == .active
+                && rhel5.nodes.map(\.addresses) == [1, 2].map { ["127.0.0.\($0)", "127.0.1.\($0)"] }
+        )
         let rhel6 = try conf.corosyncConf(of: .corosync1)
         let next = IPAddress("239.192.211.137")
         #expect(rhel6.networks == [TotemNetwork(port: 5405, group: group), TotemNetwork(port: 5405, group: next)])
@@ -145,7 +148,8 @@ import WireFormat
     }
 
     @Test func theSecondNetworkHasAGroupOfItsOwn() throws {
-        let cman = "<multicast addr=\"239.192.1.1\" port=\"5500\" ttl=\"2\"/><altmulticast addr=\"239.192.1.2\" port=\"5502\" ttl=\"3\"/>"
+        let cman =
+            "<multicast addr=\"239.192.1.1\" port=\"5500\" ttl=\"2\"/><altmulticast addr=\"239.192.1.2\" port=\"5502\" ttl=\"3\"/>"
         let (first, second) = (IPAddress("239.192.1.1"), IPAddress("239.192.1.2"))
         let conf = try onTwoNetworks(cman: cman)
         #expect(
@@ -163,7 +167,9 @@ import WireFormat
         }
         let different = try onTwoNetworks(own, "")
         #expect(throws: ConfigurationError.self) { try different.corosyncConf(of: .corosync1) }
-        let same = try onTwoNetworks(cman: "<multicast addr=\"239.192.1.1\"/><altmulticast addr=\"239.192.1.1\" port=\"5406\"/>")
+        let same = try onTwoNetworks(
+            cman: "<multicast addr=\"239.192.1.1\"/><altmulticast addr=\"239.192.1.1\" port=\"5406\"/>"
+        )
         #expect(throws: ConfigurationError.self) { try same.corosyncConf(of: .corosync1) }
     }
 
@@ -183,7 +189,9 @@ import WireFormat
         ("</clusternodes>", "</clusternode>", 16, "not well-formed"),
     ]
 
-    @Test(arguments: faults) func namesLineAndRemedy(_ fault: (old: String, new: String, line: Int, part: String)) throws {
+    @Test(arguments: faults) func namesLineAndRemedy(_ fault: (old: String, new: String, line: Int, part: String))
+        throws
+    {
         let text = Self.sample.replacing(fault.old, with: fault.new)
         let error = #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "cluster.conf") }
         #expect(error?.place.line == fault.line)
@@ -196,7 +204,12 @@ import WireFormat
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: "", file: "c") }
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: "totem {", file: "c") }
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: "<html/>", file: "c") }
-        let missing = #expect(throws: ConfigurationError.self) { try ClusterConf(contentsOf: "/nonexistent/cluster.conf") }
-        #expect(missing?.description == "/nonexistent/cluster.conf: No such file or directory; check the path and its permissions")
+        let missing = #expect(throws: ConfigurationError.self) {
+            try ClusterConf(contentsOf: "/nonexistent/cluster.conf")
+        }
+        #expect(
+            missing?.description
+                == "/nonexistent/cluster.conf: No such file or directory; check the path and its permissions"
+        )
     }
 }

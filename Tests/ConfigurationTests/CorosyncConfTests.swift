@@ -38,7 +38,10 @@ import WireFormat
         #expect(conf.transport == .udp)
         #expect(conf.multicast == IPAddress("239.192.77.2"))
         #expect(conf.hops == 1)
-        let bare = try Self.recorded("3.1.7-udp").replacing("mcastaddr: 239.192.77.2", with: "").replacing("cotest", with: "alpha")
+        let bare = try Self.recorded("3.1.7-udp").replacing("mcastaddr: 239.192.77.2", with: "").replacing(
+            "cotest",
+            with: "alpha"
+        )
         // "alpha" hashes to 0x0C61 = 3169 (docs/protocol/cman.md#cluster-number); 3169 / 256 = 12, 3169 mod 255 = 109
         // (docs/protocol/totem.md#multicast-address).
         #expect(try CorosyncConf(text: bare, file: "c").multicast == IPAddress("239.192.12.109"))
@@ -46,7 +49,10 @@ import WireFormat
 
     @Test func derivesAnIPv6GroupForAnIPv6Ring() throws {
         // corosync 3.1.7 sends to the address whose last group is the cluster id, here 0x0C61.
-        let text = try Self.recorded("3.1.7-udpu6").replacing("transport: udpu", with: "transport: udp").replacing("cotest", with: "alpha")
+        let text = try Self.recorded("3.1.7-udpu6").replacing("transport: udpu", with: "transport: udp").replacing(
+            "cotest",
+            with: "alpha"
+        )
         #expect(try CorosyncConf(text: text, file: "c").multicast == IPAddress("ff15::c61"))
     }
 
@@ -64,18 +70,29 @@ import WireFormat
     }
 
     @Test func readsTheFilesOfRecordedRingsWithTwoNetworks() throws {
-        let active = try CorosyncConf(text: try Self.recorded("needle2.4-udpu-rrpactive"), file: "c", generation: .corosync2)
+        let active = try CorosyncConf(
+            text: try Self.recorded("needle2.4-udpu-rrpactive"),
+            file: "c",
+            generation: .corosync2
+        )
         #expect(active.redundantRing.mode == .active && active.networks.map(\.port) == [5405, 5405])
         #expect(
-            active.networks.allSatisfy { $0.group == nil } && active.nodes.map(\.addresses.last) == ["10.77.3.1", "10.77.3.2", "10.77.3.3"]
+            active.networks.allSatisfy { $0.group == nil }
+                && active.nodes.map(\.addresses.last) == ["10.77.3.1", "10.77.3.2", "10.77.3.3"]
         )
         // These are the values that the daemon logs for three nodes.
         #expect(active.timers.token == .milliseconds(1650) && active.redundantRing.tokenExpired == .milliseconds(392))
         #expect(active.security.scheme(of: .corosync2) == .corosync2Plain)
-        let passive = try CorosyncConf(text: try Self.recorded("flatiron1.4-udp-rrppassive"), file: "c", generation: .corosync1)
+        let passive = try CorosyncConf(
+            text: try Self.recorded("flatiron1.4-udp-rrppassive"),
+            file: "c",
+            generation: .corosync1
+        )
         #expect(passive.redundantRing.mode == .passive && passive.networks.map(\.port) == [5405, 5415])
         #expect(passive.networks.map(\.group) == [IPAddress("239.192.77.2"), IPAddress("239.192.77.3")])
-        #expect(passive.redundantRing.multicastProblemCountThreshold == 100 && passive.timers.token == .milliseconds(1000))
+        #expect(
+            passive.redundantRing.multicastProblemCountThreshold == 100 && passive.timers.token == .milliseconds(1000)
+        )
         #expect(passive.nodes.isEmpty && passive.security.scheme(of: .corosync1) == nil)
     }
 
@@ -88,11 +105,15 @@ import WireFormat
         ("needle2.4-udpu-none-sha256", .corosync2, SecurityScheme(.corosync23, cipher: .none, hash: .sha256)),
         ("needle2.4-udp", .corosync2, .corosync2Plain),
     ])
-    func readsHowRecordedRingsAreProtected(_ name: String, _ generation: TotemGeneration, _ scheme: SecurityScheme) throws {
+    func readsHowRecordedRingsAreProtected(_ name: String, _ generation: TotemGeneration, _ scheme: SecurityScheme)
+        throws
+    {
         var text = try Self.recorded(name)
         // openais has only one transport, and no option for it.
         if generation == .openais080 { text = text.replacing("transport: udp", with: "") }
-        #expect(try CorosyncConf(text: text, file: "c", generation: generation).security.scheme(of: generation) == scheme)
+        #expect(
+            try CorosyncConf(text: text, file: "c", generation: generation).security.scheme(of: generation) == scheme
+        )
     }
 
     static let sample = """
@@ -165,7 +186,9 @@ import WireFormat
         ("node {\n        nodeid: 9", "node { # x\n        nodeid: 9", 20, "alone on its line"),
     ]
 
-    @Test(arguments: faults) func namesLineAndRemedy(_ fault: (old: String, new: String, line: Int, part: String)) throws {
+    @Test(arguments: faults) func namesLineAndRemedy(_ fault: (old: String, new: String, line: Int, part: String))
+        throws
+    {
         let text = Self.sample.replacing(fault.old, with: fault.new)
         let error = #expect(throws: ConfigurationError.self) { try CorosyncConf(text: text, file: "corosync.conf") }
         #expect(error?.place.line == fault.line, "\(error.map(String.init(describing:)) ?? "")")

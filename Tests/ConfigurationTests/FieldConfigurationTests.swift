@@ -13,7 +13,9 @@ import WireFormat
 /// are refused.
 @Suite struct FieldConfigurationTests {
     private static func nodes(_ count: Int, _ more: String = "") -> String {
-        "nodelist {\n" + (1...count).map { "node {\nring0_addr: 10.0.1.\($0)\nname: node\($0)\nnodeid: \($0)\n\(more)}\n" }.joined() + "}\n"
+        "nodelist {\n"
+            + (1...count).map { "node {\nring0_addr: 10.0.1.\($0)\nname: node\($0)\nnodeid: \($0)\n\(more)}\n" }
+            .joined() + "}\n"
     }
 
     private static func conf(
@@ -21,7 +23,11 @@ import WireFormat
         _ rest: String = nodes(2),
         _ generation: TotemGeneration = .corosync3
     ) throws -> CorosyncConf {
-        try CorosyncConf(text: "totem {\nversion: 2\ncluster_name: a\n\(totem)\n}\n\(rest)", file: "c", generation: generation)
+        try CorosyncConf(
+            text: "totem {\nversion: 2\ncluster_name: a\n\(totem)\n}\n\(rest)",
+            file: "c",
+            generation: generation
+        )
     }
 
     private static func refusal(
@@ -58,14 +64,17 @@ import WireFormat
     @Test func aByteOrderMarkIsNoLetter() throws {
         #expect(try read([0xEF, 0xBB, 0xBF] + Array(Self.clusterConf.utf8), name: "127.0.0.1").cluster == "alpha")
         let corosync = "totem {\nversion: 2\ntransport: udpu\n}\n" + Self.nodes(1)
-        let error = #expect(throws: ConfigurationError.self) { try read([0xEF, 0xBB, 0xBF] + Array(corosync.utf8), name: "node1") }
+        let error = #expect(throws: ConfigurationError.self) {
+            try read([0xEF, 0xBB, 0xBF] + Array(corosync.utf8), name: "node1")
+        }
         #expect(error?.problem.contains("byte order mark") == true)
         let yaml = "protocol: cman\ncluster: alpha\nname: node1\naddress: 127.0.0.1\n"
         #expect(try read([0xEF, 0xBB, 0xBF] + Array(yaml.utf8), name: "").cluster == "alpha")
     }
 
     @Test func commentsInLatin1AreCommentsToCorosync() throws {
-        let text = "# f\u{FC}r K\u{F6}ln\ntotem {\nversion: 2\ntransport: udpu\ncluster_name: alpha\n}\n" + Self.nodes(1)
+        let text =
+            "# f\u{FC}r K\u{F6}ln\ntotem {\nversion: 2\ntransport: udpu\ncluster_name: alpha\n}\n" + Self.nodes(1)
         #expect(try read(latin1(text), name: "node1").cluster == "alpha")
         var utf16: [UInt8] = [0xFF, 0xFE]
         for unit in text.utf16 { utf16 += [UInt8(unit & 0xFF), UInt8(unit >> 8)] }
@@ -76,7 +85,8 @@ import WireFormat
     @Test(.timeLimit(.minutes(1))) func elementsInsideEachOtherWithoutEndAreRefused() throws {
         let count = 200_000
         let text =
-            "<cluster name=\"a\" config_version=\"1\">\n" + String(repeating: "<x>", count: count) + String(repeating: "</x>", count: count)
+            "<cluster name=\"a\" config_version=\"1\">\n" + String(repeating: "<x>", count: count)
+            + String(repeating: "</x>", count: count)
             + "</cluster>"
         let error = #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "c") }
         #expect(error?.place.line == 2 && error?.problem.contains("256 levels of nested elements") == true)
@@ -103,7 +113,9 @@ import WireFormat
         #expect(unicast.transport == .udpu && unicast.multicast == nil && unicast.warnings.isEmpty)
         for cman in ["<cman broadcast=\"yes\"/>", "<cman transport=\"udpb\"/>"] {
             let broadcast = try ring(cman, .corosync1)
-            #expect(broadcast.transport == .udp && broadcast.multicast == TotemNetwork.broadcast && broadcast.port == 5405)
+            #expect(
+                broadcast.transport == .udp && broadcast.multicast == TotemNetwork.broadcast && broadcast.port == 5405
+            )
         }
         #expect(try ring("<cman broadcast=\"yes\"/>", .openais080).multicast == TotemNetwork.broadcast)
         // RHEL 5's cman ignores the attribute, and uses multicast.
@@ -115,16 +127,23 @@ import WireFormat
     }
 
     @Test(arguments: [
-        "<cman transport=\"udpu\"/>", "<cman/><totem token=\"5000\"/>", "<cman><multicast addr=\"239.1.1.1\" port=\"5500\"/></cman>",
+        "<cman transport=\"udpu\"/>", "<cman/><totem token=\"5000\"/>",
+        "<cman><multicast addr=\"239.1.1.1\" port=\"5500\"/></cman>",
     ])
     func aFileOfRHEL5Or6IsKnownAsOne(_ cman: String) throws {
         let conf = try ClusterConf(text: Self.cluster(cman), file: "c")
         #expect(conf.signsOfTotem.count == 1 && conf.warnings.isEmpty)
-        #expect(try ClusterConf(text: Self.cluster("<cman expected_votes=\"2\"/><quorumd votes=\"1\"/>"), file: "c").signsOfTotem.isEmpty)
+        #expect(
+            try ClusterConf(text: Self.cluster("<cman expected_votes=\"2\"/><quorumd votes=\"1\"/>"), file: "c")
+                .signsOfTotem.isEmpty
+        )
     }
 
     @Test func allFaultsAreToldAtOnce() {
-        let text = Self.cluster("<cman expected_votes=\"0\"\n port=\"0\"/>").replacing("nodeid=\"2\"", with: "\nnodeid=\"1\"")
+        let text = Self.cluster("<cman expected_votes=\"0\"\n port=\"0\"/>").replacing(
+            "nodeid=\"2\"",
+            with: "\nnodeid=\"1\""
+        )
         let error = #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "c") }
         #expect(error?.others.count == 1 && error?.description.split(separator: "\n").count == 2)
         let encrypted = Self.refusal("transport: iba\ncrypto_cipher: aes256\ncrypto_hash: sha256")
@@ -143,7 +162,10 @@ import WireFormat
             + "totem {\ntoken: 5000\ntoken_coefficient: 0\n}\nquorum {\nprovider: corosync_votequorum\n}\nquorum {\nexpected_votes: 7\n}\n"
         let conf = try Self.conf("transport: udpu\ntoken: 1000", more)
         #expect(conf.timers.token == .seconds(5) && conf.hasVoteQuorum && conf.expectedVotes == 7)
-        let overlaid = try Self.conf("transport: udpu", Self.nodes(2) + "nodelist {\nnode {\nring0_addr: 10.0.2.1\n}\n}\n")
+        let overlaid = try Self.conf(
+            "transport: udpu",
+            Self.nodes(2) + "nodelist {\nnode {\nring0_addr: 10.0.2.1\n}\n}\n"
+        )
         #expect(overlaid.nodes.map(\.address) == ["10.0.2.1", "10.0.1.2"])
     }
 
@@ -163,8 +185,10 @@ import WireFormat
 
     @Test func aFileWithoutVersionOrGroupIsRefused() {
         func refusal(_ totem: String) -> String? {
-            #expect(throws: ConfigurationError.self) { try CorosyncConf(text: "totem {\n\(totem)\n}\n\(Self.nodes(2))", file: "c") }?
-                .problem
+            #expect(throws: ConfigurationError.self) {
+                try CorosyncConf(text: "totem {\n\(totem)\n}\n\(Self.nodes(2))", file: "c")
+            }?
+            .problem
         }
         #expect(refusal("transport: udpu")?.contains("no version") == true)
         #expect(refusal("version: 2\ntransport: udp")?.contains("neither mcastaddr nor cluster_name") == true)
@@ -172,11 +196,13 @@ import WireFormat
 
     /// `pcs cluster setup` on RHEL 7 wrote two interfaces but only `ring0_addr`. corosync 3 uses the nodelist.
     @Test func corosync3KnowsNoRingnumber() throws {
-        let interfaces = "interface {\nringnumber: 0\nbindnetaddr: 10.0.1.0\n}\ninterface {\nringnumber: 1\nbindnetaddr: 10.0.2.0\n}"
+        let interfaces =
+            "interface {\nringnumber: 0\nbindnetaddr: 10.0.1.0\n}\ninterface {\nringnumber: 1\nbindnetaddr: 10.0.2.0\n}"
         let conf = try Self.conf("transport: udpu\n\(interfaces)")
         #expect(conf.networks.count == 1 && conf.warnings.count == 1)
         let folder = try TemporaryFolder()
-        let text = "totem {\nversion: 2\nsecauth: off\nrrp_mode: passive\ntransport: udpu\n\(interfaces)\n}\n\(Self.nodes(2))"
+        let text =
+            "totem {\nversion: 2\nsecauth: off\nrrp_mode: passive\ntransport: udpu\n\(interfaces)\n}\n\(Self.nodes(2))"
         let path = try folder.write("corosync.conf", text)
         let error = #expect(throws: ConfigurationError.self) {
             try NodeConfiguration(contentsOf: path, name: "node1", dialect: RingDialect(name: "corosync-2"))
@@ -188,7 +214,11 @@ import WireFormat
         let bare = Self.nodes(2).replacing("nodeid: 1\n", with: "").replacing("nodeid: 2\n", with: "")
         #expect(try Self.conf("transport: udpu", bare).nodes.map(\.id) == [0x0A00_0101, 0x0A00_0102])
         let high = bare.replacing("10.0", with: "192.168")
-        #expect(try Self.conf("transport: udpu\nclear_node_high_bit: yes", high, .corosync2).nodes.map(\.id) == [0x40A8_0101, 0x40A8_0102])
+        #expect(
+            try Self.conf("transport: udpu\nclear_node_high_bit: yes", high, .corosync2).nodes.map(\.id) == [
+                0x40A8_0101, 0x40A8_0102,
+            ]
+        )
     }
 
     /// corosync 1.3 and later with udpu.
@@ -199,7 +229,8 @@ import WireFormat
         }
         let one = try Self.conf("transport: udpu\nsecauth: off\n" + interface(0, [1, 2, 3]), "", .corosync1)
         #expect(
-            one.nodes.map(\.id) == [0x0A00_0001, 0x0A00_0002, 0x0A00_0003] && one.nodes.map(\.name) == ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+            one.nodes.map(\.id) == [0x0A00_0001, 0x0A00_0002, 0x0A00_0003]
+                && one.nodes.map(\.name) == ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
         )
         #expect(one.warnings.isEmpty)
         let two = "transport: udpu\nsecauth: off\nrrp_mode: passive\n" + interface(0, [1, 2])
@@ -212,7 +243,8 @@ import WireFormat
     }
 
     @Test func timersFollowFromEachOtherAsInTheDaemons() throws {
-        let zero = try Self.conf("transport: udpu\ntoken: 0\nhold: 0\ntoken_retransmit: 0\njoin: 0\nconsensus: 0").timers
+        let zero = try Self.conf("transport: udpu\ntoken: 0\nhold: 0\ntoken_retransmit: 0\njoin: 0\nconsensus: 0")
+            .timers
         #expect(zero == (try Self.conf("transport: udpu").timers))
         // hold is 0.8 retransmissions less 10 ms.
         let own = try Self.conf("transport: udpu\ntoken_retransmit: 500").timers
@@ -225,7 +257,11 @@ import WireFormat
         (nil, CorosyncConf.Transport.udp, AddressOrder.ipv4), (nil, .udpu, .ipv6First), ("ipv4-6", .udpu, .ipv4First),
         ("ipv6", .udp, .ipv6),
     ])
-    func hostNamesMeanTheAddressThatCorosyncTakes(_ version: String?, _ transport: CorosyncConf.Transport, _ order: AddressOrder) throws {
+    func hostNamesMeanTheAddressThatCorosyncTakes(
+        _ version: String?,
+        _ transport: CorosyncConf.Transport,
+        _ order: AddressOrder
+    ) throws {
         #expect(AddressOrder(version, .corosync3, transport) == order)
         let totem = "transport: \(transport)\n" + (version.map { "ip_version: \($0)" } ?? "")
         let rest = order == .ipv6 ? Self.nodes(2).replacing("10.0.1.", with: "fd00::") : Self.nodes(2)

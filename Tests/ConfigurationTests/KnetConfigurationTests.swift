@@ -64,11 +64,17 @@ import WireFormat
 
     @Test func readsKeyAndCipher() throws {
         let key = TestSupport.path(of: "corosync/keys/authkey-256.bin")
-        let text = try CorosyncConfTests.recorded("3.1.7-knet-aes256-sha256").replacing("token: 1000", with: "keyfile: \(key)")
+        let text = try CorosyncConfTests.recorded("3.1.7-knet-aes256-sha256").replacing(
+            "token: 1000",
+            with: "keyfile: \(key)"
+        )
         let security = try #require(try Self.totem(text).security)
         #expect(security.scheme == SecurityScheme(.knet, cipher: .aes256, hash: .sha256))
         #expect(security.key.bytes.count == 256)
-        let short = text.replacing("crypto_cipher: aes256", with: "secauth: on").replacing("crypto_hash: sha256", with: "")
+        let short = text.replacing("crypto_cipher: aes256", with: "secauth: on").replacing(
+            "crypto_hash: sha256",
+            with: ""
+        )
         #expect(try Self.totem(short).security == security)
     }
 
@@ -87,7 +93,9 @@ import WireFormat
         let totem = try Self.totem(text, name: nil)
         #expect(totem.knet?.timers == KnetTimers(token: .milliseconds(400)))
         #expect(totem.security?.scheme == SecurityScheme(.knet, cipher: .aes256, hash: .sha512))
-        let large = #expect(throws: ConfigurationError.self) { try Self.totem(text.replacing("id: 1,", with: "id: 65536,"), name: nil) }
+        let large = #expect(throws: ConfigurationError.self) {
+            try Self.totem(text.replacing("id: 1,", with: "id: 65536,"), name: nil)
+        }
         #expect(large?.problem.contains("65536") == true)
         let old = #expect(throws: ConfigurationError.self) { try Self.totem("dialect: corosync-2\n" + text, name: nil) }
         #expect(old?.remedy == "write udpu, udp or broadcast")
@@ -126,9 +134,13 @@ import WireFormat
         #expect(knet.links.map(\.priority) == [1, 7, 1])
         #expect(knet.links.map(\.timers.pingTimeout) == [.milliseconds(825), .milliseconds(300), .milliseconds(825)])
         #expect(knet.links.allSatisfy { $0.timers.pathMTUInterval == .seconds(5) })
-        let missing = #expect(throws: ConfigurationError.self) { try Self.totem(links.replacing("ring1_addr: fd78::2", with: "")) }
+        let missing = #expect(throws: ConfigurationError.self) {
+            try Self.totem(links.replacing("ring1_addr: fd78::2", with: ""))
+        }
         #expect(missing?.problem == "this node has ring2_addr but no ring1_addr")
-        let repeated = #expect(throws: ConfigurationError.self) { try Self.totem(links.replacing("fd78::2", with: "fd78::1")) }
+        let repeated = #expect(throws: ConfigurationError.self) {
+            try Self.totem(links.replacing("fd78::2", with: "fd78::1"))
+        }
         #expect(repeated?.problem.hasPrefix("ring1_addr: fd78::1 is used twice") == true)
     }
 
@@ -147,15 +159,25 @@ import WireFormat
         let totem = try Self.totem(text, name: nil)
         #expect(totem.networks.map(\.port) == [6000, 6001, 6002])
         #expect(totem.knet?.links.count == 3 && totem.knet?.linkMode == .active)
-        let both = text.replacing("addresses: [127.9.1.1, 127.9.2.1, 127.9.3.1]", with: "addresses: [127.9.1.1], address: 127.9.1.1")
+        let both = text.replacing(
+            "addresses: [127.9.1.1, 127.9.2.1, 127.9.3.1]",
+            with: "addresses: [127.9.1.1], address: 127.9.1.1"
+        )
         #expect(
             #expect(throws: ConfigurationError.self) { try Self.totem(both, name: nil) }?.problem
                 == "address cannot be combined with addresses"
         )
         let fewer = text.replacing(", 127.9.3.2", with: "")
-        #expect(#expect(throws: ConfigurationError.self) { try Self.totem(fewer, name: nil) }?.problem.contains("2 addresses") == true)
+        #expect(
+            #expect(throws: ConfigurationError.self) { try Self.totem(fewer, name: nil) }?.problem.contains(
+                "2 addresses"
+            ) == true
+        )
         let udpu = text.replacing("transport: knet", with: "transport: udpu")
-        #expect(#expect(throws: ConfigurationError.self) { try Self.totem(udpu, name: nil) }?.remedy == "remove it, or use transport: knet")
+        #expect(
+            #expect(throws: ConfigurationError.self) { try Self.totem(udpu, name: nil) }?.remedy
+                == "remove it, or use transport: knet"
+        )
     }
 
     static let faults: [(old: String, new: String, part: String)] = [
@@ -171,7 +193,9 @@ import WireFormat
     @Test(arguments: faults) func refusesWhatIsNotSpoken(_ fault: (old: String, new: String, part: String)) throws {
         let text = try CorosyncConfTests.recorded("3.1.7-knet")
         #expect(text.contains(fault.old))
-        let error = #expect(throws: ConfigurationError.self) { try Self.totem(text.replacing(fault.old, with: fault.new)) }
+        let error = #expect(throws: ConfigurationError.self) {
+            try Self.totem(text.replacing(fault.old, with: fault.new))
+        }
         #expect(error?.problem.contains(fault.part) == true, "\(error.map(String.init(describing:)) ?? "")")
     }
 }

@@ -71,9 +71,14 @@ import WireFormat
         let node = try NodeConfiguration(contentsOf: corosync, name: "node2")
         #expect(node.id == 2)
         #expect(node.local == Endpoint("10.0.1.2:5405"))
-        let nameless = #expect(throws: ConfigurationError.self) { try NodeConfiguration(contentsOf: corosync, name: nil) }
+        let nameless = #expect(throws: ConfigurationError.self) {
+            try NodeConfiguration(contentsOf: corosync, name: nil)
+        }
         #expect(nameless?.remedy == "pass --name with one of node2, node1")
-        let cluster = try folder.write("cluster.conf", BridgeSettingsTests.clusterConf.replacing("node2", with: "127.0.0.7"))
+        let cluster = try folder.write(
+            "cluster.conf",
+            BridgeSettingsTests.clusterConf.replacing("node2", with: "127.0.0.7")
+        )
         let legacy = try NodeConfiguration(contentsOf: cluster, name: "127.0.0.7")
         #expect(legacy.id == 2)
         #expect(legacy.local == Endpoint("127.0.0.7:6809"))
@@ -98,7 +103,10 @@ import WireFormat
         let file = try folder.write("corosync.conf", text)
         let node = try NodeConfiguration(contentsOf: file, name: "node2", dialect: RingDialect(name: name))
         guard case .totem(let ring) = node.side else { throw UnexpectedSide() }
-        #expect(ring.generation == .corosync2 && ring.security?.scheme == SecurityScheme(envelope, cipher: .none, hash: .none))
+        #expect(
+            ring.generation == .corosync2
+                && ring.security?.scheme == SecurityScheme(envelope, cipher: .none, hash: .none)
+        )
     }
 
     private static let oldRing = """
@@ -123,12 +131,16 @@ import WireFormat
         let oneAddress = Self.oldRing.replacing(", secondAddress: 10.77.3.1", with: "")
         let error = #expect(throws: ConfigurationError.self) { try totem(oneAddress, in: folder) }
         #expect(error?.problem.contains("node 1 has 1 addresses") == true)
-        let twice = #expect(throws: ConfigurationError.self) { try totem(Self.oldRing + "\nrrpMode: active", in: folder) }
+        let twice = #expect(throws: ConfigurationError.self) {
+            try totem(Self.oldRing + "\nrrpMode: active", in: folder)
+        }
         #expect(twice?.problem.contains("rrpMode") == true)
     }
 
     /// The daemons require 128 bytes. A key that others can write is not trusted.
-    @Test(arguments: [(128, 0o400, nil), (128, 0o444, nil), (127, 0o400, "127 bytes"), (128, 0o622, "others may change the key")])
+    @Test(arguments: [
+        (128, 0o400, nil), (128, 0o444, nil), (127, 0o400, "127 bytes"), (128, 0o622, "others may change the key"),
+    ])
     func readsTheKeyOfARing(size: Int, mode: Int, problem: String?) throws {
         let folder = try TemporaryFolder()
         let path = try folder.write("authkey", String(repeating: "k", count: size))

@@ -10,9 +10,11 @@ import TotemWire
 
 /// How the quorum section of corosync.conf, and its YAML equivalent, configure votequorum.
 @Suite struct QuorumOptionsTests {
-    private func conf(_ quorum: String, nodes: Int = 4, generation: TotemGeneration = .corosync3) throws -> CorosyncConf {
+    private func conf(_ quorum: String, nodes: Int = 4, generation: TotemGeneration = .corosync3) throws -> CorosyncConf
+    {
         let list = (1...nodes).map { "node {\nnodeid: \($0)\nring0_addr: 10.0.0.\($0)\n}\n" }.joined()
-        let text = "quorum {\nprovider: corosync_votequorum\n\(quorum)\n}\ntotem {\nversion: 2\ntransport: udpu\n}\nnodelist {\n\(list)}"
+        let text =
+            "quorum {\nprovider: corosync_votequorum\n\(quorum)\n}\ntotem {\nversion: 2\ntransport: udpu\n}\nnodelist {\n\(list)}"
         return try CorosyncConf(text: text, file: "corosync.conf", generation: generation)
     }
 
@@ -91,7 +93,10 @@ import TotemWire
     /// Options that the daemons disable automatically are disabled, with a warning.
     @Test func settlesWhatDoesNotGoTogether() throws {
         let two = try conf("two_node: 1\nauto_tie_breaker: 1", nodes: 2)
-        #expect(!two.quorumOptions.twoNode && two.quorumOptions.waitForAll == true && two.quorumOptions.tieBreaker == .lowest)
+        #expect(
+            !two.quorumOptions.twoNode && two.quorumOptions.waitForAll == true
+                && two.quorumOptions.tieBreaker == .lowest
+        )
         #expect(two.warnings.map(\.message).contains { $0.hasPrefix("two_node has no effect") })
         let odd = try conf("auto_tie_breaker: 1", nodes: 3)
         #expect(odd.quorumOptions.tieBreaker == nil && odd.warnings.count == 1)
@@ -104,8 +109,10 @@ import TotemWire
     }
 
     @Test(arguments: [
-        ("auto_tie_breaker: 1\nlast_man_standing: 1", "need wait_for_all"), ("auto_tie_breaker: 1\nauto_tie_breaker_node: 1,3", "1,3"),
-        ("allow_downscale: 1\ndevice {\nmodel: net\n}", "allow_downscale"), ("two_node: 1\ndevice {\nmodel: net\n}", "two_node"),
+        ("auto_tie_breaker: 1\nlast_man_standing: 1", "need wait_for_all"),
+        ("auto_tie_breaker: 1\nauto_tie_breaker_node: 1,3", "1,3"),
+        ("allow_downscale: 1\ndevice {\nmodel: net\n}", "allow_downscale"),
+        ("two_node: 1\ndevice {\nmodel: net\n}", "two_node"),
         ("last_man_standing_window: soon", "soon"),
     ])
     func refusesWhatTheDaemonsRefuse(_ text: String, _ problem: String) throws {
@@ -116,7 +123,9 @@ import TotemWire
     /// corosync 1 has none of these options, and takes a node's votes from that node's own file.
     @Test func corosync1HasTwoNodeAndVotes() throws {
         let conf = try conf("two_node: 1\nlast_man_standing: 1", generation: .corosync1)
-        #expect(conf.quorumOptions.twoNode && !conf.quorumOptions.lastManStanding && conf.warnings.map(\.place.line) == [4])
+        #expect(
+            conf.quorumOptions.twoNode && !conf.quorumOptions.lastManStanding && conf.warnings.map(\.place.line) == [4]
+        )
         let text = "totem {\nsecauth: off\n}\nquorum {\nprovider: corosync_votequorum\nexpected_votes: 5\nvotes: 4\n}"
         let (node, _) = try member("dialect: corosync-1\ncorosyncConf: corosync.conf", corosyncConf: text)
         #expect(node.votes == 4 && node.expectedVotes == 5)

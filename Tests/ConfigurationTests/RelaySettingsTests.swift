@@ -44,7 +44,9 @@ import Testing
     @Test func protectedPacketsAreCorosync2s() throws {
         let folder = try TemporaryFolder()
         let key = try folder.write("key", String(repeating: "k", count: 128))
-        #expect(try !Self.settings(old: Self.text("token: 3000", "crypto_cipher: none", "keyfile: \(key)")).mayHaveCorosync3)
+        #expect(
+            try !Self.settings(old: Self.text("token: 3000", "crypto_cipher: none", "keyfile: \(key)")).mayHaveCorosync3
+        )
     }
 
     @Test func tokensMustBeEqual() {

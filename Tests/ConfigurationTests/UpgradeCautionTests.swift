@@ -11,7 +11,10 @@ import Testing
     private static let quorum = "quorum {\nprovider: corosync_votequorum\nOPTION\n}\n"
 
     private static func refusal(_ option: String, votes: Int = 1) -> ConfigurationError? {
-        let conf = BridgeSettingsTests.corosyncConf.replacing("nodeid: 1\n", with: "nodeid: 1\nquorum_votes: \(votes)\n")
+        let conf = BridgeSettingsTests.corosyncConf.replacing(
+            "nodeid: 1\n",
+            with: "nodeid: 1\nquorum_votes: \(votes)\n"
+        )
         return #expect(throws: ConfigurationError.self) {
             try BridgeSettingsTests.read(corosyncConf: conf + "\n" + quorum.replacing("OPTION", with: option))
         }
@@ -20,7 +23,9 @@ import Testing
     @Test func aTieBreakerIsRefused() {
         // With an odd number of votes, corosync disables the option automatically.
         #expect(Self.refusal("auto_tie_breaker: 1")?.problem.hasPrefix("auto_tie_breaker without wait_for_all") == true)
-        let safe = BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: "auto_tie_breaker: 1\nwait_for_all: 1")
+        let safe =
+            BridgeSettingsTests.corosyncConf + "\n"
+            + Self.quorum.replacing("OPTION", with: "auto_tie_breaker: 1\nwait_for_all: 1")
         #expect(throws: Never.self) { try BridgeSettingsTests.read(corosyncConf: safe) }
     }
 
@@ -28,15 +33,17 @@ import Testing
     @Test func votesThatCorosyncCannotCountAreRefused() throws {
         #expect(Self.refusal("expected_votes: 510")?.problem.hasPrefix("the cluster expects 510 votes") == true)
         #expect(Self.refusal("", votes: 509)?.problem.hasPrefix("the cluster expects 510 votes") == true)
-        let most = BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: "expected_votes: 509")
+        let most =
+            BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: "expected_votes: 509")
         #expect(try BridgeSettingsTests.read(corosyncConf: most).corosyncConf.expectedVotes == 509)
     }
 
     private static func cautions(_ cman: String = "", corosync: String = "") throws -> [String] {
-        let ids = BridgeSettingsTests.clusterConf.replacing("name=\"node1\"", with: "name=\"node1\" nodeid=\"1\"").replacing(
-            "votes=\"2\"",
-            with: "votes=\"1\""
-        )
+        let ids = BridgeSettingsTests.clusterConf.replacing("name=\"node1\"", with: "name=\"node1\" nodeid=\"1\"")
+            .replacing(
+                "votes=\"2\"",
+                with: "votes=\"1\""
+            )
         return try BridgeSettingsTests.read(
             clusterConf: ids.replacing("<clusternodes>", with: "\(cman)<clusternodes>"),
             corosyncConf: BridgeSettingsTests.corosyncConf + corosync
@@ -54,7 +61,9 @@ import Testing
         #expect(ids.contains { $0.hasPrefix("not every node has a nodeid") })
     }
 
-    @Test(arguments: [("", true), ("<fence_daemon post_join_delay=\"3\"/>", true), ("<fence_daemon post_join_delay=\"-1\"/>", false)])
+    @Test(arguments: [
+        ("", true), ("<fence_daemon post_join_delay=\"3\"/>", true), ("<fence_daemon post_join_delay=\"-1\"/>", false),
+    ])
     func fencedMustWaitForProxies(_ daemon: String, _ isTold: Bool) throws {
         #expect(try Self.cautions(daemon) == [])
         let fence = "<rm/><fencedevices><fencedevice name=\"apc\"/></fencedevices>"
@@ -65,7 +74,9 @@ import Testing
                     "<clusternode name=\"node1\" votes=\"1\"><fence><method name=\"1\"><device name=\"apc\"/></method></fence></clusternode>"
             )
         #expect(
-            try BridgeSettingsTests.read(clusterConf: conf).warnings.contains { $0.message.hasPrefix("fenced fences every non-member") }
+            try BridgeSettingsTests.read(clusterConf: conf).warnings.contains {
+                $0.message.hasPrefix("fenced fences every non-member")
+            }
                 == isTold
         )
     }
@@ -73,7 +84,9 @@ import Testing
     /// A node without an id would get one derived from its address, which no legacy cluster uses.
     @Test func everyNodeHasTheIDOfTheLegacyCluster() {
         let error = #expect(throws: ConfigurationError.self) {
-            try BridgeSettingsTests.read(corosyncConf: BridgeSettingsTests.corosyncConf.replacing("nodeid: 1\n", with: ""))
+            try BridgeSettingsTests.read(
+                corosyncConf: BridgeSettingsTests.corosyncConf.replacing("nodeid: 1\n", with: "")
+            )
         }
         #expect(error?.problem == "a node has no nodeid" && error?.remedy.contains("cman_tool nodes") == true)
     }

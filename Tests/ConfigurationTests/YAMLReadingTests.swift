@@ -10,7 +10,10 @@ import YAMLReading
     }
 
     /// Aliases can build a tree of any depth, and walking it would overflow the stack.
-    @Test(arguments: [(30, true), (70, false), (100_000, false)]) func levelsOfAliasesCount(_ levels: Int, _ isRead: Bool) throws {
+    @Test(arguments: [(30, true), (70, false), (100_000, false)]) func levelsOfAliasesCount(
+        _ levels: Int,
+        _ isRead: Bool
+    ) throws {
         var text = "- &a0 [x]\n"
         for level in 1...levels { text += "- &a\(level) [*a\(level - 1)]\n" }
         if isRead {

@@ -17,6 +17,9 @@ let package = Package(
                 .product(name: "RingbridgeDecoding", package: "ringbridge"),
             ]
         ),
-        .executableTarget(name: "HelloSpeed", dependencies: [.product(name: "RingbridgeModules", package: "ringbridge")]),
+        .executableTarget(
+            name: "HelloSpeed",
+            dependencies: [.product(name: "RingbridgeModules", package: "ringbridge")]
+        ),
     ]
 )

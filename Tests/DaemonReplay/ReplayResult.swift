@@ -6,7 +6,8 @@ public struct ReplayResult: Sendable, Hashable {
         public var recording: String
         /// The daemon, as its own reports call it: a name for cman, an id for Totem.
         public var node: String
-        /// `running` when it ran before the recording began, otherwise `started`; its next lives are `started 2` and so on.
+        /// `running` when it ran before the recording began, otherwise `started`; its next lives are `started 2` and so
+        /// on.
         public var life: String
         /// The engine, or whose rules it follows; `ReplayResult.unplayed` when there is no replay.
         public var engine: String
@@ -50,7 +51,8 @@ public struct ReplayResult: Sendable, Hashable {
         guard reason.isEmpty else { return false }
         switch role.engine {
         case Self.unplayed: return true
-        case CmanReplay.Profile.kernel.rawValue, CmanReplay.Profile.ringbridge.rawValue: return finding.contains(Self.unexplained)
+        case CmanReplay.Profile.kernel.rawValue, CmanReplay.Profile.ringbridge.rawValue:
+            return finding.contains(Self.unexplained)
         default: return differences > 0
         }
     }
@@ -74,7 +76,9 @@ public struct ReplayResult: Sendable, Hashable {
     public func change(since earlier: ReplayResult) -> Change {
         if self == earlier { return .none }
         let wasPlayed = earlier.sent > 0
-        if wasPlayed, equal < earlier.equal || sent - equal > earlier.sent - earlier.equal || differences > earlier.differences {
+        if wasPlayed,
+            equal < earlier.equal || sent - equal > earlier.sent - earlier.equal || differences > earlier.differences
+        {
             return .worse
         }
         return (sent, equal, differences) == (earlier.sent, earlier.equal, earlier.differences) ? .otherWords : .better

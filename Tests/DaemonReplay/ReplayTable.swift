@@ -42,11 +42,15 @@ public struct ReplayTable: Sendable {
         let cells = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
         guard cells.count == 9 else { throw FixtureError(place, "has \(cells.count) cells, not 9") }
         let counts = cells[4...6].compactMap { Int($0) }
-        guard counts.count == 3, counts.allSatisfy({ $0 >= 0 }) else { throw FixtureError(place, "cells 5 to 7 must be numbers") }
+        guard counts.count == 3, counts.allSatisfy({ $0 >= 0 }) else {
+            throw FixtureError(place, "cells 5 to 7 must be numbers")
+        }
         guard counts[1] <= counts[0] else { throw FixtureError(place, "more packets are equal than were sent") }
         guard !cells[3].isEmpty else { throw FixtureError(place, "names no engine") }
         for engine in cells[3].split(separator: " ") {
-            var result = ReplayResult(.init(recording: cells[0], node: cells[1], life: cells[2], engine: String(engine)))
+            var result = ReplayResult(
+                .init(recording: cells[0], node: cells[1], life: cells[2], engine: String(engine))
+            )
             (result.sent, result.equal, result.differences) = (counts[0], counts[1], counts[2])
             (result.finding, result.reason) = (cells[7], cells[8])
             if let other = lines.updateValue(number, forKey: result.role) {
@@ -99,10 +103,12 @@ public struct ReplayTable: Sendable {
         let results = try ReplayTable(dialect: dialect).results(of: String(fixture.name.dropFirst(dialect.count + 1)))
         let played = results.filter { $0.sent > 0 }
         let whole = played.count(where: \.isWhole)
-        return whole > 0 ? .passed("\(whole) of \(played.count) replays are whole") : .skipped("no replay of it is whole")
+        return whole > 0
+            ? .passed("\(whole) of \(played.count) replays are whole") : .skipped("no replay of it is whole")
     }
 
-    /// Rows of Markdown: for each engine how many lives it played, how many of them are whole, and how many packets are equal.
+    /// Rows of Markdown: for each engine how many lives it played, how many of them are whole, and how many packets are
+    /// equal.
     public func totals(of dialect: String) -> [String] {
         let played = names.flatMap(results).filter { $0.sent > 0 }
         var engines: [String] = []
@@ -110,7 +116,8 @@ public struct ReplayTable: Sendable {
         return engines.map { engine in
             let lives = played.filter { $0.role.engine == engine }
             let packets = (lives.reduce(0) { $0 + $1.equal }, lives.reduce(0) { $0 + $1.sent })
-            return "| \(dialect) | \(engine) | \(lives.count) | \(lives.count(where: \.isWhole)) | \(packets.0) of \(packets.1) |"
+            return
+                "| \(dialect) | \(engine) | \(lives.count) | \(lives.count(where: \.isWhole)) | \(packets.0) of \(packets.1) |"
         }
     }
 }

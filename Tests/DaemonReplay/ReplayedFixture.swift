@@ -24,7 +24,9 @@ public struct ReplayedFixture: Sendable {
         recording = String(fixture.name.dropFirst(fixture.settings.dialect.count + 1))
         if fixture.settings.dialect == "cman-5" {
             family = .cman
-        } else if let generation = TotemGeneration.allCases.first(where: { $0.name.description == fixture.settings.dialect }) {
+        } else if let generation = TotemGeneration.allCases.first(where: {
+            $0.name.description == fixture.settings.dialect
+        }) {
             family = .totem(generation)
         } else {
             return nil
@@ -53,7 +55,9 @@ public struct ReplayedFixture: Sendable {
     // MARK: cman
 
     private func cman(except unplayed: [ReplayResult]) throws -> [ReplayResult] {
-        guard let page = fixture.settings.provenance.page else { throw FixtureError(fixture.name, "names no page that tells the actions") }
+        guard let page = fixture.settings.provenance.page else {
+            throw FixtureError(fixture.name, "names no page that tells the actions")
+        }
         let folder = URL(fileURLWithPath: fixture.capturesDirectory).deletingLastPathComponent().path
         let capture = "\(recording).pcap"
         let replay = CmanReplay(
@@ -61,7 +65,12 @@ public struct ReplayedFixture: Sendable {
             actions: CmanActions(page: try LibraryFile.text("\(folder)/\(page)"), capture: capture)
         )
         return replay.lives.flatMap { life -> [ReplayResult] in
-            let role = ReplayResult.Role(recording: recording, node: life.node, life: life.ordinal, engine: ReplayResult.unplayed)
+            let role = ReplayResult.Role(
+                recording: recording,
+                node: life.node,
+                life: life.ordinal,
+                engine: ReplayResult.unplayed
+            )
             if let known = unplayed.first(where: { $0.role == role }) { return [known] }
             return replay.results(of: life, as: role)
         }
@@ -81,12 +90,19 @@ public struct ReplayedFixture: Sendable {
             keys: keys + fixture.settings.clusters.map { SecurityKey(clusterName: $0) }
         )
         // In the mixed rings node 3 runs corosync 1; its id is a number, or its address as a little-endian word.
-        if recording.hasPrefix("mixed-") { for node: UInt32 in [3, 0x0304_4D0A] { replay.exceptions[node] = .corosync1 } }
+        if recording.hasPrefix("mixed-") {
+            for node: UInt32 in [3, 0x0304_4D0A] { replay.exceptions[node] = .corosync1 }
+        }
         var results: [ReplayResult] = []
         for row in try replay.rows() {
             for (engine, outcome) in zip(replay.engines, row.outcomes) {
                 let life = row.life.begin == nil ? "running" : "started"
-                let role = ReplayResult.Role(recording: recording, node: "\(row.life.node)", life: life, engine: engine.rawValue)
+                let role = ReplayResult.Role(
+                    recording: recording,
+                    node: "\(row.life.node)",
+                    life: life,
+                    engine: engine.rawValue
+                )
                 results.append(outcome.result(as: role))
             }
         }

@@ -47,7 +47,9 @@ enum MessagesWithLinkReport: ServiceMessageTable {
 
     /// Header with function 9 of CFG, which is service 1, link 7, and `text` up to the size of the message.
     private static func message(size: Int) -> [UInt8] {
-        let start: [UInt8] = [9, 0, 1, 0, 0, 0, 0, 0, UInt8(size & 255), UInt8(size >> 8), 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0xAB, 0, 0, 0]
+        let start: [UInt8] = [
+            9, 0, 1, 0, 0, 0, 0, 0, UInt8(size & 255), UInt8(size >> 8), 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0xAB, 0, 0, 0,
+        ]
         return start + (start.count..<size).map { UInt8(ascii: "a") + UInt8($0 % 26) }
     }
 
@@ -56,7 +58,9 @@ enum MessagesWithLinkReport: ServiceMessageTable {
         var source = try FrameSource("corosync/3.1.7-udpu-cpg.pcap")
         var found: (frame: Int, bytes: [UInt8])?
         source.dissect { packet in
-            guard found == nil, let carried = packet.carries.first, carried.message.description == "cpg.procjoin" else { return }
+            guard found == nil, let carried = packet.carries.first, carried.message.description == "cpg.procjoin" else {
+                return
+            }
             found = (packet.frame, packet.tree.withBytes(ofNode: carried.contentNodes.lowerBound) { Array($0) })
         }
         let (frame, old) = try #require(found)
@@ -84,7 +88,9 @@ enum MessagesWithLinkReport: ServiceMessageTable {
 
     @Test func itIsFilteredAndItsFieldsAreValues() throws {
         let (source, frame, _) = try Self.recording()
-        for text in ["cfg.link-report", "cfg.link == 7", "cfg.text contains \"yzab\"", "carries.message == \"cfg.link-report\""] {
+        for text in [
+            "cfg.link-report", "cfg.link == 7", "cfg.text contains \"yzab\"", "carries.message == \"cfg.link-report\"",
+        ] {
             var filter = try DisplayFilter(text, catalogue: Self.catalogue)
             var admitted: [Int] = []
             source.dissect(interest: [], selection: FieldSelection(filter.references)) {

@@ -20,11 +20,16 @@ import WireFormat
     }
 
     @Test func lockManager() throws {
-        #expect(try Self.carried("dlm-v30.pcap") == ["4 dlm.rcom-status", "5 dlm.msg-request", "6 dlm.msg-request-reply"])
-        #expect(try Self.carried("dlm-v31.pcap") == ["4 dlm.rcom-status", "5 dlm.rcom-status-reply", "6 dlm.msg-lookup"])
+        #expect(
+            try Self.carried("dlm-v30.pcap") == ["4 dlm.rcom-status", "5 dlm.msg-request", "6 dlm.msg-request-reply"]
+        )
+        #expect(
+            try Self.carried("dlm-v31.pcap") == ["4 dlm.rcom-status", "5 dlm.rcom-status-reply", "6 dlm.msg-lookup"]
+        )
         #expect(
             try Self.carried("dlm-v32.pcap") == [
-                "4 dlm.rcom-status", "5 dlm.rcom-status-reply", "6 dlm.msg-request", "7 dlm.ack", "8 dlm.fin", "9 dlm.ack",
+                "4 dlm.rcom-status", "5 dlm.rcom-status-reply", "6 dlm.msg-request", "7 dlm.ack", "8 dlm.fin",
+                "9 dlm.ack",
             ]
         )
         #expect(try Self.carried("dlm-v30-middle.pcap") == ["1 dlm.msg-convert", "2 dlm.msg-unlock"])
@@ -32,7 +37,9 @@ import WireFormat
         #expect(lines[5].hasPrefix("-  dlm.msg-request  lockspace 0x5f2e8a11 from 1 seq 0"))
         #expect(lines[5].contains("       5         2a4f17 "))
         #expect(
-            lines[6...].elementsEqual(["-  dlm.ack  from 2 expects seq 1", "-  dlm.fin  from 1 seq 1", "-  dlm.ack  from 2 expects seq 2"])
+            lines[6...].elementsEqual([
+                "-  dlm.ack  from 2 expects seq 1", "-  dlm.fin  from 1 seq 1", "-  dlm.ack  from 2 expects seq 2",
+            ])
         )
         #expect(try SmallCaptures.lines("dlm-v30.pcap")[4].contains("       5         2a4f17 "))
     }
@@ -51,8 +58,14 @@ import WireFormat
 
     @Test func cutTokens() throws {
         let cut = { (count: Int) in "  !! recorded incompletely: \(count) of 131 bytes of the frame" }
-        #expect(try SmallCaptures.lines("token-snap96.pcap") == ["corosync-3  token  1.13 seq 7 token_seq 100 aru 3" + cut(96)])
-        #expect(try SmallCaptures.lines("token-snap68.pcap") == ["corosync-3  token  seq 7 token_seq 100 aru 3" + cut(68)])
+        #expect(
+            try SmallCaptures.lines("token-snap96.pcap") == [
+                "corosync-3  token  1.13 seq 7 token_seq 100 aru 3" + cut(96)
+            ]
+        )
+        #expect(
+            try SmallCaptures.lines("token-snap68.pcap") == ["corosync-3  token  seq 7 token_seq 100 aru 3" + cut(68)]
+        )
         try SmallCaptures.dissect(["token-snap96.pcap"]) { packet in
             #expect(packet.ring?.description == "1.13" && packet.node == 1)
         }
@@ -68,7 +81,9 @@ import WireFormat
             )
         }
         var messages: [String] = []
-        try SmallCaptures.dissect(["encrypted-snap96.pcap"], keys: TotemCapture.keys) { messages.append($0.message.description) }
+        try SmallCaptures.dissect(["encrypted-snap96.pcap"], keys: TotemCapture.keys) {
+            messages.append($0.message.description)
+        }
         #expect(messages == ["ping", "ping", "ping", "ping"])
     }
 
@@ -78,12 +93,15 @@ import WireFormat
     @Test func tunnels() throws {
         var seen: [String] = []
         try SmallCaptures.dissect(["tunnels.pcap"]) { packet in
-            seen.append("\(packet.message) \(packet.content.protocols.map { $0.name.description }.joined(separator: ":"))")
+            seen.append(
+                "\(packet.message) \(packet.content.protocols.map { $0.name.description }.joined(separator: ":"))"
+            )
         }
         #expect(
             seen == [
                 "token eth:ip:gre:ip:udp", "token eth:ip:gre:eth:ip:udp", "token eth:ip:gre:erspan:eth:ip:udp",
-                "token eth:ip:udp:vxlan:eth:ip:udp", "token eth:ip:udp:geneve:eth:ip:udp", "token eth:ip:ip:udp", "token eth:mpls:ip:udp",
+                "token eth:ip:udp:vxlan:eth:ip:udp", "token eth:ip:udp:geneve:eth:ip:udp", "token eth:ip:ip:udp",
+                "token eth:mpls:ip:udp",
             ]
         )
     }
@@ -129,7 +147,9 @@ import WireFormat
         #expect(lines[1].hasSuffix("  <any>"))
         let catalogue = FieldCatalogue()
         let names = ["interface == \"eth0\"", "frame.interface_name == \"any\"", "frame.comment contains \"goes out\""]
-        for name in names { #expect(try Self.count(of: "two-interfaces-comment.pcapng", DisplayFilter(name, catalogue: catalogue)) == 1) }
+        for name in names {
+            #expect(try Self.count(of: "two-interfaces-comment.pcapng", DisplayFilter(name, catalogue: catalogue)) == 1)
+        }
     }
 
     /// A frame without any known protocol still yields valid JSON.

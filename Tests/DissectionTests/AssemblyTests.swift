@@ -19,7 +19,8 @@ import TotemWire
     }
 
     static let names = [
-        "corosync/3.1.7-udpu-large.pcap", "corosync/3.1.7-udp-cpg.pcap", "corosync/3.1.7-udp-recovery.pcap", "corosync/3.1.7-udp-loss.pcap",
+        "corosync/3.1.7-udpu-large.pcap", "corosync/3.1.7-udp-cpg.pcap", "corosync/3.1.7-udp-recovery.pcap",
+        "corosync/3.1.7-udp-loss.pcap",
     ]
 
     static func identities(_ frames: [DecodedFrame]) -> [Identity: Int] {
@@ -74,7 +75,9 @@ import TotemWire
             var thinned = source
             thinned.frames.removeAll { _ in generator.next(below: 5) == 0 }
             let found = Self.identities(thinned.decoded())
-            for (identity, count) in found { #expect(count <= expected[identity] ?? 0, "seed \(seed): \(identity.message)") }
+            for (identity, count) in found {
+                #expect(count <= expected[identity] ?? 0, "seed \(seed): \(identity.message)")
+            }
             // Whole messages never wait for packets that are missing.
             #expect(found.count * 2 > expected.count, "seed \(seed)")
         }
@@ -92,7 +95,8 @@ import TotemWire
         }
     }
 
-    /// A message of 100,000 bytes appears once, in the frame that brings its last byte (captures/corosync/README.md, udpu-large).
+    /// A message of 100,000 bytes appears once, in the frame that brings its last byte (captures/corosync/README.md,
+    /// udpu-large).
     @Test func aMessageOverManyPacketsAppearsOnce() throws {
         let frames = try FrameSource("corosync/3.1.7-udpu-large.pcap").decoded()
         let large = frames.flatMap(\.carries).filter { $0.multicast?.msglen == 100_000 }

@@ -25,13 +25,17 @@ import TotemWire
             return
         }
         var expected: [String: Int] = [:]
-        for message in try recording.messages() { expected[try #require(message.read()?.kind).name.description, default: 0] += 1 }
+        for message in try recording.messages() {
+            expected[try #require(message.read()?.kind).name.description, default: 0] += 1
+        }
         #expect(found == expected)
     }
 
     /// Every frame of one capture per generation, truncated as by a snap length: a prefix of the fields is shown,
     /// nothing crashes, and a complete frame has no problems.
-    @Test(arguments: ["openais/cman2-02a34df25-ports.pcap", "openais/wt-f5586a7-services.pcap", "corosync/needle2.4-udp-stop.pcap"])
+    @Test(arguments: [
+        "openais/cman2-02a34df25-ports.pcap", "openais/wt-f5586a7-services.pcap", "corosync/needle2.4-udp-stop.pcap",
+    ])
     func cutMessagesShowWhatIsThere(_ name: String) throws {
         let source = try FrameSource(name)
         var whole: [Int: [(name: String, fields: Int)]] = [:]
@@ -40,7 +44,9 @@ import TotemWire
         var parts = 0
         for cut in [100, 150, 180, 230, 300] {
             var short = source
-            for index in short.frames.indices { short.frames[index].bytes.removeLast(max(0, short.frames[index].bytes.count - cut)) }
+            for index in short.frames.indices {
+                short.frames[index].bytes.removeLast(max(0, short.frames[index].bytes.count - cut))
+            }
             short.dissect { dissection in
                 for part in Self.carried(dissection) where !dissection.problems.isEmpty {
                     parts += 1

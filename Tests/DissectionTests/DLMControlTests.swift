@@ -20,8 +20,10 @@ import WireFormat
             notes == [
                 "protocol max 3.1.1 run 3.1.1", "start 2:6 members {1,2} joined 0 removed 1 failed 1 HAVEPLOCK",
                 "plocks_done 1:4 members {1,2} joined 0 removed 1 failed 1 HAVEPLOCK", "fence_result node 3 result 0",
-                "fence_clear node 3 result 0 CLEAR_STARTUP,CLEAR_FIPU", "plock inode 66051 node 2 pid 4711 lock 0-4095 exclusive",
-                "plock_own inode 66051 node 2", "plocks_data inode 66051 locks 2", "run_request \(run) lvm lvchange --refresh vg/lv",
+                "fence_clear node 3 result 0 CLEAR_STARTUP,CLEAR_FIPU",
+                "plock inode 66051 node 2 pid 4711 lock 0-4095 exclusive",
+                "plock_own inode 66051 node 2", "plocks_data inode 66051 locks 2",
+                "run_request \(run) lvm lvchange --refresh vg/lv",
                 "run_reply \(run) result 5", "type 40",
             ]
         )

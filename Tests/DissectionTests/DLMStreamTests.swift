@@ -8,7 +8,8 @@ import WireFormat
 @Suite struct DLMStreamTests {
     /// A lock-request of mode EX for the resource `vg00` by lock `lock`.
     static func request(_ lock: UInt8) -> [UInt8] {
-        [1, 0, 1, 0, 2, 0, 94, 0, lock, 0, 0, 0, 2, 0, 0, 1] + [UInt8](repeating: 0, count: 40) + [5, 3] + [UInt8](repeating: 0, count: 32)
+        [1, 0, 1, 0, 2, 0, 94, 0, lock, 0, 0, 0, 2, 0, 0, 1] + [UInt8](repeating: 0, count: 40) + [5, 3]
+            + [UInt8](repeating: 0, count: 32)
             + Array("vg00".utf8)
     }
 
@@ -17,8 +18,13 @@ import WireFormat
         [1, 0, 1, 0, 5, 0, 72, 0, lock, 0, 0, 0, 2, 0, 0, 1] + [UInt8](repeating: 0, count: 56)
     }
 
-    static func frame(_ payload: [UInt8], _ sequence: UInt32, flags: UInt8 = 0x10, port: UInt16 = 21064, reversed: Bool = false) -> [UInt8]
-    {
+    static func frame(
+        _ payload: [UInt8],
+        _ sequence: UInt32,
+        flags: UInt8 = 0x10,
+        port: UInt16 = 21064,
+        reversed: Bool = false
+    ) -> [UInt8] {
         func big(_ value: UInt32) -> [UInt8] { [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: value >> $0) } }
         let server: [UInt8] = [UInt8(port >> 8), UInt8(port & 255)]
         let ports = reversed ? server + [0x90, 0] : [0x90, 0] + server
@@ -62,15 +68,18 @@ import WireFormat
     @Test func aConnection() throws {
         let stream = Self.request(1) + Self.request(2) + Self.request(3)
         let frames = [
-            Self.frame([], 99, flags: 2), Self.frame([], 499, flags: 0x12, reversed: true), Self.frame(Array(stream[..<150]), 100),
+            Self.frame([], 99, flags: 2), Self.frame([], 499, flags: 0x12, reversed: true),
+            Self.frame(Array(stream[..<150]), 100),
             Self.frame(Self.reply(1), 500, reversed: true), Self.frame(Array(stream[150...]), 250), Self.frame([], 382),
         ]
         let seen = Self.seen(frames)
         #expect(
             seen == [
-                Seen(message: "other"), Seen(message: "other"), Seen(message: "dlm.lock-request", carried: ["dlm.lock-request"]),
+                Seen(message: "other"), Seen(message: "other"),
+                Seen(message: "dlm.lock-request", carried: ["dlm.lock-request"]),
                 Seen(message: "dlm.lock-reply", carried: ["dlm.lock-reply"]),
-                Seen(message: "dlm.lock-request", carried: ["dlm.lock-request", "dlm.lock-request"]), Seen(message: "other"),
+                Seen(message: "dlm.lock-request", carried: ["dlm.lock-request", "dlm.lock-request"]),
+                Seen(message: "other"),
             ]
         )
         let decoded = Self.source(frames).decoded()
@@ -83,7 +92,10 @@ import WireFormat
         #expect(object["protocols"]?.array?.compactMap(\.string) == ["raw", "ip", "tcp", "dlm"])
         #expect(object["source"]?.string == "10.0.0.1:36864" && object["length"]?.number == "132")
         let fields = object["carries"]?.array?.last?["fields"]
-        #expect(fields?["dlm.rqmode"]?.number == "5" && fields?["dlm.name"]?.string == "vg00" && fields?["dlm.lkid"]?.number == "3")
+        #expect(
+            fields?["dlm.rqmode"]?.number == "5" && fields?["dlm.name"]?.string == "vg00"
+                && fields?["dlm.lkid"]?.number == "3"
+        )
     }
 
     @Test func segmentsThatOvertakeEachOther() {
@@ -103,7 +115,8 @@ import WireFormat
         let stream = Self.request(1) + Self.request(2) + Self.request(3)
         for start in [1, 15, 16, 50, 93] {
             let seen = Self.seen([
-                Self.frame(Array(stream[start..<200]), 100, port: port), Self.frame(Array(stream[200...]), 300 - UInt32(start), port: port),
+                Self.frame(Array(stream[start..<200]), 100, port: port),
+                Self.frame(Array(stream[200...]), 300 - UInt32(start), port: port),
             ])
             guard port == 21064 else {
                 #expect(seen.map(\.message) == ["other", "other"])
@@ -115,14 +128,17 @@ import WireFormat
                         message: "dlm.lock-request",
                         carried: ["dlm.lock-request"],
                         notes: [
-                            "\(94 - start) bytes before the first record skipped", "the capture starts in the middle of the connection",
+                            "\(94 - start) bytes before the first record skipped",
+                            "the capture starts in the middle of the connection",
                         ]
                     ), Seen(message: "dlm.lock-request", carried: ["dlm.lock-request"]),
                 ],
                 "from \(start)"
             )
         }
-        let seen = Self.seen([Self.frame(Self.request(1), 100, port: port), Self.frame(Self.reply(1), 500, port: port, reversed: true)])
+        let seen = Self.seen([
+            Self.frame(Self.request(1), 100, port: port), Self.frame(Self.reply(1), 500, port: port, reversed: true),
+        ])
         #expect(seen.map(\.message) == ["dlm.lock-request", "dlm.lock-reply"])
     }
 
@@ -131,7 +147,8 @@ import WireFormat
         let stream = (1...5).flatMap { Self.request($0) }
         let seen = Self.seen(
             [
-                Self.frame([], 99, flags: 2), Self.frame(Array(stream[..<150]), 100), Self.frame(Array(stream[200..<300]), 300),
+                Self.frame([], 99, flags: 2), Self.frame(Array(stream[..<150]), 100),
+                Self.frame(Array(stream[200..<300]), 300),
                 Self.frame(Array(stream[300...]), 400),
             ],
             interval: 31_000_000_000
@@ -169,7 +186,9 @@ import WireFormat
         let seen = Self.seen([Self.frame([], 99, flags: 2), Self.frame(wrong, 100)])
         #expect(seen[1].carried == ["dlm.lock-request", "dlm.lock-reply", "dlm.lock-reply"])
         #expect(
-            seen[1].problems == ["truncated: lvb at byte 40 needs 32 bytes, 30 are left", "no valid record follows the previous one"]
+            seen[1].problems == [
+                "truncated: lvb at byte 40 needs 32 bytes, 30 are left", "no valid record follows the previous one",
+            ]
         )
     }
 
@@ -189,7 +208,10 @@ import WireFormat
                 case 0: changed.remove(at: index)
                 case 1: changed.swapAt(index, generator.next(below: changed.count))
                 case 2: changed.insert(changed[index], at: generator.next(below: changed.count))
-                default: changed[index][20 + generator.next(below: changed[index].count - 20)] = UInt8(generator.next(below: 256))
+                default:
+                    changed[index][20 + generator.next(below: changed[index].count - 20)] = UInt8(
+                        generator.next(below: 256)
+                    )
                 }
             }
             try HostileInputTests.renderAll(Self.source(changed, interval: 2_000_000_000))
@@ -200,7 +222,8 @@ import WireFormat
     @Test func theListHasAll() {
         let catalogue = FieldCatalogue()
         let records: [UInt8] = Self.request(1) + Self.reply(1)
-        let second: [UInt8] = [1, 0, 2, 0, 2, 0, 0, 1, 3, 0, 0, 0, 104, 0, 1, 0, 1, 0, 0, 0] + [UInt8](repeating: 0, count: 84)
+        let second: [UInt8] =
+            [1, 0, 2, 0, 2, 0, 0, 1, 3, 0, 0, 0, 104, 0, 1, 0, 1, 0, 0, 0] + [UInt8](repeating: 0, count: 84)
         var gaps: [String] = []
         Self.source([Self.frame(records, 100), Self.frame([], 266), Self.frame(second, 7, port: 5000)]).dissect {
             #expect($0.message.description.hasPrefix("dlm.") || $0.content.length == 0)

@@ -58,7 +58,11 @@ import WireFormat
                 guard whole.dialect != nil, whole.problems.isEmpty else { continue }
                 let count = Self.headers + 4 + generator.next(below: frame.bytes.count - Self.headers - 4)
                 let cut = Self.fields(
-                    FrameSource.Frame(time: frame.time, originalLength: frame.bytes.count, bytes: Array(frame.bytes[..<count])),
+                    FrameSource.Frame(
+                        time: frame.time,
+                        originalLength: frame.bytes.count,
+                        bytes: Array(frame.bytes[..<count])
+                    ),
                     &dissector
                 )
                 #expect(!cut.problems.isEmpty, "\(name): \(count) of \(frame.bytes.count) bytes")
@@ -102,7 +106,9 @@ import WireFormat
                 text.removeAll()
                 json.append(result, to: &text)
                 // The JSON parser is slow, so it checks only every eighth packet.
-                if number % 8 == 0 { #expect(throws: Never.self, "\(name)") { _ = try JSONValue(parsing: text.bytes.dropLast()) } }
+                if number % 8 == 0 {
+                    #expect(throws: Never.self, "\(name)") { _ = try JSONValue(parsing: text.bytes.dropLast()) }
+                }
                 for node in result.tree.nodes { #expect(node.range.start >= 0 && node.range.count >= 0) }
                 text.removeAll()
                 TreeRenderer().append(result, to: &text)
@@ -116,7 +122,13 @@ extension FrameSource.Frame {
     /// Dissects this Ethernet frame.
     fileprivate func dissect(_ number: Int, with dissector: inout PacketDissector, into result: Dissection) {
         bytes.withUnsafeBytes { bytes in
-            let packet = CapturedPacket(frame: number, time: time, linkType: .ethernet, originalLength: originalLength, bytes: bytes)
+            let packet = CapturedPacket(
+                frame: number,
+                time: time,
+                linkType: .ethernet,
+                originalLength: originalLength,
+                bytes: bytes
+            )
             dissector.dissect(packet, into: result)
         }
     }

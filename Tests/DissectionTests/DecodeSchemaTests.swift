@@ -20,9 +20,13 @@ import Testing
         let schema = try JSONSchema(contentsOfFile: Self.path)
         var seen: Set<String> = []
         let objects = try NDJSONTests.objects(of: try FrameSource(name)) {
-            seen.insert("\($0.dialect?.name.description ?? "") \($0.message) \($0.carries.map { $0.message.description })").inserted
+            seen.insert(
+                "\($0.dialect?.name.description ?? "") \($0.message) \($0.carries.map { $0.message.description })"
+            ).inserted
         }
-        for object in objects { #expect(schema.complaints(about: object).prefix(3) == [], "\(object["frame"]?.number ?? "")") }
+        for object in objects {
+            #expect(schema.complaints(about: object).prefix(3) == [], "\(object["frame"]?.number ?? "")")
+        }
     }
 
     /// The validator rejects invalid input.
@@ -32,7 +36,8 @@ import Testing
         source.frames = [source.frames[27]]
         let line = RendererTests.text(NDJSONRenderer(), source)
         for (from, to) in [
-            ("\"cman.sequence\":17", "\"cman.sequence\":\"17\""), ("\"cman.sequence\"", "\"cman.sequenz\""), ("\"frame\":1", "\"frame\":0"),
+            ("\"cman.sequence\":17", "\"cman.sequence\":\"17\""), ("\"cman.sequence\"", "\"cman.sequenz\""),
+            ("\"frame\":1", "\"frame\":0"),
             ("\"starttrans\"", "\"startrans\""), ("\"cman-5\"", "\"cman-6\""), (",\"notes\":", ",\"note\":"),
             ("\"ring\":null", "\"ring\":\"1\""),
             ("\"ip\":\"10.77.1.3\"", "\"ip\":10"),
@@ -57,7 +62,9 @@ struct JSONSchema {
 
     private func complaints(about value: JSONValue, _ schema: JSONValue, at path: String) -> [String] {
         if let reference = schema["$ref"]?.string {
-            guard reference == "#/$defs/fields", let definition = root["$defs"]?["fields"] else { return ["\(path): \(reference)"] }
+            guard reference == "#/$defs/fields", let definition = root["$defs"]?["fields"] else {
+                return ["\(path): \(reference)"]
+            }
             return complaints(about: value, definition, at: path)
         }
         var found: [String] = []
@@ -66,16 +73,21 @@ struct JSONSchema {
             if !allowed.contains(where: value.isOf) { found.append("\(path) is none of \(allowed)") }
         }
         if let values = schema["enum"]?.array, !values.contains(value) { found.append("\(path) has an unknown value") }
-        if let minimum = schema["minimum"]?.number.flatMap({ Double($0) }), let number = value.number.flatMap({ Double($0) }),
+        if let minimum = schema["minimum"]?.number.flatMap({ Double($0) }),
+            let number = value.number.flatMap({ Double($0) }),
             number < minimum
         {
             found.append("\(path) is below \(minimum)")
         }
-        if let pattern = schema["pattern"]?.string, let text = value.string, text.range(of: pattern, options: .regularExpression) == nil {
+        if let pattern = schema["pattern"]?.string, let text = value.string,
+            text.range(of: pattern, options: .regularExpression) == nil
+        {
             found.append("\(path) does not look like \(pattern)")
         }
         if let items = schema["items"] {
-            for (index, item) in (value.array ?? []).enumerated() { found += complaints(about: item, items, at: "\(path)[\(index)]") }
+            for (index, item) in (value.array ?? []).enumerated() {
+                found += complaints(about: item, items, at: "\(path)[\(index)]")
+            }
         }
         guard let keys = value.keys else { return found }
         for name in schema["required"]?.array?.compactMap(\.string) ?? [] where !keys.contains(name) {
@@ -97,7 +109,9 @@ extension JSONValue {
     /// Whether it is of the type that JSON Schema calls `name`.
     fileprivate func isOf(_ name: String) -> Bool {
         switch (self, name) {
-        case (.null, "null"), (.bool, "boolean"), (.string, "string"), (.array, "array"), (.object, "object"), (.number, "number"): true
+        case (.null, "null"), (.bool, "boolean"), (.string, "string"), (.array, "array"), (.object, "object"),
+            (.number, "number"):
+            true
         case (.number(let digits), "integer"): !digits.contains { ".eE".contains($0) }
         default: false
         }

@@ -19,13 +19,17 @@ struct Delivered: Hashable {
     /// The CPG message it is; nil when it is another.
     var multicast: CPGMulticast? {
         guard message == "cpg.mcast" else { return nil }
-        let service = bytes.withUnsafeBytes { try? ServiceMessage(reading: $0, in: .services, of: generation, byteOrder: .little) }
+        let service = bytes.withUnsafeBytes {
+            try? ServiceMessage(reading: $0, in: .services, of: generation, byteOrder: .little)
+        }
         guard case .cpgMulticast(let multicast)? = service?.body else { return nil }
         return multicast
     }
 
     var processChange: CPGProcessChange? {
-        let service = bytes.withUnsafeBytes { try? ServiceMessage(reading: $0, in: .services, of: generation, byteOrder: .little) }
+        let service = bytes.withUnsafeBytes {
+            try? ServiceMessage(reading: $0, in: .services, of: generation, byteOrder: .little)
+        }
         return switch service?.body {
         case .cpgProcessJoin(let join)?: join.change
         case .cpgProcessLeave(let leave)?: leave.change
@@ -83,7 +87,9 @@ struct FrameSource {
 
     /// Merges the frames of `other` with these, in time order.
     mutating func merge(_ other: FrameSource) {
-        frames = (frames + other.frames).enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
+        frames = (frames + other.frames).enumerated().sorted {
+            ($0.element.time, $0.offset) < ($1.element.time, $1.offset)
+        }.map(\.element)
     }
 
     /// Dissects the frames in order and passes each result to `body`.

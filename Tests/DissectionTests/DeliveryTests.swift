@@ -39,7 +39,12 @@ struct ClientLog {
         for section in truth.split(separator: "\n## ").dropFirst() where section.hasPrefix("CLIENT LOG ") {
             let lines = section.split(separator: "\n")
             let name = lines[0].split(separator: " ")[2]
-            var log = ClientLog(name: String(name), node: UInt32(name.split(separator: ".")[0]) ?? 0, process: 0, deliveries: [])
+            var log = ClientLog(
+                name: String(name),
+                node: UInt32(name.split(separator: ".")[0]) ?? 0,
+                process: 0,
+                deliveries: []
+            )
             var isAlone = false
             for line in lines.dropFirst() {
                 let words = line.split(separator: " ")
@@ -87,7 +92,11 @@ struct ClientLog {
         for message in messages {
             guard rings[message.order.ring]?.contains(client.node) == true else { continue }
             if let change = message.processChange, message.sender == client.node, change.pid == client.process {
-                if message.message == "cpg.procjoin" { joined.insert(change.groupName) } else { joined.remove(change.groupName) }
+                if message.message == "cpg.procjoin" {
+                    joined.insert(change.groupName)
+                } else {
+                    joined.remove(change.groupName)
+                }
             }
             guard let multicast = message.multicast, joined.contains(multicast.groupName) else { continue }
             if times[message.frame - 1] > client.end - 5_000_000, result.count >= client.deliveries.count { break }

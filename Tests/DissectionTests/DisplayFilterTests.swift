@@ -9,19 +9,26 @@ import Testing
     static func frames(_ text: String, of source: FrameSource) throws -> [Int] {
         var filter = try DisplayFilter(text, catalogue: catalogue)
         var admitted: [Int] = []
-        source.dissect(interest: [], selection: FieldSelection(filter.references)) { if filter.admits($0) { admitted.append($0.frame) } }
+        source.dissect(interest: [], selection: FieldSelection(filter.references)) {
+            if filter.admits($0) { admitted.append($0.frame) }
+        }
         return admitted
     }
 
     /// Counted by `tshark -r flatiron1.4-udp-form.pcap -Y FILTER`.
     static let counts = [
         ("ip.addr == 10.77.2.0/30", 455), ("ip.src == 10.77.2.2", 172), ("udp.port == 5404", 455),
-        ("udp.dstport >= 5405 and ip.dst == 224.0.0.0/4", 98), ("frame.len > 150", 86), ("frame.len in {124, 100..110}", 22),
-        ("not udp", 0), ("arp", 0), ("frame.number in {1..10, 100}", 11), ("ip.src != 10.77.2.1", 260), ("ip.addr !== 10.77.2.1", 455),
-        ("ip.addr === 10.77.2.1", 0), ("ip.ttl < 64", 98), ("eth.src == 02:77:02:00:00:01", 195), ("frame.time_relative < 1.5", 5),
-        ("udp.length le 100 or frame.number == 3", 369), ("udp.port != 5405", 0), ("udp.port !== 5405", 455), ("tcp.port != 5405", 0),
+        ("udp.dstport >= 5405 and ip.dst == 224.0.0.0/4", 98), ("frame.len > 150", 86),
+        ("frame.len in {124, 100..110}", 22),
+        ("not udp", 0), ("arp", 0), ("frame.number in {1..10, 100}", 11), ("ip.src != 10.77.2.1", 260),
+        ("ip.addr !== 10.77.2.1", 455),
+        ("ip.addr === 10.77.2.1", 0), ("ip.ttl < 64", 98), ("eth.src == 02:77:02:00:00:01", 195),
+        ("frame.time_relative < 1.5", 5),
+        ("udp.length le 100 or frame.number == 3", 369), ("udp.port != 5405", 0), ("udp.port !== 5405", 455),
+        ("tcp.port != 5405", 0),
         ("!(tcp.port == 5405)", 455), ("not udp.port == 5405 or ip.src == 10.77.2.1 and ip.dst == 10.77.2.2", 142),
-        ("eth.src contains 77:02:00:00:02", 172), ("ip.src in {10.77.2.2, 10.77.2.3}", 260), ("udp.srcport == 0x151c", 455),
+        ("eth.src contains 77:02:00:00:02", 172), ("ip.src in {10.77.2.2, 10.77.2.3}", 260),
+        ("udp.srcport == 0x151c", 455),
         ("frame.number > 440 || frame.number < 3 && ip.ttl == 1", 17), ("!(udp.port == 5405) or frame.number == 7", 1),
     ]
 
@@ -32,7 +39,9 @@ import Testing
             #expect(admitted == count, "\(text)")
         }
         let version6 = try FrameSource("cman/12b-ipv6.pcap")
-        for (text, count) in [("ipv6", 109), ("ipv6.addr == fd77::/16", 109), ("ipv6.nxt == 44", 2), ("ipv6.dst == ff00::/8", 59)] {
+        for (text, count) in [
+            ("ipv6", 109), ("ipv6.addr == fd77::/16", 109), ("ipv6.nxt == 44", 2), ("ipv6.dst == ff00::/8", 59),
+        ] {
             let admitted = try Self.frames(text, of: version6).count
             #expect(admitted == count, "\(text)")
         }
@@ -50,18 +59,24 @@ import Testing
                 return fits(ArraySlice(Array(bytes[42...])))
             }.map { $0 + 1 }
         }
-        func isCommand(_ port: UInt8, _ command: UInt8) -> (ArraySlice<UInt8>) -> Bool { { $0[0] == port && $0[20] == command } }
+        func isCommand(_ port: UInt8, _ command: UInt8) -> (ArraySlice<UInt8>) -> Bool {
+            { $0[0] == port && $0[20] == command }
+        }
         let hellos = numbers(isCommand(1, 4))
         #expect(!hellos.isEmpty)
         for text in [
-            "cman.hello", "message == \"hello\"", "message == hello", "cman.cmd == \"hello\"", "cman.target_port == 1 && cman.cmd == 4",
+            "cman.hello", "message == \"hello\"", "message == hello", "cman.cmd == \"hello\"",
+            "cman.target_port == 1 && cman.cmd == 4",
         ] {
             #expect(try Self.frames(text, of: source) == hellos, "\(text)")
         }
         #expect(try Self.frames("cman.flags & 0x10000", of: source) == numbers { $0[10] & 1 != 0 })
         #expect(try Self.frames("cman.flags & noack", of: source) == numbers { $0[10] & 1 != 0 })
         #expect(try Self.frames("cman.flags == \"NOACK\"", of: source) == numbers { $0[10] & 1 != 0 })
-        #expect(try Self.frames("cman.sequence in {2, 5..7}", of: source) == numbers { [2, 5, 6, 7].contains($0[2]) && $0[3] == 0 })
+        #expect(
+            try Self.frames("cman.sequence in {2, 5..7}", of: source)
+                == numbers { [2, 5, 6, 7].contains($0[2]) && $0[3] == 0 }
+        )
         #expect(try Self.frames("cman.source_id > 1", of: source) == numbers { $0[12] > 1 })
         let joins = numbers(isCommand(1, 2))
         #expect(try Self.frames("cman.node_name == \"node2\" and cman.joinreq", of: source).allSatisfy(joins.contains))
@@ -74,10 +89,15 @@ import Testing
         let source = try FrameSource("corosync/3.1.7-udpu-cpg.pcap")
         var joins: [Int] = []
         source.dissect { dissection in
-            if dissection.carries.contains(where: { $0.message.description == "cpg.procjoin" }) { joins.append(dissection.frame) }
+            if dissection.carries.contains(where: { $0.message.description == "cpg.procjoin" }) {
+                joins.append(dissection.frame)
+            }
         }
         #expect(joins.first == 19)
-        for text in ["cpg.procjoin", "carries.message == \"cpg.procjoin\"", "cpg.procjoin && cpg.group_name.value contains \"a\""] {
+        for text in [
+            "cpg.procjoin", "carries.message == \"cpg.procjoin\"",
+            "cpg.procjoin && cpg.group_name.value contains \"a\"",
+        ] {
             #expect(try Self.frames(text, of: source) == joins, "\(text)")
         }
         #expect(try Self.frames("cpg.pid == 3169 and cpg.procjoin", of: source) == [19])
@@ -125,7 +145,9 @@ import Testing
     }
 
     @Test func theCaretStandsBelowTheMistake() {
-        let error = #expect(throws: FilterError.self) { try DisplayFilter("udp and cman.flag == 1", catalogue: Self.catalogue) }
+        let error = #expect(throws: FilterError.self) {
+            try DisplayFilter("udp and cman.flag == 1", catalogue: Self.catalogue)
+        }
         let lines = error?.description.split(separator: "\n").map(String.init) ?? []
         #expect(lines.count == 3)
         #expect(lines.dropFirst().first == "    udp and cman.flag == 1")

@@ -42,7 +42,8 @@ import WireFormat
                 }
                 let byteOrder = KnetPacket.byteOrder(of: bytes)
                 let packet = try KnetPacket(reading: bytes, byteOrder: byteOrder)
-                guard try packet.bytes(byteOrder: byteOrder, payload: bytes[packet.payload.range]).elementsEqual(bytes) else {
+                guard try packet.bytes(byteOrder: byteOrder, payload: bytes[packet.payload.range]).elementsEqual(bytes)
+                else {
                     return false
                 }
                 guard case .data(let data) = packet.body else { return true }

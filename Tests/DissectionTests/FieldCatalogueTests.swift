@@ -19,11 +19,14 @@ import Testing
 
     /// For every dialect and transport, the captures in which clusters form, break up and send every message.
     static let captures = [
-        "cman/02-join3-k.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6.pcap", "cman/08-barrier-k.pcap", "cman/04d-nominate-k.pcap",
+        "cman/02-join3-k.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6.pcap", "cman/08-barrier-k.pcap",
+        "cman/04d-nominate-k.pcap",
         "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-udp-recovery.pcap", "corosync/3.1.7-udpu-confver.pcap",
         "corosync/3.1.7-knet-form.pcap", "corosync/3.1.7-knet-large.pcap", "corosync/3.1.7-udpu6-kill.pcap",
-        "corosync/flatiron1.4-udp-form.pcap", "corosync/flatiron1.4-udp-rrppassive-form.pcap", "corosync/flatiron1.4-udp-recovery.pcap",
-        "corosync/needle2.4-udp-form.pcap", "corosync/needle2.4-udp-rrppassive-cutring0.pcap", "openais/cman0-06267550e-join3.pcap",
+        "corosync/flatiron1.4-udp-form.pcap", "corosync/flatiron1.4-udp-rrppassive-form.pcap",
+        "corosync/flatiron1.4-udp-recovery.pcap",
+        "corosync/needle2.4-udp-form.pcap", "corosync/needle2.4-udp-rrppassive-cutring0.pcap",
+        "openais/cman0-06267550e-join3.pcap",
         "openais/cman2-02a34df25-join3.pcap", "openais/cman2-02a34df25-barrier.pcap",
     ]
 
@@ -34,7 +37,8 @@ import Testing
         var seen: Set<String> = []
         var gaps: Set<String> = []
         try FrameSource(name).dissect { dissection in
-            let key = "\(dissection.dialect?.name.description ?? "") \(dissection.message) \(dissection.carries.map(\.message))"
+            let key =
+                "\(dissection.dialect?.name.description ?? "") \(dissection.message) \(dissection.carries.map(\.message))"
             if seen.insert(key).inserted { gaps.formUnion(Self.catalogue.gaps(in: dissection)) }
         }
         #expect(gaps == [])

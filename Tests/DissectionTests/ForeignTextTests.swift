@@ -7,7 +7,8 @@ import Testing
     private static func renderers() -> [any PacketRenderer] {
         let fields = ["pacemaker.sender.uname", "notes", "summary"].compactMap(FieldCatalogueTests.catalogue.reference)
         return [
-            TextRenderer(), TreeRenderer(), FieldsRenderer(fields), FieldsRenderer(fields, options: .csv), JSONRenderer(), NDJSONRenderer(),
+            TextRenderer(), TreeRenderer(), FieldsRenderer(fields), FieldsRenderer(fields, options: .csv),
+            JSONRenderer(), NDJSONRenderer(),
             ElasticRenderer(), PDMLRenderer(captureFile: "a"),
         ]
     }

@@ -10,8 +10,10 @@ import WireFormat
         "cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/08-barrier-k.pcap", "cman/12b-ipv6.pcap",
         "corosync/3.1.7-udp-form.pcap", "corosync/3.1.7-udp-recovery.pcap", "corosync/3.1.7-udpu6-kill.pcap",
         "corosync/3.1.7-udp-loss.pcap", "openais/cman0-06267550e-join3.pcap", "openais/cman2-02a34df25-messages.pcap",
-        "openais/mixed-cman2-cman3-off.pcap", "corosync/flatiron1.4-udp-rrppassive-cutring0.pcap", "corosync/flatiron1.4-udp-nss-form.pcap",
-        "corosync/needle2.4-udpu-cpg.pcap", "corosync/needle2.4-udpu-secauth-form.pcap", "corosync/needle2.4-udpu6-form.pcap",
+        "openais/mixed-cman2-cman3-off.pcap", "corosync/flatiron1.4-udp-rrppassive-cutring0.pcap",
+        "corosync/flatiron1.4-udp-nss-form.pcap",
+        "corosync/needle2.4-udpu-cpg.pcap", "corosync/needle2.4-udpu-secauth-form.pcap",
+        "corosync/needle2.4-udpu6-form.pcap",
         "corosync/3.1.7-knet-cpg.pcap", "corosync/3.1.7-knet-loss.pcap",
     ]
 
@@ -25,7 +27,9 @@ import WireFormat
         var seen: Set<String> = []
         var picks: [Int] = []
         source.dissect { dissection in
-            if seen.insert("\(dissection.message) \(dissection.content.length / 200)").inserted { picks.append(dissection.frame - 1) }
+            if seen.insert("\(dissection.message) \(dissection.content.length / 200)").inserted {
+                picks.append(dissection.frame - 1)
+            }
         }
         return picks
     }
@@ -53,13 +57,19 @@ import WireFormat
         cut.frames = Self.picks(whole).flatMap { index in
             let frame = whole.frames[index]
             return stride(from: 0, to: frame.bytes.count, by: max(1, frame.bytes.count / 60)).map { count in
-                FrameSource.Frame(time: frame.time, originalLength: frame.bytes.count, bytes: Array(frame.bytes[..<count]))
+                FrameSource.Frame(
+                    time: frame.time,
+                    originalLength: frame.bytes.count,
+                    bytes: Array(frame.bytes[..<count])
+                )
             }
         }
         try Self.renderAll(cut) { dissection in
             // A truncated packet that is recognised must be reported as a problem.
             if dissection.dialect != nil { #expect(!dissection.problems.isEmpty) }
-            if case .cut? = dissection.content.problem { #expect(dissection.problems.count == 1, "\(dissection.problems.strings)") }
+            if case .cut? = dissection.content.problem {
+                #expect(dissection.problems.count == 1, "\(dissection.problems.strings)")
+            }
         }
     }
 

@@ -16,7 +16,8 @@ import WireFormat
     private static let knetData = 56
 
     private func isKnet(_ frame: FrameSource.Frame) -> Bool {
-        frame.bytes.count > Self.knetData && frame.bytes[12] == 8 && frame.bytes[Self.ip + 9] == 17 && frame.bytes[Self.knet] == 1
+        frame.bytes.count > Self.knetData && frame.bytes[12] == 8 && frame.bytes[Self.ip + 9] == 17
+            && frame.bytes[Self.knet] == 1
     }
 
     /// Every packet comes a second time over a second network, 10.77.3.0.
@@ -57,9 +58,12 @@ import WireFormat
             let bytes = compressed.frames[index].bytes
             // Only whole messages: a fragment is a part of what would be compressed.
             let length = Int(bytes[Self.udp + 4]) << 8 | Int(bytes[Self.udp + 5])
-            guard bytes[Self.knet + 1] == 0, bytes[Self.knet + 11] == 1, bytes.count == Self.udp + length else { continue }
+            guard bytes[Self.knet + 1] == 0, bytes[Self.knet + 11] == 1, bytes.count == Self.udp + length else {
+                continue
+            }
             let plain = Array(bytes[Self.knetData...])
-            let message = compression == .zlib ? TestSupport.compressed(plain) : TestSupport.compressedWithZstandard(plain)
+            let message =
+                compression == .zlib ? TestSupport.compressed(plain) : TestSupport.compressedWithZstandard(plain)
             var packet = Array(bytes[..<Self.knetData]) + message
             packet[Self.knet + 8] = compression.rawValue
             for (offset, size) in [(Self.ip + 2, packet.count - Self.ip), (Self.udp + 4, packet.count - Self.udp)] {

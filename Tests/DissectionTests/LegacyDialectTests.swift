@@ -53,7 +53,9 @@ import WireFormat
     /// The version in a JOINREQ determines the generation of later packets; a header alone is ambiguous.
     @Test(arguments: [(3, Dialect.cman3), (4, .cman4), (5, .cman5)])
     func joinRequestsTell(_ major: Int, _ dialect: Dialect) throws {
-        let frames = try Self.decoded([Self.hello, Self.joinRequest(Self.longHeader, major: major), Self.hello, Self.kill])
+        let frames = try Self.decoded([
+            Self.hello, Self.joinRequest(Self.longHeader, major: major), Self.hello, Self.kill,
+        ])
         #expect(frames.map(\.dialect) == [.cman5, dialect, dialect, dialect])
         #expect(frames.map(\.message) == ["hello", "joinreq", "hello", "kill"])
         #expect(frames[0].alternatives == [.cman3, .cman4])
@@ -66,7 +68,9 @@ import WireFormat
 
     /// A refused node's version is no evidence about the cluster.
     @Test func refusedJoinersTellNothing() throws {
-        let frames = try Self.decoded([Self.hello, Self.joinRequest(Self.longHeader, major: 4), Self.joinAckNAK, Self.hello, Self.nodeDown])
+        let frames = try Self.decoded([
+            Self.hello, Self.joinRequest(Self.longHeader, major: 4), Self.joinAckNAK, Self.hello, Self.nodeDown,
+        ])
         #expect(frames.map(\.dialect) == [.cman5, .cman4, .cman4, .cman5, .cman5])
         #expect(frames[3].alternatives == [.cman3, .cman4])
         #expect(frames[4].notes == ["cman-5 told by a NODEDOWN"])
@@ -116,11 +120,17 @@ import WireFormat
         #expect(try Self.decoded([Self.hello2, Self.kill2, Self.data2], port: 7000).map(\.dialect) == [nil, nil, nil])
         let foreign = Self.joinRequest(Self.longHeader, major: 5).replacing("61 6c 70 68 61", with: "61 6c 70 68 62")
         #expect(try Self.decoded([foreign]).map(\.dialect) == [nil])
-        #expect(try Self.decoded([Self.hello, foreign])[1].notes.contains("cluster number 3169 is not that of the cluster's name"))
+        #expect(
+            try Self.decoded([Self.hello, foreign])[1].notes.contains(
+                "cluster number 3169 is not that of the cluster's name"
+            )
+        )
     }
 
     @Test func flagsOfABigEndianSender() throws {
-        let frames = try Self.decoded(["01 01 07 00 00 00 61 0c 00 19 00 00 01 00 00 00 00 00 00 00 04 02 01 00 01 00 00 00"])
+        let frames = try Self.decoded([
+            "01 01 07 00 00 00 61 0c 00 19 00 00 01 00 00 00 00 00 00 00 04 02 01 00 01 00 00 00"
+        ])
         #expect(frames[0].message == "hello")
         #expect(frames[0].notes.first == "flags in the byte order of a big-endian sender: NOACK,MULTICAST,ALLINT")
     }
@@ -130,7 +140,8 @@ import WireFormat
         let groupd = "02 02 36 00 00 00 61 0c 00 00 08 00 02 00 00 00 00 00 00 00 "
         let frames = try Self.decoded([
             clvmd + "32 01 00 05 00 00 00 09 00 00 00 00 00 00 00 05 00 04 18 76 67 00 00",
-            groupd + "01 00 01 00 02 00 00 00 07 00 00 00 05 00 00 01 06 00 00 00 03 00 00 00 " + String(repeating: "00 ", count: 32)
+            groupd + "01 00 01 00 02 00 00 00 07 00 00 00 05 00 00 01 06 00 00 00 03 00 00 00 "
+                + String(repeating: "00 ", count: 32)
                 + "63 6c 76 6d 64 " + String(repeating: "00 ", count: 27),
         ])
         #expect(frames.map(\.message) == ["data", "groupd-join-req"])
@@ -150,7 +161,8 @@ import WireFormat
             frames.map(\.summary) == [
                 "SM-JOIN-REQ fence group 0x0 event 2 default (2→all seq 50)",
                 "SM-JOIN-REP event 2 NEG last id 1 (2→all seq 50)",
-                "SM-JSTOP-REQ DLM group 0x1000001 event 2 members 3 (2→all seq 50)", "SM-JSTOP-REP event 2 POS (2→all seq 50)",
+                "SM-JSTOP-REQ DLM group 0x1000001 event 2 members 3 (2→all seq 50)",
+                "SM-JSTOP-REP event 2 POS (2→all seq 50)",
             ]
         )
         #expect(frames.flatMap(\.problems).isEmpty)
@@ -161,7 +173,8 @@ import WireFormat
     func hostileConversations(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)
         let all = [
-            Self.hello, Self.kill, Self.joinAckNAK, Self.shortStartAck, Self.longStartAck, Self.nodeDown, Self.hello2, Self.ack2a,
+            Self.hello, Self.kill, Self.joinAckNAK, Self.shortStartAck, Self.longStartAck, Self.nodeDown, Self.hello2,
+            Self.ack2a,
             Self.ack2b,
             Self.kill2, Self.data2, Self.joinRequest(Self.longHeader, major: 4),
             Self.joinRequest("01 01 61 0c 05 00 00 00 00 00 00 00 00 00 00 00", major: 2),
@@ -172,7 +185,9 @@ import WireFormat
         let writer = try CaptureWriter(path: file.path)
         for step in 0..<1000 {
             var bytes = all[generator.next(below: all.count)]
-            for _ in 0..<generator.next(below: 4) { bytes[generator.next(below: bytes.count)] = UInt8(generator.next(below: 256)) }
+            for _ in 0..<generator.next(below: 4) {
+                bytes[generator.next(below: bytes.count)] = UInt8(generator.next(below: 256))
+            }
             if generator.next(below: 4) == 0 { bytes.removeLast(generator.next(below: bytes.count)) }
             try bytes.withUnsafeBytes {
                 try writer.write($0, from: Self.first, to: Self.everyone, time: Int64(step) * 1_000_000)

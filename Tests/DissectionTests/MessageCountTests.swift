@@ -6,9 +6,11 @@ import Testing
 @Suite struct MessageCountTests {
     /// Message names that differ between the READMEs and the decoder.
     static let names = [
-        "BARRIER-WAIT": "barrier", "BARRIER-COMPLETE": "barrier", "USERDATA": "data", "SHORT": "unknown", "(ip-fragment/other)": "fragment",
+        "BARRIER-WAIT": "barrier", "BARRIER-COMPLETE": "barrier", "USERDATA": "data", "SHORT": "unknown",
+        "(ip-fragment/other)": "fragment",
         "orf_token": "token", "memb_join": "join", "merge_detect": "merge-detect", "commit_token": "commit-token",
-        "hold_cancel": "hold-cancel", "mcast(encaps)": "mcast", "icmpv6": "icmp", "ip-frag": "fragment", "ip6-frag(later)": "fragment",
+        "hold_cancel": "hold-cancel", "mcast(encaps)": "mcast", "icmpv6": "icmp", "ip-frag": "fragment",
+        "ip6-frag(later)": "fragment",
     ]
 
     static func counts(_ list: Substring) -> [String: Int] {
@@ -38,7 +40,9 @@ import Testing
         var compared = 0
         for section in page.split(separator: "\n## ").dropFirst() {
             let file = section.prefix { $0 != "\n" }
-            guard let line = section.split(separator: "\n").first(where: { $0.hasPrefix("Packets: ") }) else { continue }
+            guard let line = section.split(separator: "\n").first(where: { $0.hasPrefix("Packets: ") }) else {
+                continue
+            }
             let parts = line.dropFirst("Packets: ".count).split(separator: ";", maxSplits: 1)
             let (decoded, total) = try Self.decodedCounts(of: "cman/\(file)")
             #expect(parts[0].hasPrefix("\(total) "), "\(file)")

@@ -8,18 +8,24 @@ import WireFormat
 /// The contract of docs/analysis/decoding.md.
 @Suite struct NDJSONTests {
     static let keys = [
-        "frame", "time", "source", "destination", "protocols", "dialect", "alternatives", "message", "node", "ring", "length", "carries",
+        "frame", "time", "source", "destination", "protocols", "dialect", "alternatives", "message", "node", "ring",
+        "length", "carries",
         "fields", "summary", "problems", "notes",
     ]
     static let messages: Set<String> = [
-        "ack", "listenreq", "listenresp", "portclosed", "barrier", "joinconf", "joinreq", "leave", "hello", "kill", "joinack", "endtrans",
-        "reconfig", "masterview", "joinrej", "viewack", "startack", "starttrans", "transition", "newcluster", "confack", "nominate",
-        "nodedown", "data", "token", "mcast", "merge-detect", "join", "commit-token", "hold-cancel", "unknown", "icmp", "arp", "fragment",
+        "ack", "listenreq", "listenresp", "portclosed", "barrier", "joinconf", "joinreq", "leave", "hello", "kill",
+        "joinack", "endtrans",
+        "reconfig", "masterview", "joinrej", "viewack", "startack", "starttrans", "transition", "newcluster", "confack",
+        "nominate",
+        "nodedown", "data", "token", "mcast", "merge-detect", "join", "commit-token", "hold-cancel", "unknown", "icmp",
+        "arp", "fragment",
         "other",
     ]
 
     /// The objects of the frames that satisfy `isWanted`. All frames are rendered.
-    static func objects(of source: FrameSource, where isWanted: (Dissection) -> Bool = { _ in true }) throws -> [JSONValue] {
+    static func objects(of source: FrameSource, where isWanted: (Dissection) -> Bool = { _ in true }) throws
+        -> [JSONValue]
+    {
         var renderer = NDJSONRenderer()
         var objects: [JSONValue] = []
         try source.dissect { dissection in
@@ -37,7 +43,9 @@ import WireFormat
         let source = try FrameSource(name)
         // One of every message and about every length.
         var seen: Set<String> = []
-        let objects = try Self.objects(of: source) { seen.insert("\($0.message) \($0.carries.count) \($0.content.length / 40)").inserted }
+        let objects = try Self.objects(of: source) {
+            seen.insert("\($0.message) \($0.carries.count) \($0.content.length / 40)").inserted
+        }
         for object in objects {
             #expect(object.keys == Self.keys)
             let index = try #require(object["frame"]?.number.flatMap { Int($0) }) - 1
@@ -46,7 +54,8 @@ import WireFormat
             let message = try #require(object["message"]?.string)
             #expect(Self.messages.contains(message), "\(message)")
             #expect(
-                (object["dialect"] == .null) == ["unknown", "icmp", "arp", "fragment", "other"].contains(message) || message == "unknown"
+                (object["dialect"] == .null) == ["unknown", "icmp", "arp", "fragment", "other"].contains(message)
+                    || message == "unknown"
             )
             for carried in object["carries"]?.array ?? [] { #expect(carried.keys == ["message", "sender", "fields"]) }
             let protocols = object["protocols"]?.array?.compactMap(\.string) ?? []

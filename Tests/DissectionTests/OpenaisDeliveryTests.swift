@@ -52,7 +52,8 @@ private struct OpenaisClient {
         case "DATA": cman.append(delivery(10, "port"))
         case "CPGCONF":
             // The list of those who joined begins with the client itself when it has just joined.
-            guard process == nil, let joined = words.last?.split(separator: "/"), joined.count == 3, joined[2] == "r1" else { return }
+            guard process == nil, let joined = words.last?.split(separator: "/"), joined.count == 3, joined[2] == "r1"
+            else { return }
             process = UInt32(joined[1])
         case "CMD" where words.count > 2 && words[1] == "bind" && port == nil: port = UInt8(words[2])
         default: break
@@ -67,7 +68,9 @@ private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
 
 /// The messages in the packets of openais 0.80 against what clients on the nodes received.
 @Suite struct OpenaisDeliveryTests {
-    private static func decode(_ name: String) throws -> (messages: [Delivered], clients: [OpenaisClient], hasGaps: Bool) {
+    private static func decode(_ name: String) throws -> (
+        messages: [Delivered], clients: [OpenaisClient], hasGaps: Bool
+    ) {
         let frames = try TotemCapture(name: name).source().decoded()
         let truth = try TestSupport.text(of: name.replacingSuffix(".pcap", with: ".truth.txt"))
         let hasGaps = frames.contains { $0.notes.contains { $0.hasSuffix("have not been seen yet") } }
@@ -88,7 +91,8 @@ private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
     private static func nodeID(_ node: Int) -> UInt32 { UInt32(node) << 24 | 0x04_4D0A }
 
     @Test(arguments: [
-        ("openais/wt-f5586a7-cpg-small.pcap", 27), ("openais/wt-f5586a7-cpg-large.pcap", 39), ("openais/wt-f5586a7-loss10.pcap", 927),
+        ("openais/wt-f5586a7-cpg-small.pcap", 27), ("openais/wt-f5586a7-cpg-large.pcap", 39),
+        ("openais/wt-f5586a7-loss10.pcap", 927),
         ("openais/wt-f5586a7-secauth-cpg.pcap", 477), ("openais/mixed-wt-corosync14.pcap", 4),
     ]) func processGroups(_ name: String, _ count: Int) throws {
         let (messages, clients, hasGaps) = try Self.decode(name)
@@ -103,7 +107,9 @@ private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
                 }
                 guard isMember, let multicast = message.multicast else { continue }
                 let content = message.bytes[multicast.content.range]
-                expected.append(.init(node: message.sender, source: multicast.pid, length: content.count, sum: sum31(content)))
+                expected.append(
+                    .init(node: message.sender, source: multicast.pid, length: content.count, sum: sum31(content))
+                )
             }
             if hasGaps {
                 #expect(Self.isSubsequence(expected, of: client.processGroup), "\(name) node \(client.node)")

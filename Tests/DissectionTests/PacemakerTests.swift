@@ -14,7 +14,9 @@ import WireFormat
             notes += packet.notes.strings.filter { $0.hasPrefix("Pacemaker") }
             #expect(DisplayFilterTests.catalogue.gaps(in: packet).isEmpty)
             let carried = try #require(packet.carries.first)
-            let bytes = packet.tree.withBytes(ofNode: carried.contentNodes.lowerBound) { Array($0[CPGMulticast.prefixCount...]) }
+            let bytes = packet.tree.withBytes(ofNode: carried.contentNodes.lowerBound) {
+                Array($0[CPGMulticast.prefixCount...])
+            }
             messages.append(try bytes.withUnsafeBytes { try PacemakerMessage(reading: $0) })
         }
         #expect(
@@ -24,20 +26,32 @@ import WireFormat
             ]
         )
         #expect(messages.map(\.messageID) == [1, 1, 10])
-        #expect(messages.allSatisfy { $0.text.first == UInt8(ascii: "<") && $0.text.last == 0 && Int($0.textSize) == $0.text.count })
+        #expect(
+            messages.allSatisfy {
+                $0.text.first == UInt8(ascii: "<") && $0.text.last == 0 && Int($0.textSize) == $0.text.count
+            }
+        )
     }
 
-    private static func compressed() throws -> FrameSource { try FrameSource(path: SmallCaptures.path("pacemaker-bzip2.pcap")) }
+    private static func compressed() throws -> FrameSource {
+        try FrameSource(path: SmallCaptures.path("pacemaker-bzip2.pcap"))
+    }
 
     /// `cibadmin --create` with 160 long properties.
     @Test func compressedXML() throws {
         let source = try Self.compressed()
         let last = try #require(source.decoded().last)
         #expect(last.problems.isEmpty)
-        #expect(last.notes.contains { $0.hasPrefix("Pacemaker: node1 to all, 151081 bytes of XML in bzip2: cib_op=cib_create") })
+        #expect(
+            last.notes.contains {
+                $0.hasPrefix("Pacemaker: node1 to all, 151081 bytes of XML in bzip2: cib_op=cib_create")
+            }
+        )
         var filter = try DisplayFilter("pacemaker.xml contains \"name159\"", catalogue: DisplayFilterTests.catalogue)
         var matches = 0
-        source.dissect(interest: [], selection: FieldSelection(filter.references)) { if filter.admits($0) { matches += 1 } }
+        source.dissect(interest: [], selection: FieldSelection(filter.references)) {
+            if filter.admits($0) { matches += 1 }
+        }
         #expect(matches == 1)
     }
 
@@ -54,15 +68,22 @@ import WireFormat
             return (xml, problems)
         }
         let whole = try Self.compressed()
-        let (xml, start) = (outcome(whole).xml, try #require(whole.frames[0].bytes.firstRange(of: Array("BZh".utf8))).lowerBound)
+        let (xml, start) = (
+            outcome(whole).xml, try #require(whole.frames[0].bytes.firstRange(of: Array("BZh".utf8))).lowerBound
+        )
         var (random, noticed) = (SplitMix(state: 7), 0)
         for _ in 0..<30 {
             var source = whole
-            source.frames[0].bytes[start + random.next(below: whole.frames[0].bytes.count - start)] ^= UInt8(1 + random.next(below: 255))
+            source.frames[0].bytes[start + random.next(below: whole.frames[0].bytes.count - start)] ^= UInt8(
+                1 + random.next(below: 255)
+            )
             let result = outcome(source)
             guard result.xml != xml else { continue }
             noticed += 1
-            #expect(result.xml.isEmpty && result.problems == ["Pacemaker's XML is not bzip2 data of the announced 151081 bytes"])
+            #expect(
+                result.xml.isEmpty
+                    && result.problems == ["Pacemaker's XML is not bzip2 data of the announced 151081 bytes"]
+            )
         }
         #expect(noticed > 20)
     }
@@ -71,12 +92,16 @@ import WireFormat
         let whole = try Self.compressed()
         func announcing(_ size: UInt32) throws -> FrameSource {
             var source = whole
-            let (real, other) = ([0x29, 0x4E, 0x02, 0] as [UInt8], withUnsafeBytes(of: size.littleEndian) { Array($0) })
+            let (real, other) = (
+                [0x29, 0x4E, 0x02, 0] as [UInt8], withUnsafeBytes(of: size.littleEndian) { Array($0) }
+            )
             let index = try #require(source.frames.firstIndex { $0.bytes.contains(real) })
             source.frames[index].bytes.replace(real, with: other)
             return source
         }
-        #expect(try announcing(.max).decoded().last?.notes.contains("XML of more than 8 MiB is not decompressed") == true)
+        #expect(
+            try announcing(.max).decoded().last?.notes.contains("XML of more than 8 MiB is not decompressed") == true
+        )
         #expect(try announcing(0).decoded().last?.problems.count == 1)
         // The same message in twenty rings.
         let large = try announcing(8 << 20)

@@ -11,23 +11,31 @@ import Testing
         var next: [UInt32] = [0xFFFF_FFF0, 7]
 
         mutating func send(_ payload: [UInt8] = [], flags: UInt8 = 0x18, fromClient: Bool = true) {
-            func bytes(_ number: some FixedWidthInteger) -> [UInt8] { withUnsafeBytes(of: number.bigEndian) { Array($0) } }
+            func bytes(_ number: some FixedWidthInteger) -> [UInt8] {
+                withUnsafeBytes(of: number.bigEndian) { Array($0) }
+            }
             let side = fromClient ? 0 : 1
             let (hosts, ports): ([UInt8], [UInt16]) = ([1, 9], [40_000, port])
             let parts: [[UInt8]] = [
-                [0x45, 0], bytes(UInt16(40 + payload.count)), bytes(UInt16(source.frames.count + 1)), [0, 0, 64, 6, 0, 0],
-                [10, 0, 0, hosts[side], 10, 0, 0, hosts[1 - side]], bytes(ports[side]), bytes(ports[1 - side]), bytes(next[side]),
+                [0x45, 0], bytes(UInt16(40 + payload.count)), bytes(UInt16(source.frames.count + 1)),
+                [0, 0, 64, 6, 0, 0],
+                [10, 0, 0, hosts[side], 10, 0, 0, hosts[1 - side]], bytes(ports[side]), bytes(ports[1 - side]),
+                bytes(next[side]),
                 bytes(next[1 - side]), [0x50, flags, 0, 0, 0, 0, 0, 0], payload,
             ]
             let frame = Array(parts.joined())
-            source.frames.append(.init(time: Int64(source.frames.count) * 300_000_000, originalLength: frame.count, bytes: frame))
+            source.frames.append(
+                .init(time: Int64(source.frames.count) * 300_000_000, originalLength: frame.count, bytes: frame)
+            )
             next[side] &+= UInt32(payload.count + (flags & 3).nonzeroBitCount)
         }
     }
 
     private static let preinit: [UInt8] = [0, 0, 0, 0, 0, 13, 0, 0, 0, 4, 0, 0, 0, 1, 0, 1, 0, 1, 0x61]
 
-    private static func recorded(_ name: String) throws -> FrameSource { try FrameSource(path: SmallCaptures.path(name)) }
+    private static func recorded(_ name: String) throws -> FrameSource {
+        try FrameSource(path: SmallCaptures.path(name))
+    }
 
     /// The bytes of every message.
     private static func messages(_ source: FrameSource) -> [[UInt8]] {
@@ -41,13 +49,25 @@ import Testing
     /// corosync-qnetd-tool reported ACK for node 1 and NACK for node 2 after the partition.
     @Test func votesInASplit() throws {
         let source = try Self.recorded("qdevice.pcap")
-        source.dissect { #expect($0.problems.isEmpty && $0.notes.isEmpty && FieldCatalogueTests.catalogue.gaps(in: $0).isEmpty) }
+        source.dissect {
+            #expect($0.problems.isEmpty && $0.notes.isEmpty && FieldCatalogueTests.catalogue.gaps(in: $0).isEmpty)
+        }
         let frames = source.decoded()
         #expect(frames.allSatisfy { $0.message.hasPrefix("qdevice.") && $0.message != "qdevice.segment" })
         let initial = try #require(frames.first { $0.message == "qdevice.init" && $0.node == 2 }).summary
-        #expect(initial.contains("node_id 2") && initial.contains("algorithm ffsplit heartbeat_interval 3200"), "\(initial)")
-        #expect(frames.contains { $0.node == 2 && $0.summary.contains("list_type membership ring 1.9") && $0.summary.contains("{1,2}") })
-        let filter = try DisplayFilter("qdevice.vote-info && qdevice.option.vote == NACK", catalogue: FieldCatalogueTests.catalogue)
+        #expect(
+            initial.contains("node_id 2") && initial.contains("algorithm ffsplit heartbeat_interval 3200"),
+            "\(initial)"
+        )
+        #expect(
+            frames.contains {
+                $0.node == 2 && $0.summary.contains("list_type membership ring 1.9") && $0.summary.contains("{1,2}")
+            }
+        )
+        let filter = try DisplayFilter(
+            "qdevice.vote-info && qdevice.option.vote == NACK",
+            catalogue: FieldCatalogueTests.catalogue
+        )
         var (matching, denied) = (filter, Set<String>())
         source.dissect(interest: [], selection: FieldSelection(filter.references)) {
             if matching.admits($0), let address = $0.content.destination { denied.insert("\(address)") }
@@ -60,7 +80,9 @@ import Testing
         let schema = try JSONSchema(contentsOfFile: SmallCaptures.path("../../docs/schema/decode-1.json"))
         var source = try Self.recorded(name)
         source.keys = [try RelayGreetingTests.key()]
-        for object in try NDJSONTests.objects(of: source, where: { _ in true }) { #expect(schema.complaints(about: object) == []) }
+        for object in try NDJSONTests.objects(of: source, where: { _ in true }) {
+            #expect(schema.complaints(about: object) == [])
+        }
     }
 
     /// Node 2's packets were dropped, and then qnetd was stopped.
@@ -68,19 +90,30 @@ import Testing
         let frames = try Self.recorded("qdevice-tls.pcap").decoded()
         #expect(frames.allSatisfy { $0.problems.isEmpty })
         #expect(
-            Set(frames.map(\.message)) == ["qdevice.tcp", "qdevice.preinit", "qdevice.preinit-reply", "qdevice.starttls", "qdevice.tls"]
+            Set(frames.map(\.message)) == [
+                "qdevice.tcp", "qdevice.preinit", "qdevice.preinit-reply", "qdevice.starttls", "qdevice.tls",
+            ]
         )
-        for text in ["qdevice connects", "qnetd accepts", "handshake, ", "data, ", "qnetd closes", "qnetd refuses the connection"] {
+        for text in [
+            "qdevice connects", "qnetd accepts", "handshake, ", "data, ", "qnetd closes",
+            "qnetd refuses the connection",
+        ] {
             #expect(frames.contains { $0.summary.contains(text) }, "\(text)")
         }
-        #expect(frames.contains { $0.message == "qdevice.tls" && $0.notes.contains { $0.hasPrefix("TCP retransmission, unacknowledged") } })
+        #expect(
+            frames.contains {
+                $0.message == "qdevice.tls" && $0.notes.contains { $0.hasPrefix("TCP retransmission, unacknowledged") }
+            }
+        )
     }
 
     @Test func aCaptureThatStartsUnderTLS() throws {
         var source = try Self.recorded("qdevice-tls.pcap")
         source.frames.removeFirst(60)
         let frames = source.decoded()
-        #expect(Set(frames.map(\.message)) == ["qdevice.tcp", "qdevice.tls"] && frames.allSatisfy { $0.problems.isEmpty })
+        #expect(
+            Set(frames.map(\.message)) == ["qdevice.tcp", "qdevice.tls"] && frames.allSatisfy { $0.problems.isEmpty }
+        )
     }
 
     @Test func aCopyIsNoRetransmission() {
@@ -99,7 +132,12 @@ import Testing
         conversation.send(Self.preinit)
         conversation.send([0, 5, 0, 0, 0, 6, 0, 6, 0, 2, 0, 3], fromClient: false)
         let summaries = conversation.source.decoded().map(\.summary)
-        #expect(summaries == ["other 6 bytes of TCP", "qdevice.preinit seq 1 cluster_name a", "qdevice.server-error error tls-required"])
+        #expect(
+            summaries == [
+                "other 6 bytes of TCP", "qdevice.preinit seq 1 cluster_name a",
+                "qdevice.server-error error tls-required",
+            ]
+        )
     }
 
     @Test func aCutSegmentCostsOnlyItsOwnMessages() {

@@ -49,7 +49,9 @@ import WireFormat
         let hello = try #require(TestSupport.datagrams(of: "cman/02-join3-k.pcap").first { $0.frame == 23 })
         let token = try #require(TestSupport.datagrams(of: "corosync/3.1.7-udpu-cpg.pcap").first)
         let mcast = try #require(TestSupport.datagrams(of: "corosync/3.1.7-udpu-cpg.pcap").first { $0.frame == 19 })
-        for (datagram, count) in [(hello, 28), (hello, 25), (token, 57), (token, 40), (mcast, 30), (mcast, 200), (mcast, 228)] {
+        for (datagram, count) in [
+            (hello, 28), (hello, 25), (token, 57), (token, 40), (mcast, 30), (mcast, 200), (mcast, 228),
+        ] {
             try datagram.payload[..<count].withUnsafeBytes {
                 try writer.write($0, from: datagram.source, to: datagram.destination, time: 0)
             }
@@ -60,7 +62,8 @@ import WireFormat
             frames.map(\.problems) == [
                 [], ["truncated: generation at byte 24 needs 4 bytes, 1 are left"],
                 [], ["truncated: seq at byte 33 needs 8 bytes, 7 are left"],
-                ["truncated: seq at byte 29 needs 8 bytes, 1 are left"], ["the lengths of the messages do not add up to 145 bytes"], [],
+                ["truncated: seq at byte 29 needs 8 bytes, 1 are left"],
+                ["the lengths of the messages do not add up to 145 bytes"], [],
             ]
         )
 

@@ -13,7 +13,9 @@ import WireFormat
     /// The frames of a capture, with the keys of `captures/dlm`.
     static func source(_ name: String) throws -> FrameSource {
         var source = try FrameSource(name)
-        source.keys = try ["a", "b"].map { try SecurityKeyFile.load(path: TestSupport.path(of: "dlm/authkey-\($0).bin")).key }
+        source.keys = try ["a", "b"].map {
+            try SecurityKeyFile.load(path: TestSupport.path(of: "dlm/authkey-\($0).bin")).key
+        }
         return source
     }
 
@@ -29,8 +31,10 @@ import WireFormat
     /// The fields of that frame that are shown as values.
     static func setFields(_ source: FrameSource, frame: Int) -> String {
         let header: Set<Substring> = ["version", "cmd", "length", "lockspace"]
-        return tree(source, frame: frame).drop { $0 != "dlm" }.dropFirst().filter { !$0.hasSuffix("(not set)") && !$0.hasSuffix(": ") }
-            .map { $0.prefix { $0 != ":" } }.filter { !header.contains($0) }.joined(separator: " ")
+        return tree(source, frame: frame).drop { $0 != "dlm" }.dropFirst().filter {
+            !$0.hasSuffix("(not set)") && !$0.hasSuffix(": ")
+        }
+        .map { $0.prefix { $0 != ":" } }.filter { !header.contains($0) }.joined(separator: " ")
     }
 
     /// Each record of a capture: its line, its fields that are numbers, and the address of its sender.
@@ -41,7 +45,9 @@ import WireFormat
             for (carried, line) in zip(packet.carries, lines) {
                 var numbers: [String: Int64] = [:]
                 for node in packet.tree.nodes[carried.nodes] {
-                    if case .field(.unsigned(let number)) = node.kind { numbers["\(node.name)"] = Int64(truncatingIfNeeded: number) }
+                    if case .field(.unsigned(let number)) = node.kind {
+                        numbers["\(node.name)"] = Int64(truncatingIfNeeded: number)
+                    }
                     if case .field(.signed(let number)) = node.kind { numbers["\(node.name)"] = number }
                 }
                 body("\(carried.message) \(line)", numbers, packet.content)
@@ -55,11 +61,14 @@ import WireFormat
         let expected = [
             82: "dlm.lock-reply lkid 0x1035d status 0 granted", 93: "dlm.lock-reply lkid 0x10103 status 0 node 1",
             229: "dlm.lock-reply lkid 0x101ca status -11 (EAGAIN)", 237: "dlm.send-bast lkid 0x102ca mode PR",
-            238: "dlm.lock-reply lkid 0x1021e status 0 waiting", 247: "dlm.rem-resdata beta", 271: "dlm.lock-grant lkid 0x103de",
+            238: "dlm.lock-reply lkid 0x1021e status 0 waiting", 247: "dlm.rem-resdata beta",
+            271: "dlm.lock-grant lkid 0x103de",
             281: "dlm.unlock-request lkid 0x1021e", 282: "dlm.lock-reply lkid 0x1021e status -65538 (EUNLOCK)",
             105: "dlm.query-reply lkid 0x103d7 2 locks", 253: "dlm.query-reply lkid 0x10009 3 locks",
         ]
-        for (frame, line) in expected { #expect(frames[frame - 1].summary.replacing(" lockspace 0x1000002", with: "") == line) }
+        for (frame, line) in expected {
+            #expect(frames[frame - 1].summary.replacing(" lockspace 0x1000002", with: "") == line)
+        }
     }
 
     @Test(arguments: [
@@ -67,7 +76,8 @@ import WireFormat
         (87, "flags lkid remlkid remparid request.flags range_start range_end pid rqmode asts lvb name"),
         (82, "flags lkid lockstate status reply.lkid reply.flags lvbseq lvb"),
         (89, "flags lkid lockstate status reply.lkid reply.flags lvbseq"),
-        (93, "flags lkid nodeid status"), (229, "flags lkid lockstate status reply.lkid"), (237, "flags lkid remlkid status rqmode"),
+        (93, "flags lkid nodeid status"), (229, "flags lkid lockstate status reply.lkid"),
+        (237, "flags lkid remlkid status rqmode"),
         (247, "flags name"), (271, "flags lkid remlkid request.flags lvbseq lvb"), (282, "flags lkid status"),
     ])
     func unsetFieldsAreMarked(_ frame: Int, _ fields: String) throws {
@@ -76,8 +86,10 @@ import WireFormat
 
     /// The replies list the locks that the querying client printed.
     @Test(arguments: ["07-dlm-locks", "07b-dlm0-locks"]) func queryRepliesAreRead(_ name: String) throws {
-        let printed = try TestSupport.text(of: "kernel/\(name).log.gz").split(separator: "\n").filter { $0.contains(" mstlkid ") }
-            .map { $0.split(separator: " ").dropFirst(3).prefix(8).joined(separator: " ") }
+        let printed = try TestSupport.text(of: "kernel/\(name).log.gz").split(separator: "\n").filter {
+            $0.contains(" mstlkid ")
+        }
+        .map { $0.split(separator: " ").dropFirst(3).prefix(8).joined(separator: " ") }
         var read: [String] = []
         try FrameSource("kernel/\(name).pcap").dissect { packet in
             guard "\(packet.message)" == "dlm.query-reply" else { return }
@@ -100,7 +112,10 @@ import WireFormat
     @Test func joinRepliesHaveNoLevel() throws {
         let source = try FrameSource("kernel/05-service-groups.pcap")
         let replies = source.decoded().filter { $0.message == "sm-join-rep" }
-        #expect(replies.count == 16 && replies.allSatisfy { !$0.summary.contains("fence") && !$0.summary.contains("group 0x0 ") })
+        #expect(
+            replies.count == 16
+                && replies.allSatisfy { !$0.summary.contains("fence") && !$0.summary.contains("group 0x0 ") }
+        )
         #expect(replies.contains { $0.summary.hasPrefix("SM-JOIN-REP group 0x3") })
         #expect(Self.tree(source, frame: 15).contains("level: 0 (not set)"))
     }
@@ -109,13 +124,16 @@ import WireFormat
         var seen: Set<String> = []
         try Self.source(name).dissect { packet in
             #expect(packet.problems.isEmpty, "frame \(packet.frame): \(packet.problems.strings)")
-            if packet.content.kind == .segment, packet.content.length == 0, packet.notes.isEmpty { #expect("\(packet.message)" == "other") }
+            if packet.content.kind == .segment, packet.content.length == 0, packet.notes.isEmpty {
+                #expect("\(packet.message)" == "other")
+            }
             guard packet.dialect == nil, seen.insert("\(packet.message)").inserted else { return }
             #expect(DisplayFilterTests.catalogue.gaps(in: packet) == [], "frame \(packet.frame)")
         }
     }
 
-    /// A grant, or a reply that grants, has the mode that its receiver asked for, and a bast has one that conflicts with the lock's.
+    /// A grant, or a reply that grants, has the mode that its receiver asked for, and a bast has one that conflicts
+    /// with the lock's.
     @Test(arguments: ["dlm/guard-fence-recovery.pcap", "dlm/join-5.10-6.12.pcap", "dlm/join-sctp.pcap"])
     func modesAreThoseOfTheConversation(_ name: String) throws {
         let modes = ["NL", "CR", "CW", "PR", "PW", "EX"]
@@ -129,7 +147,8 @@ import WireFormat
             let mode = modes.firstIndex { line.contains(" mode \($0)") }.map { Int64($0) }
             switch line.prefix(while: { $0 != " " }) {
             // A directory node that is also the master treats a lookup as the request.
-            case "dlm.msg-request", "dlm.msg-convert", "dlm.msg-lookup": asked[key(content.source, "lkid")] = numbers["rqmode"]
+            case "dlm.msg-request", "dlm.msg-convert", "dlm.msg-lookup":
+                asked[key(content.source, "lkid")] = numbers["rqmode"]
             case "dlm.msg-grant", "dlm.msg-request-reply", "dlm.msg-convert-reply":
                 guard numbers["result"] == 0, let wanted = asked[key(content.destination, "remid")] else { return }
                 // ALTMODE: the master may grant another mode if the request allows it.
@@ -172,15 +191,22 @@ import WireFormat
         let tree = Self.tree(source, frame: first.frame)
         #expect(tree.contains("nodeid: \(logged.3)") && tree.contains("walltime: \(logged.4)"))
         let starts = frames.flatMap(\.notes).filter { $0.hasPrefix("dlm_controld: start") }
-        #expect(starts.count == 6 && starts.allSatisfy { $0.hasSuffix("members {1,2} joined 0 removed 1 failed 1 HAVEPLOCK") })
+        #expect(
+            starts.count == 6
+                && starts.allSatisfy { $0.hasSuffix("members {1,2} joined 0 removed 1 failed 1 HAVEPLOCK") }
+        )
     }
 
-    @Test(arguments: [locks, "dlm/join-sctp.pcap", "dlm/last-node-6.12.pcap"]) func linesFitTheSchema(_ name: String) throws {
+    @Test(arguments: [locks, "dlm/join-sctp.pcap", "dlm/last-node-6.12.pcap"]) func linesFitTheSchema(_ name: String)
+        throws
+    {
         let schema = try JSONSchema(contentsOfFile: "\(TestSupport.folder)/../docs/schema/decode-1.json")
         var seen: Set<String> = []
         let objects = try NDJSONTests.objects(of: try Self.source(name)) {
             seen.insert("\($0.message) \($0.notes.strings.last?.prefix(20) ?? "")").inserted
         }
-        for object in objects { #expect(schema.complaints(about: object).prefix(3) == [], "\(object["frame"]?.number ?? "")") }
+        for object in objects {
+            #expect(schema.complaints(about: object).prefix(3) == [], "\(object["frame"]?.number ?? "")")
+        }
     }
 }

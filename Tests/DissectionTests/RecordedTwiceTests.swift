@@ -6,24 +6,34 @@ import WireFormat
 
 /// A packet that was captured twice must not be reported as a retransmission.
 @Suite struct RecordedTwiceTests {
-    static let first = "corosync-3  mcast  1.13 seq 7 from 1: totempg.message  [the first message of ring 1.13 in this recording]"
+    static let first =
+        "corosync-3  mcast  1.13 seq 7 from 1: totempg.message  [the first message of ring 1.13 in this recording]"
     static let again = "corosync-3  mcast  1.13 seq 7 from 1"
 
     @Test func messages() throws {
         #expect(try SmallCaptures.lines("twice.pcap") == [Self.first, "\(Self.again)  [recorded twice: is frame 1]"])
-        #expect(try SmallCaptures.lines("sent-again.pcap") == [Self.first, "\(Self.again)  [retransmission: repeats frame 1]"])
+        #expect(
+            try SmallCaptures.lines("sent-again.pcap") == [
+                Self.first, "\(Self.again)  [retransmission: repeats frame 1]",
+            ]
+        )
         let copies = Array(repeating: "\(Self.again)  [recorded twice: is frame 1]", count: 2)
         #expect(try SmallCaptures.lines("any-on-bridge.pcap") == [Self.first] + copies)
     }
 
     @Test func tokens() throws {
         let token = "corosync-3  token  1.13 seq 7 token_seq"
-        #expect(try SmallCaptures.lines("token-twice.pcap") == ["\(token) 100 aru 7", "\(token) 100 aru 7  [recorded twice: is frame 1]"])
+        #expect(
+            try SmallCaptures.lines("token-twice.pcap") == [
+                "\(token) 100 aru 7", "\(token) 100 aru 7  [recorded twice: is frame 1]",
+            ]
+        )
         #expect(
             try SmallCaptures.lines("token-lost.pcap") == [
                 "\(token) 100 aru 7", "\(token) 101 aru 7", "\(token) 102 aru 7",
                 "\(token) 100 aru 7  [token sent again, first in frame 1]",
-                "\(token) 101 aru 7  [token sent again, first in frame 2]", "\(token) 102 aru 7  [token sent again, first in frame 3]",
+                "\(token) 101 aru 7  [token sent again, first in frame 2]",
+                "\(token) 102 aru 7  [token sent again, first in frame 3]",
             ]
         )
     }
@@ -33,10 +43,16 @@ import WireFormat
         let lines = try SmallCaptures.lines("knet-twice.pcap")
         #expect(lines.count == 6)
         for (index, line) in lines.enumerated() {
-            #expect(line.contains("[recorded twice: is frame \(index)]") == (index % 2 == 1), "frame \(index + 1): \(line)")
+            #expect(
+                line.contains("[recorded twice: is frame \(index)]") == (index % 2 == 1),
+                "frame \(index + 1): \(line)"
+            )
             #expect(!line.contains("duplicate knet"))
         }
-        #expect(try SmallCaptures.lines("token-again-knet.pcap").last?.hasSuffix("[token sent again, first in frame 1]") == true)
+        #expect(
+            try SmallCaptures.lines("token-again-knet.pcap").last?.hasSuffix("[token sent again, first in frame 1]")
+                == true
+        )
     }
 
     /// Without an IP identification, only time distinguishes them: the same bytes later are a new packet, and a further
@@ -81,7 +97,13 @@ import WireFormat
             // The token's `seq`.
             for byte in 0..<3 { frame[55 + byte] = UInt8(truncatingIfNeeded: number >> (8 * byte)) }
             frame.withUnsafeBytes {
-                let packet = CapturedPacket(frame: number, time: 0, linkType: .ethernet, originalLength: $0.count, bytes: $0)
+                let packet = CapturedPacket(
+                    frame: number,
+                    time: 0,
+                    linkType: .ethernet,
+                    originalLength: $0.count,
+                    bytes: $0
+                )
                 dissector.dissect(packet, into: dissection)
             }
             return dissection.earlierRecording?.frame
@@ -113,7 +135,8 @@ import WireFormat
         try SmallCaptures.dissect(["host1.pcap", "host2.pcap"]) { notes.append($0.notes.strings.last ?? "") }
         #expect(
             notes == [
-                "the first message of ring 1.13 in this recording", "", "recorded twice: is frame 2, 0.000200000 s later", "",
+                "the first message of ring 1.13 in this recording", "",
+                "recorded twice: is frame 2, 0.000200000 s later", "",
                 "recorded twice: is frame 4, 0.000100000 s later", "retransmission: repeats frame 1",
                 "recorded twice: is frame 1, 0.900000000 s later", "recorded twice: is frame 6, 0.900000000 s later",
             ]
@@ -122,7 +145,8 @@ import WireFormat
 
     /// In a capture that is merged with itself, every duplicate is recognised, and each carried message appears once.
     @Test(arguments: [
-        "corosync/3.1.7-udpu-idle.pcap", "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-knet-cpg.pcap", "corosync/3.1.7-udpu6-form.pcap",
+        "corosync/3.1.7-udpu-idle.pcap", "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-knet-cpg.pcap",
+        "corosync/3.1.7-udpu6-form.pcap",
         "cman/02-join3-k.pcap", "openais/wt-f5586a7-secauth-cpg.pcap",
     ])
     func mergedWithItself(_ name: String) throws {
@@ -136,7 +160,9 @@ import WireFormat
                 if packet.content.fragments > 1 { result.joined += 1 }
                 #expect(packet.content.abandonedDatagrams == 0)
                 if packet.earlierRecording != nil { result.twice += 1 }
-                if packet.notes.strings.contains(where: { $0.hasPrefix("token sent again") || $0.hasPrefix("retransmission") }) {
+                if packet.notes.strings.contains(where: {
+                    $0.hasPrefix("token sent again") || $0.hasPrefix("retransmission")
+                }) {
                     result.again += 1
                 }
             }
@@ -152,7 +178,8 @@ import WireFormat
     /// The number of real token retransmissions: the same ring, sender, receiver and sequence number with different IP
     /// identifications.
     @Test(arguments: [
-        ("3.1.7-udp-loss", 25), ("3.1.7-udpu-loss", 27), ("3.1.7-udp-kill", 7), ("3.1.7-udpu-kill", 7), ("3.1.7-udp-partition", 11),
+        ("3.1.7-udp-loss", 25), ("3.1.7-udpu-loss", 27), ("3.1.7-udp-kill", 7), ("3.1.7-udpu-kill", 7),
+        ("3.1.7-udp-partition", 11),
         ("3.1.7-udp-pause", 8), ("3.1.7-udpu-pause", 9), ("3.1.7-knet-loss", 13),
     ])
     func tokensOfRealRings(_ name: String, _ count: Int) throws {

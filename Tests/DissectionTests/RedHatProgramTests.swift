@@ -13,7 +13,8 @@ import WireFormat
         }
         #expect(
             notes == [
-                "groupd: fence default stopped for the failure of node 3", "groupd: fence default started for the failure of node 3",
+                "groupd: fence default stopped for the failure of node 3",
+                "groupd: fence default started for the failure of node 3",
                 "rgmanager: start service:web, node 2", "rgmanager: start service:web, node 1, result -10",
             ]
         )

@@ -7,7 +7,9 @@ import WireFormat
 
 /// Packets between two real relays.
 @Suite struct RelayGreetingTests {
-    static func key() throws -> SecurityKey { try SecurityKeyFile.load(path: TestSupport.path(of: "corosync/keys/authkey-256.bin")).key }
+    static func key() throws -> SecurityKey {
+        try SecurityKeyFile.load(path: TestSupport.path(of: "corosync/keys/authkey-256.bin")).key
+    }
 
     private static func recorded() throws -> FrameSource {
         var source = try FrameSource(path: SmallCaptures.path("relay.pcap"))
@@ -21,7 +23,9 @@ import WireFormat
         let writer = try CaptureWriter(path: file.path)
         let (source, target) = (Endpoint(IPAddress(ipv4: 1), 5407), Endpoint(IPAddress(ipv4: 2), 5407))
         for (index, payload) in payloads.enumerated() {
-            try payload.withUnsafeBytes { try writer.write($0, from: source, to: target, time: Int64(index) * 1_000_000_000) }
+            try payload.withUnsafeBytes {
+                try writer.write($0, from: source, to: target, time: Int64(index) * 1_000_000_000)
+            }
         }
         return try FrameSource(path: file.path)
     }
@@ -51,7 +55,8 @@ import WireFormat
     @Test func plainGreetingsOfEveryRelease() throws {
         let greeting = try Self.decryptedGreeting()
         try #require(greeting.count == 58)
-        let frames = try Self.source(of: [Array(greeting[..<17]), greeting, greeting + [1, 2], Array(greeting[..<16])]).decoded()
+        let frames = try Self.source(of: [Array(greeting[..<17]), greeting, greeting + [1, 2], Array(greeting[..<16])])
+            .decoded()
         #expect(frames.map(\.message) == ["greeting", "greeting", "greeting", "unknown"])
         #expect(frames[0].summary.hasSuffix(": mixed") && frames[1].summary == frames[2].summary)
     }

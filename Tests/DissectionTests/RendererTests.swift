@@ -41,10 +41,16 @@ import Testing
 
     /// The output of `tshark -T fields` for the same packets: the digest of all its lines.
     @Test func fieldsAreTsharks() throws {
-        let names = ["frame.number", "ip.addr", "udp.port", "eth.src", "eth.type", "frame.len", "ip.ttl", "frame.time_epoch"]
+        let names = [
+            "frame.number", "ip.addr", "udp.port", "eth.src", "eth.type", "frame.len", "ip.ttl", "frame.time_epoch",
+        ]
         let source = try FrameSource("corosync/flatiron1.4-udp-form.pcap")
         let text = Self.text(FieldsRenderer(try Self.references(names)), source)
-        #expect(text.hasPrefix("1\t10.77.2.1,239.192.77.2\t5404,5405\t02:77:02:00:00:01\t0x0800\t154\t1\t1795344149.018424000\n"))
+        #expect(
+            text.hasPrefix(
+                "1\t10.77.2.1,239.192.77.2\t5404,5405\t02:77:02:00:00:01\t0x0800\t154\t1\t1795344149.018424000\n"
+            )
+        )
         #expect(fnv1a(text.utf8) == 0x04DE_6D0B)
     }
 
@@ -76,7 +82,10 @@ import Testing
         let name = source.frames[8].bytes.count - 6
         source.frames[8].bytes.replaceSubrange(name..<name + 5, with: Array("\"a,b\"".utf8))
         source.frames = [source.frames[8]]
-        let text = Self.text(FieldsRenderer(try Self.references(["ip.addr", "cman.node_name", "frame.number"]), options: .csv), source)
+        let text = Self.text(
+            FieldsRenderer(try Self.references(["ip.addr", "cman.node_name", "frame.number"]), options: .csv),
+            source
+        )
         #expect(text == "ip.addr,cman.node_name,frame.number\r\n\"10.77.1.2,10.77.1.1\",\"\"\"a,b\"\"\",1\r\n")
     }
 
@@ -100,12 +109,16 @@ import Testing
                 } else {
                     let offset = try #require(Int(line.prefix(4), radix: 16))
                     #expect(offset == blocks[blocks.count - 1].count)
-                    blocks[blocks.count - 1] += line.dropFirst(6).prefix(48).split(separator: " ").compactMap { UInt8($0, radix: 16) }
+                    blocks[blocks.count - 1] += line.dropFirst(6).prefix(48).split(separator: " ").compactMap {
+                        UInt8($0, radix: 16)
+                    }
                 }
             }
             #expect(blocks[0] == source.frames[dissection.frame - 1].bytes)
             #expect(blocks.count == max(1, titles.count))
-            if dissection.content.fragments > 1 { #expect(blocks.count > 1 && blocks[1].count == dissection.content.length) }
+            if dissection.content.fragments > 1 {
+                #expect(blocks.count > 1 && blocks[1].count == dissection.content.length)
+            }
         }
     }
 
@@ -143,7 +156,8 @@ import Testing
     @Test func pdmlOfHostileText() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         let place = source.frames[8].bytes.count - 6
-        for name in [Array("<&>\"'".utf8), [0xEF, 0xBF, 0xBF, 0x41, 0x42], [0xFF, 0x01, 0x02, 0x1B, 0x80]] as [[UInt8]] {
+        for name in [Array("<&>\"'".utf8), [0xEF, 0xBF, 0xBF, 0x41, 0x42], [0xFF, 0x01, 0x02, 0x1B, 0x80]] as [[UInt8]]
+        {
             source.frames[8].bytes.replaceSubrange(place..<place + 5, with: name)
             let reader = PDMLReader(frames: source.frames.map(\.bytes))
             let parser = XMLParser(data: Data(Self.text(PDMLRenderer(captureFile: "x"), source).utf8))
@@ -159,7 +173,9 @@ import Testing
         var source = try FrameSource(name)
         source.frames.removeLast(max(0, source.frames.count - 200))
         let lines = Self.text(ElasticRenderer(), source).split(separator: "\n")
-        let objects = try Self.text(NDJSONRenderer(), source).split(separator: "\n").map { try JSONValue(parsing: Array($0.utf8)) }
+        let objects = try Self.text(NDJSONRenderer(), source).split(separator: "\n").map {
+            try JSONValue(parsing: Array($0.utf8))
+        }
         #expect(lines.count == 2 * source.frames.count)
         for (index, object) in objects.enumerated() {
             let action = try JSONValue(parsing: Array(lines[2 * index].utf8))
@@ -219,7 +235,9 @@ private final class PDMLReader: NSObject, XMLParserDelegate {
             expect(attributes["name"] != nil && attributes["showname"] != nil, "proto without name")
             // Offsets in the layers above a reassembled datagram are relative to that datagram.
             let order = ["geninfo", "frame", "eth", "vlan", "sll", "ip", "ipv6", "udp", "tcp"]
-            if !order.contains(attributes["name"] ?? "") { isWhole = attributes["name"] == "cman" || attributes["name"] == "totem" }
+            if !order.contains(attributes["name"] ?? "") {
+                isWhole = attributes["name"] == "cman" || attributes["name"] == "totem"
+            }
         case "field":
             expect(parent == "proto" || parent == "field", "field in \(parent ?? "nothing")")
             compare(attributes)
@@ -232,10 +250,12 @@ private final class PDMLReader: NSObject, XMLParserDelegate {
     }
 
     private func compare(_ attributes: [String: String]) {
-        guard let position = attributes["pos"].flatMap({ Int($0) }), let size = attributes["size"].flatMap({ Int($0) }) else {
+        guard let position = attributes["pos"].flatMap({ Int($0) }), let size = attributes["size"].flatMap({ Int($0) })
+        else {
             return complaints.append("\(attributes) has no place")
         }
-        guard path.count >= 4, let value = attributes["value"], !value.isEmpty, let name = attributes["name"], name.contains("."), isWhole
+        guard path.count >= 4, let value = attributes["value"], !value.isEmpty, let name = attributes["name"],
+            name.contains("."), isWhole
         else {
             return
         }

@@ -8,7 +8,8 @@ import WireFormat
 
 /// Every packet in the captures round-trips byte for byte, at every layer.
 @Suite struct RoundTripTests {
-    static func written(_ size: Int, byteOrder: ByteOrder, _ visit: (inout WireWriter) throws -> Void) throws -> [UInt8] {
+    static func written(_ size: Int, byteOrder: ByteOrder, _ visit: (inout WireWriter) throws -> Void) throws -> [UInt8]
+    {
         var output = [UInt8](repeating: 0xA5, count: size + 64)
         let count = try output.withUnsafeMutableBytes { buffer in
             var writer = WireWriter(buffer, byteOrder: byteOrder)
@@ -76,7 +77,9 @@ import WireFormat
                     }
                     #expect(again == whole, "group header in frame \(dissection.frame)")
 
-                    let group = try #require(header.names.first.flatMap { $0.withUnsafeBytes { ServiceGroup(name: $0) } })
+                    let group = try #require(
+                        header.names.first.flatMap { $0.withUnsafeBytes { ServiceGroup(name: $0) } }
+                    )
                     var message = try ServiceMessage(reading: content, in: group, of: .corosync3, byteOrder: .little)
                     let service = try Self.written(content.count, byteOrder: .little) { writer in
                         try message.visit(&writer)

@@ -10,17 +10,22 @@ import WireFormat
     /// A request of version 3.1 for the lock `lock`, with a name of `lock % 7` bytes.
     static func request(_ lock: UInt8) -> [UInt8] {
         let name = [UInt8](repeating: 0x61, count: Int(lock % 7))
-        var record = [1, 0, 3, 0, 9, 0, 0, 0, 1, 0, 0, 0, UInt8(88 + name.count), 0, 1, 0] + [UInt8](repeating: 0, count: 72) + name
+        var record =
+            [1, 0, 3, 0, 9, 0, 0, 0, 1, 0, 0, 0, UInt8(88 + name.count), 0, 1, 0] + [UInt8](repeating: 0, count: 72)
+            + name
         (record[16], record[28]) = (1, lock)
         return record
     }
 
     static func chunk(_ type: UInt8, flags: UInt8 = 0, _ value: [UInt8]) -> [UInt8] {
         let length = 4 + value.count
-        return [type, flags, UInt8(length >> 8), UInt8(length & 255)] + value + [UInt8](repeating: 0, count: -length & 3)
+        return [type, flags, UInt8(length >> 8), UInt8(length & 255)] + value
+            + [UInt8](repeating: 0, count: -length & 3)
     }
 
-    static func data(_ payload: some Sequence<UInt8>, _ sequence: UInt32, begins: Bool = true, ends: Bool = true) -> [UInt8] {
+    static func data(_ payload: some Sequence<UInt8>, _ sequence: UInt32, begins: Bool = true, ends: Bool = true)
+        -> [UInt8]
+    {
         chunk(0, flags: (begins ? 2 : 0) | (ends ? 1 : 0), big(sequence) + [UInt8](repeating: 0, count: 8) + payload)
     }
 
@@ -31,7 +36,8 @@ import WireFormat
         return [0x45, 0, UInt8(length >> 8), UInt8(length & 255), 0, 1, 0, 0, 64, 132, 0, 0] + addresses + sctp
     }
 
-    /// Random records in random messages, fragments and packets: shuffled, partly repeated, on two networks, with numbers that wrap.
+    /// Random records in random messages, fragments and packets: shuffled, partly repeated, on two networks, with
+    /// numbers that wrap.
     static func conversation(_ generator: inout SplitMix) -> [[UInt8]] {
         var chunks: [[UInt8]] = []
         var sequence = UInt32.max - UInt32(generator.next(below: 30))
@@ -54,7 +60,9 @@ import WireFormat
         while !rest.isEmpty {
             let count = 1 + generator.next(below: 3)
             let acknowledgement = generator.next(below: 2) == 0 ? chunk(3, [UInt8](repeating: 0, count: 12)) : []
-            frames.append(frame(acknowledgement + rest.prefix(count).joined(), network: UInt8(generator.next(below: 2))))
+            frames.append(
+                frame(acknowledgement + rest.prefix(count).joined(), network: UInt8(generator.next(below: 2)))
+            )
             rest = rest.dropFirst(count)
         }
         return frames
@@ -78,9 +86,13 @@ import WireFormat
         var frames = Self.conversation(&generator)
         for index in frames.indices {
             for _ in 0..<3 {
-                frames[index][20 + generator.next(below: min(60, frames[index].count - 20))] = UInt8(generator.next(below: 256))
+                frames[index][20 + generator.next(below: min(60, frames[index].count - 20))] = UInt8(
+                    generator.next(below: 256)
+                )
             }
-            if generator.next(below: 5) == 0 { frames[index].removeLast(generator.next(below: frames[index].count - 20)) }
+            if generator.next(below: 5) == 0 {
+                frames[index].removeLast(generator.next(below: frames[index].count - 20))
+            }
             let bytes = Array(frames[index][20...])
             guard var packet = bytes.withUnsafeBytes({ try? SCTPPacket(reading: $0) }) else { continue }
             var written = [UInt8](repeating: 0xA5, count: bytes.count + 8)
@@ -97,7 +109,8 @@ import WireFormat
     @Test func whatEachPacketIsCalled() throws {
         let record = Self.request(1)
         let source = DLMStreamTests.source([
-            Self.frame(Self.chunk(10, [1, 2, 3]) + Self.chunk(3, [])), Self.frame(Self.data(record, 1)), Self.frame(Self.data(record, 1)),
+            Self.frame(Self.chunk(10, [1, 2, 3]) + Self.chunk(3, [])), Self.frame(Self.data(record, 1)),
+            Self.frame(Self.data(record, 1)),
             Self.frame(Self.data(record[..<50], 2, ends: false)), Self.frame(Self.data(record[..<50], 9)),
             Self.frame(Self.data([1, 2, 3], 1), port: 5405), Self.frame(Self.data(record, 1), port: 5000),
             Self.frame([0, 3, 0, 8, 0, 0, 0, 0]),
@@ -107,7 +120,8 @@ import WireFormat
             source.decoded().map { ([$0.summary] + $0.notes + $0.problems).joined(separator: "; ") }.dropLast() == [
                 "other SCTP 36864→21064 COOKIE_ECHO,SACK", request, "dlm.segment 89 bytes; repeats an earlier chunk",
                 "dlm.segment 50 bytes",
-                "dlm.segment 50 bytes; 50 bytes of an SCTP message are not a complete DLM record", "other SCTP 36864→5405 DATA", request,
+                "dlm.segment 50 bytes; 50 bytes of an SCTP message are not a complete DLM record",
+                "other SCTP 36864→5405 DATA", request,
             ]
         )
         #expect(source.decoded().last?.problems.count == 1)

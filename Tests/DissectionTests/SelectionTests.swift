@@ -8,9 +8,12 @@ import WireFormat
 
     /// A capture of every generation, transport and envelope.
     static let captures = [
-        "cman/07-userdata.pcap", "cman/12b-ipv6.pcap", "constructed/cman-2a-messages.pcap", "constructed/cman-4-messages.pcap",
-        "openais/wt-f5586a7-cpg-small.pcap", "openais/cman0-06267550e-join3.pcap", "openais/cman2-02a34df25-secauth-join3.pcap",
-        "corosync/flatiron1.4-udp-rrppassive-cutring0.pcap", "corosync/needle2.4-udpu-cpg.pcap", "corosync/3.1.7-udp-recovery.pcap",
+        "cman/07-userdata.pcap", "cman/12b-ipv6.pcap", "constructed/cman-2a-messages.pcap",
+        "constructed/cman-4-messages.pcap",
+        "openais/wt-f5586a7-cpg-small.pcap", "openais/cman0-06267550e-join3.pcap",
+        "openais/cman2-02a34df25-secauth-join3.pcap",
+        "corosync/flatiron1.4-udp-rrppassive-cutring0.pcap", "corosync/needle2.4-udpu-cpg.pcap",
+        "corosync/3.1.7-udp-recovery.pcap",
         "corosync/3.1.7-knet2link-form.pcap",
     ]
 
@@ -25,9 +28,10 @@ import WireFormat
         var renderer = FieldsRenderer(references, options: options)
         var text = TextBuffer()
         source.dissect(interest: interest, selection: FieldSelection(references)) { renderer.append($0, to: &text) }
-        return String(decoding: text.bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false).dropLast().map {
-            $0.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
-        }
+        return String(decoding: text.bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
+            .dropLast().map {
+                $0.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
+            }
     }
 
     /// Every field by itself and all at once, with the selected fields alone and with the whole list.
@@ -40,7 +44,9 @@ import WireFormat
         let references = try Self.references(names)
         var expected: [[String: [ListedValue]]] = []
         source.dissect(keepingFrames: true) { packet in
-            expected.append(ListedValue.byName(packet.headers).merging(ListedValue.byName(packet.tree)) { first, _ in first })
+            expected.append(
+                ListedValue.byName(packet.headers).merging(ListedValue.byName(packet.tree)) { first, _ in first }
+            )
         }
         let all = Self.lines(references, [], source)
         #expect(all == Self.lines(references, .everything, source))
@@ -52,7 +58,8 @@ import WireFormat
                 let values = fields[names[index]] ?? []
                 if values.isEmpty, line[index].isEmpty { continue }
                 let shown =
-                    line[index].isEmpty && values.count != 1 ? [] : line[index].split(separator: "\u{1}", omittingEmptySubsequences: false)
+                    line[index].isEmpty && values.count != 1
+                    ? [] : line[index].split(separator: "\u{1}", omittingEmptySubsequences: false)
                 #expect(shown.count == values.count, "\(names[index]): \(line[index])")
                 for (text, value) in zip(shown, values) {
                     if let number = value.number { #expect(text == number, "\(names[index])") }
@@ -81,7 +88,10 @@ import WireFormat
         let references = try Self.references(names + messages)
         let all = Self.lines(references, .everything, source)
         for index in references.indices where all.contains(where: { !$0[index].isEmpty }) {
-            #expect(Self.lines([references[index]], [], source).map { $0[0] } == all.map { $0[index] }, "\(references[index].name)")
+            #expect(
+                Self.lines([references[index]], [], source).map { $0[0] } == all.map { $0[index] },
+                "\(references[index].name)"
+            )
         }
     }
 }
@@ -89,7 +99,8 @@ import WireFormat
 extension FieldReference {
     /// Whether this is a field with values, not a reference to a protocol, structure or message.
     fileprivate var isField: Bool {
-        PacketKey(rawValue: name) == nil && SelectionTests.catalogue.field(name) != nil && SelectionTests.catalogue.group(name) == nil
+        PacketKey(rawValue: name) == nil && SelectionTests.catalogue.field(name) != nil
+            && SelectionTests.catalogue.group(name) == nil
     }
 }
 
@@ -112,7 +123,9 @@ private struct ListedValue {
                 var path = scopes.compactMap(\.name)
                 // A list of plain values has fields of its own name.
                 if scopes.last?.isList != true { path.append(node.name.description) }
-                values[path.joined(separator: "."), default: []].append(ListedValue(value, tree.format(ofNode: index), node.range.count))
+                values[path.joined(separator: "."), default: []].append(
+                    ListedValue(value, tree.format(ofNode: index), node.range.count)
+                )
             }
         }
         return values

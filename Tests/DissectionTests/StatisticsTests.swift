@@ -18,7 +18,10 @@ import Testing
     @Test func conversationsAreTsharks() throws {
         let rows = Self.table(.conversations, of: try FrameSource("cman/02-join3-k.pcap"))
         #expect(
-            rows.contains(["udp", "10.77.1.1:6809", "10.77.1.255:6809", "26", "2144", "0", "0", "0.000000000", "55.004760000"].prefixed(7))
+            rows.contains(
+                ["udp", "10.77.1.1:6809", "10.77.1.255:6809", "26", "2144", "0", "0", "0.000000000", "55.004760000"]
+                    .prefixed(7)
+            )
         )
         #expect(rows.contains(["udp", "10.77.1.1:6809", "10.77.1.2:6809", "8", "558", "9", "657"].prefixed(7)))
         #expect(rows.contains(["udp", "10.77.1.2:6809", "10.77.1.255:6809", "16", "1274", "0", "0"].prefixed(7)))
@@ -38,7 +41,10 @@ import Testing
         let bytes = source.frames.reduce(0) { $0 + $1.originalLength }
         let types = Self.table(.types, of: source)
         #expect(types.last == ["total", "\(source.frames.count)", "\(bytes)"])
-        #expect(Dictionary(uniqueKeysWithValues: types.dropLast().map { ("\($0[0]) \($0[1])", Int($0[2]) ?? -1) }) == expected)
+        #expect(
+            Dictionary(uniqueKeysWithValues: types.dropLast().map { ("\($0[0]) \($0[1])", Int($0[2]) ?? -1) })
+                == expected
+        )
         let sums = Self.table(.nodes, of: source).filter { $0[1] == "all" }.map { ($0[0], Int($0[2]) ?? -1) }
         #expect(Dictionary(uniqueKeysWithValues: sums) == nodes)
     }
@@ -46,7 +52,9 @@ import Testing
     @Test func carriedMessagesAreCounted() throws {
         let source = try FrameSource("corosync/3.1.7-udpu-cpg.pcap")
         var expected: [String: Int] = [:]
-        source.dissect { for carried in $0.carries { expected["\(carried.message) \(carried.sender)", default: 0] += 1 } }
+        source.dissect {
+            for carried in $0.carries { expected["\(carried.message) \(carried.sender)", default: 0] += 1 }
+        }
         let rows = Self.table(.carried, of: source)
         #expect(Dictionary(uniqueKeysWithValues: rows.map { ("\($0[0]) \($0[1])", Int($0[2]) ?? -1) }) == expected)
     }
@@ -67,13 +75,17 @@ import Testing
         statistics.append(to: &text)
         let lines = String(decoding: text.bytes, as: UTF8.self).split(separator: "\n")
         #expect(lines.count == 2 + 16_384 + 1)
-        #expect(lines.last == "and 3616 packets of \(3616 * frame.originalLength) bytes for which the table has no room")
+        #expect(
+            lines.last == "and 3616 packets of \(3616 * frame.originalLength) bytes for which the table has no room"
+        )
     }
 }
 
 /// Rows are compared without the columns that tshark rounds.
 extension [[String]] {
-    fileprivate func contains(_ start: Row) -> Bool { contains { Array<String>($0.prefix(start.columns.count)) == start.columns } }
+    fileprivate func contains(_ start: Row) -> Bool {
+        contains { Array<String>($0.prefix(start.columns.count)) == start.columns }
+    }
 }
 
 private struct Row {

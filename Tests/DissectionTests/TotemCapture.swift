@@ -10,7 +10,9 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
 
     var testDescription: String { name }
 
-    static let all = (TestSupport.captureNames(prefix: "openais/") + TestSupport.captureNames(prefix: "corosync/")).map(Self.init)
+    static let all = (TestSupport.captureNames(prefix: "openais/") + TestSupport.captureNames(prefix: "corosync/")).map(
+        Self.init
+    )
 
     private func contains(_ parts: [String]) -> Bool { parts.contains { name.contains($0) } }
 
@@ -40,7 +42,8 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
         let files =
             ["authkey-256.bin", "authkey14-127ascii-nul.bin", "authkey14-128ascii.bin"].map { "corosync/keys/\($0)" }
             + [
-                "cman2-02a34df25-secauth-join3", "cman2-02a34df25-secauth-keyfile", "wt-f5586a7-secauth-cpg", "wt-f5586a7-secauth-form3",
+                "cman2-02a34df25-secauth-join3", "cman2-02a34df25-secauth-keyfile", "wt-f5586a7-secauth-cpg",
+                "wt-f5586a7-secauth-form3",
             ].map { "openais/\($0).authkey" }
         return files.map { SecurityKey(name: $0, bytes: bytes(of: "\(TestSupport.folder)/\($0)")) }
     }()
@@ -65,7 +68,9 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
     func recordedCounts() throws -> (counts: [String: Int]?, total: Int) {
         let parts = name.split(separator: "/")
         let page = try TestSupport.text(of: "\(parts[0])/README.md")
-        guard let line = page.split(separator: "\n").first(where: { $0.hasPrefix("| \(parts[1]) |") }) else { return (nil, 0) }
+        guard let line = page.split(separator: "\n").first(where: { $0.hasPrefix("| \(parts[1]) |") }) else {
+            return (nil, 0)
+        }
         let columns = line.split(separator: "|").map { $0.drop { $0 == " " } }
         let isOpenais = parts[0] == "openais"
         let total = Int(columns[isOpenais ? 3 : 8].prefix { $0.isNumber }) ?? 0
@@ -74,8 +79,11 @@ struct TotemCapture: CustomTestStringConvertible, Sendable {
         // Ring tests were counted as encrypted.
         let isReadable = !isProtected || contains(["none-sha256"])
         // A fragmented message is named at its last fragment, not its first.
-        let names = messages.lowercased().replacing("knet-data/fragment(2..n)", with: "data").replacing("knet-data/", with: "")
-            .replacing("mcast[frag1]", with: "mcast").replacing("knet-", with: "")
+        let names = messages.lowercased().replacing("knet-data/fragment(2..n)", with: "data").replacing(
+            "knet-data/",
+            with: ""
+        )
+        .replacing("mcast[frag1]", with: "mcast").replacing("knet-", with: "")
         return (isReadable && !contains(["/cman0-"]) ? MessageCountTests.counts(Substring(names)) : nil, total)
     }
 

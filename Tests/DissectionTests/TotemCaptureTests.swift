@@ -7,7 +7,8 @@ import WireFormat
 /// Every recording of Totem, of every generation, plain and encrypted, decoded whole.
 @Suite struct TotemCaptureTests {
     private static let totemMessages: Set<String> = [
-        "token", "mcast", "merge-detect", "join", "commit-token", "hold-cancel", "ring-test-active", "ring-test-activate",
+        "token", "mcast", "merge-detect", "join", "commit-token", "hold-cancel", "ring-test-active",
+        "ring-test-activate",
     ]
     private static let knetMessages: Set<String> = ["data", "ping", "pong", "pmtud", "pmtud-reply"]
     private static let ringless: Set<String> = knetMessages.union(["join", "ring-test-active", "ring-test-activate"])
@@ -33,7 +34,9 @@ import WireFormat
             frames += 1
             let message = packet.message.description
             counts[message, default: 0] += 1
-            for message in packet.carries { carried[TotemCapture.countedName(message.message.description), default: 0] += 1 }
+            for message in packet.carries {
+                carried[TotemCapture.countedName(message.message.description), default: 0] += 1
+            }
             check(packet.problems.isEmpty, "frame \(packet.frame): \(packet.problems.strings)")
             guard Self.totemMessages.contains(message) || capture.isKnet && Self.knetMessages.contains(message) else {
                 check(Self.others.contains(message) && packet.dialect == nil, "frame \(packet.frame) is \(message)")
@@ -46,17 +49,25 @@ import WireFormat
             let others: [Dialect] = isAmbiguous ? [dialect == .corosync1 ? .openais080 : .corosync1] : []
             check(Array(packet.alternatives) == others, "frame \(packet.frame)")
             var protocols = packet.upperProtocols.map(\.description)
-            if capture.hasEnvelope, !protocols.isEmpty { check(protocols.removeFirst() == "security", "frame \(packet.frame)") }
+            if capture.hasEnvelope, !protocols.isEmpty {
+                check(protocols.removeFirst() == "security", "frame \(packet.frame)")
+            }
             if capture.isKnet, !protocols.isEmpty { check(protocols.removeFirst() == "knet", "frame \(packet.frame)") }
-            let upper = message == "mcast" ? ["totem", "totempg"] : Self.totemMessages.contains(message) ? ["totem"] : []
+            let upper =
+                message == "mcast" ? ["totem", "totempg"] : Self.totemMessages.contains(message) ? ["totem"] : []
             check(protocols == upper, "frame \(packet.frame): \(protocols)")
             check(packet.node != nil && packet.recognition != nil, "frame \(packet.frame)")
             check((packet.ring == nil) == Self.ringless.contains(message), "frame \(packet.frame)")
-            check((packet.envelope?.keyName != nil) == (capture.isProtected || dialect == .totem2005), "frame \(packet.frame)")
+            check(
+                (packet.envelope?.keyName != nil) == (capture.isProtected || dialect == .totem2005),
+                "frame \(packet.frame)"
+            )
         }
         #expect(failure == nil)
         // The README's counts are of first fragments, and the capture lacks parts of some messages.
-        let unfinished = ["openais/wt-f5586a7-loss10.pcap": ("cpg.mcast", 9), "openais/wt-f5586a7-evs-burst.pcap": ("evs", 1)]
+        let unfinished = [
+            "openais/wt-f5586a7-loss10.pcap": ("cpg.mcast", 9), "openais/wt-f5586a7-evs-burst.pcap": ("evs", 1),
+        ]
         if let (message, count) = unfinished[capture.name] { carried[message, default: 0] += count }
         if let messages = try capture.recordedMessages() { #expect(carried == messages) }
         let recorded = try capture.recordedCounts()
@@ -79,7 +90,9 @@ import WireFormat
             guard packet.content.kind == .datagram else { return }
             let dialect = capture.dialect(of: nil)
             // Only corosync 2 has a cleartext header; the other envelopes look alike.
-            let isKnown = dialect == .corosync2 ? packet.dialect == dialect : packet.alternatives.contains(dialect) && packet.dialect == nil
+            let isKnown =
+                dialect == .corosync2
+                ? packet.dialect == dialect : packet.alternatives.contains(dialect) && packet.dialect == nil
             if packet.message.description == "encrypted", packet.carries.isEmpty, packet.problems.isEmpty, isKnown {
                 encrypted += 1
             } else if failure == nil {
@@ -92,7 +105,8 @@ import WireFormat
 
     /// A corrupted packet is distinguished from one whose key is unknown.
     @Test(arguments: [
-        "openais/wt-f5586a7-secauth-cpg.pcap", "openais/cman0-06267550e-idle.pcap", "corosync/flatiron1.4-udp-nss-small.pcap",
+        "openais/wt-f5586a7-secauth-cpg.pcap", "openais/cman0-06267550e-idle.pcap",
+        "corosync/flatiron1.4-udp-nss-small.pcap",
         "corosync/needle2.4-udpu-secauth-small.pcap",
     ])
     func aWrongDigest(_ name: String) throws {

@@ -31,7 +31,8 @@ import WireFormat
         let sealed = try Self.datagrams("openais/cman0-06267550e-join3.pcap")
         let open: [Datagram] = sealed.compactMap { datagram in
             datagram.bytes.withUnsafeBytes { bytes in
-                guard case .opened(let content) = opener.open(bytes, from: datagram.source, to: datagram.destination) else { return nil }
+                guard case .opened(let content) = opener.open(bytes, from: datagram.source, to: datagram.destination)
+                else { return nil }
                 return (Array(content.plaintext), datagram.source, datagram.destination)
             }
         }
@@ -40,7 +41,9 @@ import WireFormat
         let before = try Self.decoded(sealed)
         for (frame, original) in zip(frames, before) {
             guard frame.dialect == .totem2005, frame.problems.isEmpty, frame.summary == original.summary else {
-                Issue.record("frame \(frame.frame): \(String(describing: frame.dialect)) \(frame.problems) \(frame.summary)")
+                Issue.record(
+                    "frame \(frame.frame): \(String(describing: frame.dialect)) \(frame.problems) \(frame.summary)"
+                )
                 return
             }
         }
@@ -49,7 +52,9 @@ import WireFormat
 
     /// With translated ports, the dialect stays ambiguous until a packet's contents identify it, and is known from then
     /// on.
-    @Test(arguments: [("openais/wt-f5586a7-form3.pcap", Dialect.openais080), ("openais/cman3-da8bc8bc-join3.pcap", .corosync1)])
+    @Test(arguments: [
+        ("openais/wt-f5586a7-form3.pcap", Dialect.openais080), ("openais/cman3-da8bc8bc-join3.pcap", .corosync1),
+    ])
     func withoutTheSourcePort(_ name: String, _ dialect: Dialect) throws {
         let datagrams = try Self.datagrams(name).map { datagram in
             (datagram.bytes, Endpoint(datagram.source.address, 40_000), datagram.destination)
@@ -95,7 +100,8 @@ import WireFormat
             original.append(datagram)
         }
         for (frame, original) in zip(try decoded(swapped), try decoded(original)) {
-            guard let dialect = frame.dialect, dialects.contains(dialect), frame.problems.isEmpty, frame.summary == original.summary,
+            guard let dialect = frame.dialect, dialects.contains(dialect), frame.problems.isEmpty,
+                frame.summary == original.summary,
                 frame.node == original.node, frame.ring == original.ring
             else {
                 Issue.record("\(name) frame \(frame.frame): \(frame.summary), not \(original.summary)")
@@ -124,6 +130,10 @@ import WireFormat
         let carried = frames.flatMap(\.carries)
         #expect(carried.count == alone.count)
         #expect(Set(carried.map(\.bytes)) == Set(alone.map(\.bytes)))
-        #expect(frames.contains { $0.message == "token" && $0.notes.contains { $0.hasPrefix("copy on another ring: repeats frame ") } })
+        #expect(
+            frames.contains {
+                $0.message == "token" && $0.notes.contains { $0.hasPrefix("copy on another ring: repeats frame ") }
+            }
+        )
     }
 }

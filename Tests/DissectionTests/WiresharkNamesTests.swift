@@ -19,7 +19,10 @@ import Testing
     static let totemnet = "security_header_hash_digest security_header_salt security_crypto_type security_crypto_key"
 
     @Test func bothSidesHaveTheNames() throws {
-        let text = try String(contentsOfFile: "\(TestSupport.folder)/../docs/reference/wireshark-names.md", encoding: .utf8)
+        let text = try String(
+            contentsOfFile: "\(TestSupport.folder)/../docs/reference/wireshark-names.md",
+            encoding: .utf8
+        )
         let rows = text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { line in
             line.split(separator: "|").prefix(2).map { $0.trimmingCharacters(in: CharacterSet(charactersIn: " `")) }
         }
@@ -39,7 +42,10 @@ import Testing
         }
         // Every Wireshark field is listed, except those that the page names below the table.
         let missing = theirs.subtracting(rows.map { $0[1] })
-        let told = ["corosync_totemnet.security_crypto_key", "corosync_totemsrp.ip_address.addr", "corosync_totemsrp.ip_address.addr6"]
+        let told = [
+            "corosync_totemnet.security_crypto_key", "corosync_totemsrp.ip_address.addr",
+            "corosync_totemsrp.ip_address.addr6",
+        ]
         #expect(missing.sorted() == told)
     }
 }

@@ -9,11 +9,13 @@ final class Checkout {
     private var pages: [String: MarkdownPage] = [:]
 
     init() throws {
-        root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+        root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
         let git = Process()
         git.executableURL = URL(filePath: "/usr/bin/env")
         git.arguments = [
-            "git", "-C", root.path, "-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others", "--exclude-standard",
+            "git", "-C", root.path, "-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others",
+            "--exclude-standard",
         ]
         let output = Pipe()
         git.standardOutput = output

@@ -5,25 +5,33 @@ import Testing
     @Test func examplesAreCompiled() throws {
         let checkout = try Checkout()
         let page = try checkout.text("CONTRIBUTING.md")
-        let sources = try checkout.writtenTexts().filter { $0.path.hasSuffix(".swift") }.map { Self.lines(of: $0.bytes[...]) }
+        let sources = try checkout.writtenTexts().filter { $0.path.hasSuffix(".swift") }.map {
+            Self.lines(of: $0.bytes[...])
+        }
         let examples = Self.codeBlocks(of: page)
         #expect(examples.count >= 3, "\(page.path) shows no code")
         for example in examples where !sources.contains(where: { Self.occurs(example, in: $0) }) {
             let start = example.first.map { String(decoding: $0, as: UTF8.self) } ?? ""
-            Issue.record("\(page.path): the example that begins with \"\(start)\" stands in no source file; copy it from one")
+            Issue.record(
+                "\(page.path): the example that begins with \"\(start)\" stands in no source file; copy it from one"
+            )
         }
     }
 
     /// Lines without their indentation, which differs between a page and a source file.
     private static func lines(of text: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
-        text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { $0.drop { $0 == UInt8(ascii: " ") } }
+        text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
+            $0.drop { $0 == UInt8(ascii: " ") }
+        }
     }
 
     /// Blocks that are indented by four spaces, without the empty lines around them.
     private static func codeBlocks(of page: TextFile) -> [[ArraySlice<UInt8>]] {
         var blocks: [[ArraySlice<UInt8>]] = []
         var block: [ArraySlice<UInt8>] = []
-        for line in page.bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) + [[UInt8(ascii: "#")]] {
+        for line in page.bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) + [
+            [UInt8(ascii: "#")]
+        ] {
             if line.starts(with: Array("    ".utf8)) || line.isEmpty && !block.isEmpty {
                 block.append(line.drop { $0 == UInt8(ascii: " ") })
             } else if !block.isEmpty {

@@ -43,11 +43,14 @@ import Testing
         // Further anchors of the same page may follow, even on the next line: #one, #two and #three.
         var rest = text[path.endIndex...]
         var anchors: [String] = []
-        while let next = rest.prefixMatch(of: /((,| and|, and)[\s\/]* )?#([\w\-]+)/), anchors.isEmpty == (next.1 == nil) {
+        while let next = rest.prefixMatch(of: /((,| and|, and)[\s\/]* )?#([\w\-]+)/), anchors.isEmpty == (next.1 == nil)
+        {
             anchors.append(String(next.3))
             rest = rest[next.range.upperBound...]
         }
-        for anchor in anchors.isEmpty ? [nil] : anchors.map(Optional.some) { try expect(String(path), anchor, linkedFrom: position) }
+        for anchor in anchors.isEmpty ? [nil] : anchors.map(Optional.some) {
+            try expect(String(path), anchor, linkedFrom: position)
+        }
     }
 
     /// Every tag in a source position, such as totemsrp.c:3210@wt, has its commit in docs/protocol/sources.md.
@@ -60,7 +63,10 @@ import Testing
                 Issue.record("\(sources.position(of: place + 1)): a tag without its commit; write all 40 digits of it")
                 continue
             }
-            #expect(commits.insert(String(tag)).inserted, "\(sources.position(of: place + 1)): @\(tag) is there already; rename one")
+            #expect(
+                commits.insert(String(tag)).inserted,
+                "\(sources.position(of: place + 1)): @\(tag) is there already; rename one"
+            )
         }
         #expect(!commits.isEmpty, "\(sources.path) has no table of tags")
         for file in try checkout.writtenTexts() {
@@ -68,12 +74,18 @@ import Testing
                 let before = file.excerpt(from: place - 24, count: min(place, 24))
                 let isPosition = before.contains(/(\.[ch]|:[0-9][0-9,\-]*)$/)
                 // In the requirements, such a word names a check of `fixtures verify`.
-                let isNamed = file.path.hasPrefix("docs/protocol/") && !file.path.hasSuffix("/requirements.md") && before.hasSuffix("`")
-                guard isPosition || isNamed, let tag = file.excerpt(from: place + 1, count: 40).prefixMatch(of: /[A-Za-z][\w\-]*/)?.0 else {
+                let isNamed =
+                    file.path.hasPrefix("docs/protocol/") && !file.path.hasSuffix("/requirements.md")
+                    && before.hasSuffix("`")
+                guard isPosition || isNamed,
+                    let tag = file.excerpt(from: place + 1, count: 40).prefixMatch(of: /[A-Za-z][\w\-]*/)?.0
+                else {
                     continue
                 }
                 if !commits.contains(String(tag)) {
-                    Issue.record("\(file.position(of: place)): @\(tag) is no tag of \(sources.path); add it there, with its commit")
+                    Issue.record(
+                        "\(file.position(of: place)): @\(tag) is no tag of \(sources.path); add it there, with its commit"
+                    )
                 }
             }
         }
@@ -86,7 +98,9 @@ import Testing
                 let before = file.excerpt(from: place - 8, count: min(place, 8))
                 // URLs, longer words, and relative links, which `linksOfPagesResolve` checks.
                 if before.contains(/([\w\/]|\]\()$/), !before.hasSuffix("shared/") { continue }
-                Issue.record("\(file.position(of: place)): cites a page that is not in this checkout; cite one of docs/protocol")
+                Issue.record(
+                    "\(file.position(of: place)): cites a page that is not in this checkout; cite one of docs/protocol"
+                )
             }
         }
     }
@@ -96,7 +110,8 @@ import Testing
         let index = MarkdownPage(try checkout.text("docs/README.md"))
         let listed = Set(index.links.map { "docs/\($0.target)" } + ["docs/README.md"])
         // The protocol reference has its own index.
-        for page in checkout.paths where page.hasSuffix(".md") && page.hasPrefix("docs/") && !page.hasPrefix("docs/protocol/") {
+        for page in checkout.paths
+        where page.hasSuffix(".md") && page.hasPrefix("docs/") && !page.hasPrefix("docs/protocol/") {
             #expect(listed.contains(page), "docs/README.md does not list \(page); add it to the table for its readers")
         }
         let architecture = try checkout.text("docs/internals/architecture.md")

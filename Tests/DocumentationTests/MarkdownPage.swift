@@ -36,7 +36,8 @@ struct MarkdownPage {
     static func anchor(of heading: String) -> String {
         let text = heading.replacing(/\[([^\]]*)\]\([^)]*\)/) { $0.1 }
         let kept = text.lowercased().unicodeScalars.filter {
-            $0.properties.isAlphabetic || $0.properties.generalCategory == .decimalNumber || " -_".unicodeScalars.contains($0)
+            $0.properties.isAlphabetic || $0.properties.generalCategory == .decimalNumber
+                || " -_".unicodeScalars.contains($0)
         }
         return String(String.UnicodeScalarView(kept)).replacing(" ", with: "-")
     }
@@ -44,7 +45,8 @@ struct MarkdownPage {
     // MARK: Links
 
     private mutating func readLinks(_ prose: [UInt8]) {
-        for index in prose.indices.dropFirst() where prose[index] == UInt8(ascii: "(") && prose[index - 1] == UInt8(ascii: "]") {
+        for index in prose.indices.dropFirst()
+        where prose[index] == UInt8(ascii: "(") && prose[index - 1] == UInt8(ascii: "]") {
             var depth = 1
             let target = prose[(index + 1)...].prefix { byte in
                 if byte == UInt8(ascii: "(") { depth += 1 }
@@ -56,7 +58,9 @@ struct MarkdownPage {
         // [name]: target
         var start = 0
         for line in prose.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {
-            if line.first == UInt8(ascii: "["), let found = String(decoding: line, as: UTF8.self).prefixMatch(of: /\[[^\]]+\]: *(\S+)/) {
+            if line.first == UInt8(ascii: "["),
+                let found = String(decoding: line, as: UTF8.self).prefixMatch(of: /\[[^\]]+\]: *(\S+)/)
+            {
                 add(found.1.utf8, at: start)
             }
             start += line.count + 1
@@ -64,7 +68,9 @@ struct MarkdownPage {
     }
 
     private mutating func add(_ target: some Collection<UInt8>, at offset: Int) {
-        links.append(Link(target: String(decoding: target, as: UTF8.self).trimmingCharacters(in: ["<", ">"]), offset: offset))
+        links.append(
+            Link(target: String(decoding: target, as: UTF8.self).trimmingCharacters(in: ["<", ">"]), offset: offset)
+        )
     }
 
     // MARK: Code, in which nothing is a link
@@ -108,7 +114,9 @@ struct MarkdownPage {
             index = open + marks
             var place = index
             // A code span ends at the same number of backticks, and never extends past its paragraph.
-            while place < text.count, text[place] != UInt8(ascii: "\n") || place + 1 < text.count && text[place + 1] != UInt8(ascii: "\n") {
+            while place < text.count,
+                text[place] != UInt8(ascii: "\n") || place + 1 < text.count && text[place + 1] != UInt8(ascii: "\n")
+            {
                 let run = text[place...].prefix { $0 == UInt8(ascii: "`") }.count
                 if run == marks {
                     erase(open..<(place + run), in: &text)

@@ -1,7 +1,9 @@
 import Testing
 
 @Suite struct MarkdownPageTests {
-    private static func page(_ text: String) -> MarkdownPage { MarkdownPage(TextFile(path: "page.md", bytes: Array(text.utf8))) }
+    private static func page(_ text: String) -> MarkdownPage {
+        MarkdownPage(TextFile(path: "page.md", bytes: Array(text.utf8)))
+    }
 
     @Test func anchorsAreThoseOfGitHub() {
         let page = Self.page(

@@ -14,7 +14,10 @@ struct TextFile {
     func places(of word: String) -> [Int] {
         let text = Data(bytes)
         var places: [Int] = []
-        while let found = text.range(of: Data(word.utf8), in: (places.last.map { $0 + word.utf8.count } ?? 0)..<text.count) {
+        while let found = text.range(
+            of: Data(word.utf8),
+            in: (places.last.map { $0 + word.utf8.count } ?? 0)..<text.count
+        ) {
             places.append(found.lowerBound)
         }
         return places

@@ -31,7 +31,12 @@ import Testing
         #expect(failures(mine).isEmpty)
         func against(_ name: String) throws -> [String] {
             let other = try LibraryUnderTest.catalogue.fixture(name)
-            return failures(try mine.with(captures: other.settings.captures.map(other.path), keys: other.settings.keys.map(other.path)))
+            return failures(
+                try mine.with(
+                    captures: other.settings.captures.map(other.path),
+                    keys: other.settings.keys.map(other.path)
+                )
+            )
         }
         #expect(try against("corosync-3/3.1.7-udpu-kill").isEmpty)
         #expect(try against("corosync-3/3.1.7-udp-form") == ["behaviour"])
@@ -58,7 +63,11 @@ import Testing
     @Test func aReportThatYieldsNothingIsRefused() throws {
         let copy = try LibraryUnderTest.Copy(of: Self.kill)
         let original = try copy.catalogue.fixture(Self.kill)
-        try "Quorum information\nNodes: 3\n".write(toFile: copy.catalogue.capturesDirectory + "/quorum.txt", atomically: true, encoding: .utf8)
+        try "Quorum information\nNodes: 3\n".write(
+            toFile: copy.catalogue.capturesDirectory + "/quorum.txt",
+            atomically: true,
+            encoding: .utf8
+        )
         var proposal = try FixtureProposal(
             captures: original.settings.captures.map(original.path),
             keys: [],
@@ -73,13 +82,20 @@ import Testing
     func behaviourIsReadAsItWasWritten(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         func nodes() -> [UInt32] {
-            Set((0...Int.random(in: 0...4, using: &random)).map { _ in UInt32.random(in: 0...UInt32.max, using: &random) }).sorted()
+            Set(
+                (0...Int.random(in: 0...4, using: &random)).map { _ in UInt32.random(in: 0...UInt32.max, using: &random)
+                }
+            ).sorted()
         }
         func several<Value>(_ make: () -> Value) -> [Value] { (0..<Int(seed % 3)).map { _ in make() } }
         var expected = Expectations()
         expected.source = "test"
-        (expected.behaviour.rings, expected.behaviour.absentRings, expected.behaviour.leaves) = (several(nodes), several(nodes), nodes())
-        (expected.behaviour.messages, expected.behaviour.absentMessages) = (several { "cpg.mcast" }, several { "a: [b], #c" })
+        (expected.behaviour.rings, expected.behaviour.absentRings, expected.behaviour.leaves) = (
+            several(nodes), several(nodes), nodes()
+        )
+        (expected.behaviour.messages, expected.behaviour.absentMessages) = (
+            several { "cpg.mcast" }, several { "a: [b], #c" }
+        )
         #expect(try Expectations(yaml: expected.yaml, file: "expected.yaml") == expected)
     }
 }

@@ -72,7 +72,8 @@ import Testing
 
     @Test func aRequirementThatTheCaptureDoesNotShow() throws {
         let fixture = try LibraryUnderTest.catalogue.fixture("cman-5/02-join3-k")
-        let page = "| CMAN-1-1 | MUST | x | `nominate` |\n| CMAN-1-2 | MUST | y | `starttrans` `endtrans:quorum=2` `%cman-5` `@views` |\n"
+        let page =
+            "| CMAN-1-1 | MUST | x | `nominate` |\n| CMAN-1-2 | MUST | y | `starttrans` `endtrans:quorum=2` `%cman-5` `@views` |\n"
         let verifier = FixtureVerifier(requirements: try RequirementCatalogue(page: page, file: "page"))
         #expect(verifier.verify(fixture).requirements == ["CMAN-1-2"])
     }

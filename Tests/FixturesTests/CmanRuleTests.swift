@@ -10,11 +10,16 @@ import Testing
 @Suite struct CmanRuleTests {
     @Test func thePageExplainsEveryRule() throws {
         let explained = try ReplayPage.rows.filter { $0.count == 2 }.map { $0[0].filter { $0 != "`" } }
-        #expect(explained.filter { CmanDeviation(rawValue: $0) != nil }.sorted() == CmanDeviation.allCases.map(\.rawValue).sorted())
+        #expect(
+            explained.filter { CmanDeviation(rawValue: $0) != nil }.sorted()
+                == CmanDeviation.allCases.map(\.rawValue).sorted()
+        )
     }
 
     /// Every differing rule has a name: with all of them withheld, the rules equal the daemon's.
-    @Test(arguments: [CmanProfileRules(.daemon), .recordedKernelLike]) func everyRuleHasAName(_ daemon: CmanProfileRules) {
+    @Test(arguments: [CmanProfileRules(.daemon), .recordedKernelLike]) func everyRuleHasAName(
+        _ daemon: CmanProfileRules
+    ) {
         for profile in CmanConfiguration.Profile.allCases {
             var rules = CmanProfileRules(profile)
             for deviation in CmanDeviation.allCases { deviation.withhold(from: &rules, as: daemon) }
@@ -39,7 +44,9 @@ import Testing
     @Test func aDifferenceWithoutReasonIsFound() throws {
         let (replay, life) = try Self.changedReplay()
         for profile in [CmanReplay.Profile.kernel, .ringbridge] {
-            #expect(replay.run(life, as: profile).unexplained == ["frame 40, endtrans: cman.total_votes is 4, replayed 3"])
+            #expect(
+                replay.run(life, as: profile).unexplained == ["frame 40, endtrans: cman.total_votes is 4, replayed 3"]
+            )
         }
     }
 

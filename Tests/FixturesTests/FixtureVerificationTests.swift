@@ -33,7 +33,11 @@ import Testing
         // DLM fixtures have only packet counts.
         #expect(!fixture.settings.reports.isEmpty || fixture.settings.dialect == "dlm", "\(name) names no report")
         let reading = try FixtureDraft.read(fixture)
-        let reported = try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, reading.timeline, directory: fixture.directory)
+        let reported = try FixtureDraft(LibraryUnderTest.catalogue).expectations(
+            fixture.settings,
+            reading.timeline,
+            directory: fixture.directory
+        )
         // Times are kept in milliseconds.
         #expect(reported?.yaml == expected.yaml, "\(name)")
     }
@@ -50,7 +54,9 @@ import Testing
 
     @Test func everyCaptureHasAFixture() throws {
         var captures: Set<String> = []
-        for name in LibraryUnderTest.names { captures.formUnion(try LibraryUnderTest.catalogue.fixture(name).settings.captures) }
+        for name in LibraryUnderTest.names {
+            captures.formUnion(try LibraryUnderTest.catalogue.fixture(name).settings.captures)
+        }
         let folder = LibraryUnderTest.catalogue.capturesDirectory
         for family in ["cman", "constructed", "corosync", "dlm", "kernel", "openais"] {
             for file in try FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(family)")

@@ -10,10 +10,12 @@ import Testing
     static let table = "cman-kernel"
 
     static let names = [
-        "01-form-join-leave", "02-messages", "03-barriers", "04-reconfigure-kill", "05-service-groups", "06-fence-domain", "07-dlm-locks",
+        "01-form-join-leave", "02-messages", "03-barriers", "04-reconfigure-kill", "05-service-groups",
+        "06-fence-domain", "07-dlm-locks",
         "07b-dlm0-locks", "08-dlm-recovery", "08b-dlm0-recovery", "09-ringbridge-node", "10-ringbridge-node-first",
         "11-bridge-groups-upgrade", "12-payload-731", "12b-bridge-payload-1000", "13-bridge-killed-deadlock",
-        "14-bridge-last-node-restarts", "15-bridge-node-dies-fenced", "16-bridge-stopped", "17-bridge-cut-off-node-expelled",
+        "14-bridge-last-node-restarts", "15-bridge-node-dies-fenced", "16-bridge-stopped",
+        "17-bridge-cut-off-node-expelled",
         "18-bridge-cut-off-proxy-expels-two", "18b-bridge-cut-off-staggered",
     ]
 
@@ -51,7 +53,8 @@ import Testing
         KernelReplay(name: name, datagrams: try TestSupport.datagrams(of: "kernel/\(name).pcap"))
     }
 
-    private static func run(_ name: String, node: UInt32, life: Int = 0, until frame: Int = 0, reordering: Bool = true) throws
+    private static func run(_ name: String, node: UInt32, life: Int = 0, until frame: Int = 0, reordering: Bool = true)
+        throws
         -> KernelReplay.Outcome
     {
         let replay = try replay(name)
@@ -98,7 +101,8 @@ import Testing
 
     /// Frame 42 is the last proxy's LEAVE. A minute later, frame 43 is a JOINACK WAIT.
     @Test func aKernelWaitsForAnAnswerUntilItGetsOne() throws {
-        let states = try Self.run("14-bridge-last-node-restarts", node: 1, life: 1, until: 45).events.compactMap { event in
+        let states = try Self.run("14-bridge-last-node-restarts", node: 1, life: 1, until: 45).events.compactMap {
+            event in
             if case .state(let state) = event { state } else { nil }
         }
         #expect(states == [.starting, .joining, .joinWait, .left])

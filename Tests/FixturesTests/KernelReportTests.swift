@@ -7,14 +7,22 @@ import Testing
     private static func expectations(_ name: String) throws -> Expectations {
         let fixture = try LibraryUnderTest.catalogue.fixture("cman-kernel/\(name)")
         let timeline = try FixtureDraft.read(fixture).timeline
-        return try #require(try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, timeline, directory: fixture.directory))
+        return try #require(
+            try FixtureDraft(LibraryUnderTest.catalogue).expectations(
+                fixture.settings,
+                timeline,
+                directory: fixture.directory
+            )
+        )
     }
 
     @Test func membersAndDepartures() throws {
         let expected = try Self.expectations("01-form-join-leave")
         #expect(expected.views.prefix(5).map(\.node) == [1, 2, 3, 1, 1])
         #expect(expected.views.prefix(5).map(\.members) == [[1, 2, 3], [1, 2, 3], [1, 2, 3], [1, 2], [1, 2]])
-        #expect(expected.departures.map(\.manner) == [.left, .removed] && expected.departures.allSatisfy { $0.node == 3 })
+        #expect(
+            expected.departures.map(\.manner) == [.left, .removed] && expected.departures.allSatisfy { $0.node == 3 }
+        )
         // The node is switched off after it has left.
         #expect(try Self.expectations("11-bridge-groups-upgrade").departures.map(\.manner) == [.left])
     }

@@ -15,7 +15,8 @@ enum LibraryUnderTest {
 
         init(of name: String) throws {
             let manager = FileManager.default
-            let folder = manager.temporaryDirectory.appendingPathComponent("ringbridge-fixtures-\(UUID().uuidString)").path
+            let folder = manager.temporaryDirectory.appendingPathComponent("ringbridge-fixtures-\(UUID().uuidString)")
+                .path
             catalogue = FixtureCatalogue(directory: folder)
             let fixture = try LibraryUnderTest.catalogue.fixture(name)
             try copy(fixture.directory, to: "\(catalogue.fixturesDirectory)/\(name)")
@@ -34,7 +35,9 @@ enum LibraryUnderTest {
         private func copy(_ path: String, to other: String) throws {
             let parent = URL(fileURLWithPath: other).deletingLastPathComponent()
             try FileManager.default.createDirectory(at: parent, withIntermediateDirectories: true)
-            if !FileManager.default.fileExists(atPath: other) { try FileManager.default.copyItem(atPath: path, toPath: other) }
+            if !FileManager.default.fileExists(atPath: other) {
+                try FileManager.default.copyItem(atPath: path, toPath: other)
+            }
         }
 
         /// Replaces `old` by `new` in a file of the library.
@@ -42,7 +45,11 @@ enum LibraryUnderTest {
             let path = "\(catalogue.directory)/\(file)"
             let text = try String(contentsOfFile: path, encoding: .utf8)
             guard text.contains(old) else { throw FixtureError(path, "does not hold \(old)") }
-            try text.replacing(old, with: new, maxReplacements: 1).write(toFile: path, atomically: true, encoding: .utf8)
+            try text.replacing(old, with: new, maxReplacements: 1).write(
+                toFile: path,
+                atomically: true,
+                encoding: .utf8
+            )
         }
     }
 }

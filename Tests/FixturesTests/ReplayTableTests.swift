@@ -31,17 +31,24 @@ enum ReplayPage {
     private static let header = "recording\tnode\tlife\tengines\tsent\tequal\tdifferences\tfinding\treason\n"
     private static let line = "form\t1\tstarted\tring whole\t10\t8\t1\tframe 3: message\tbecause\n"
     private static let dialects =
-        (try? FileManager.default.contentsOfDirectory(atPath: ReplayTable.folder).map { String($0.dropLast(".tsv".count)) }.sorted()) ?? []
+        (try? FileManager.default.contentsOfDirectory(atPath: ReplayTable.folder).map {
+            String($0.dropLast(".tsv".count))
+        }.sorted()) ?? []
 
     @Test func thereAreTables() {
-        #expect(Self.dialects == ["cman-5", "cman-kernel", "corosync-1", "corosync-2", "corosync-3", "openais-0.80", "totem-2005"])
+        #expect(
+            Self.dialects == [
+                "cman-5", "cman-kernel", "corosync-1", "corosync-2", "corosync-3", "openais-0.80", "totem-2005",
+            ]
+        )
     }
 
     @Test(arguments: dialects) func aTableIsAsItIsWritten(_ dialect: String) throws {
         let table = try ReplayTable(dialect: dialect)
         #expect(try table.text == String(contentsOfFile: table.file, encoding: .utf8))
         // A capture that is no longer replayed would keep its results forever.
-        let played = dialect == KernelReplayTests.table ? KernelReplayTests.names.map { "\(dialect)/\($0)" } : ReplayTests.names
+        let played =
+            dialect == KernelReplayTests.table ? KernelReplayTests.names.map { "\(dialect)/\($0)" } : ReplayTests.names
         #expect(table.names.map { "\(dialect)/\($0)" } == played.filter { $0.hasPrefix("\(dialect)/") })
     }
 

@@ -34,7 +34,8 @@ import Testing
 
     /// The fixtures whose daemons are played. The tables have no results for kernel nodes.
     static let names = LibraryUnderTest.names.filter { name in
-        !name.hasPrefix("cman-kernel/") && (try? LibraryUnderTest.catalogue.fixture(name)).flatMap(ReplayedFixture.init) != nil
+        !name.hasPrefix("cman-kernel/")
+            && (try? LibraryUnderTest.catalogue.fixture(name)).flatMap(ReplayedFixture.init) != nil
     }
 
     /// Each recording is played once, and nothing may get worse.
@@ -56,11 +57,16 @@ import Testing
             }
             let change = result.change(since: was)
             guard change != .none, change == .worse || !Self.isRenewing else { continue }
-            let advice = change == .worse ? "if that is meant, change the line by hand" : "write it with: \(Self.command)"
-            Issue.record("\(place): \(result.role) \(change.rawValue): \(result.words), before: \(was.words); \(advice)")
+            let advice =
+                change == .worse ? "if that is meant, change the line by hand" : "write it with: \(Self.command)"
+            Issue.record(
+                "\(place): \(result.role) \(change.rawValue): \(result.words), before: \(was.words); \(advice)"
+            )
         }
         for was in earlier where !Self.isRenewing && !results.contains(where: { $0.role == was.role }) {
-            Issue.record("\(table.place(of: was.role)): \(was.role) is not played any more; remove it with: \(Self.command)")
+            Issue.record(
+                "\(table.place(of: was.role)): \(was.role) is not played any more; remove it with: \(Self.command)"
+            )
         }
     }
 }

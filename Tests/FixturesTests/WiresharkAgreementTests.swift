@@ -15,11 +15,15 @@ struct WiresharkAgreementTests {
     private static let names = [
         "message_header.type": "type", "message_header.encapsulated": "encapsulated",
         "message_header.endian_detector": "endian_detector", "message_header.nodeid": "nodeid",
-        "orf_token.seq": "seq", "orf_token.aru": "aru", "orf_token.aru_addr": "aru_addr", "orf_token.backlog": "backlog",
-        "orf_token.fcc": "fcc", "orf_token.retrans_flg": "retrans_flg", "orf_token.rtr_list_entries": "rtr_list_entries",
-        "memb_ring_id.seq": "seq", "ip_address.nodeid": "nodeid", "ip_address.family": "family", "ip_address.addr": "addr",
+        "orf_token.seq": "seq", "orf_token.aru": "aru", "orf_token.aru_addr": "aru_addr",
+        "orf_token.backlog": "backlog",
+        "orf_token.fcc": "fcc", "orf_token.retrans_flg": "retrans_flg",
+        "orf_token.rtr_list_entries": "rtr_list_entries",
+        "memb_ring_id.seq": "seq", "ip_address.nodeid": "nodeid", "ip_address.family": "family",
+        "ip_address.addr": "addr",
         "ip_address.addr4": "addr", "ip_address.addr4_padding": "pad", "ip_address.addr6": "addr",
-        "mcast.seq": "seq", "mcast.this_seqno": "this_seqno", "mcast.node_id": "node_id", "mcast.guarantee": "guarantee",
+        "mcast.seq": "seq", "mcast.this_seqno": "this_seqno", "mcast.node_id": "node_id",
+        "mcast.guarantee": "guarantee",
         "rtr_item.seq": "seq", "memb_join.proc_list_entries": "proc_list_entries",
         "memb_join.failed_list_entries": "failed_list_entries", "memb_join.ring_seq": "ring_seq",
         "memb_commit_token.token_seq": "token_seq", "memb_commit_token.retrans_flg": "retrans_flg",
@@ -52,7 +56,8 @@ struct WiresharkAgreementTests {
     }
 
     static let subjects = [
-        Subject("openais-0.80/wt-f5586a7-form3"), Subject("openais-0.80/wt-f5586a7-partition"), Subject("openais-0.80/wt-f5586a7-stop"),
+        Subject("openais-0.80/wt-f5586a7-form3"), Subject("openais-0.80/wt-f5586a7-partition"),
+        Subject("openais-0.80/wt-f5586a7-stop"),
         Subject("openais-0.80/cman2-02a34df25-messages"), Subject("corosync-1/flatiron1.4-udp-recovery"),
         Subject("corosync-1/flatiron1.4-udpu-form"), Subject("corosync-1/flatiron1.4-udp-autoid-form"),
         Subject("corosync-1/flatiron1.4-udp-sober-textkey-small", key: "corosync/keys/authkey14-127ascii-nul.bin"),
@@ -68,12 +73,15 @@ struct WiresharkAgreementTests {
         var options: [String] = []
         if let key = subject.key {
             let bytes = try Data(contentsOf: URL(fileURLWithPath: fixture.path(of: key)))
-            options = ["-o", "corosync_totemnet.private_keys:\(String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self))"]
+            options = [
+                "-o", "corosync_totemnet.private_keys:\(String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self))",
+            ]
         }
         let theirs = try Tshark.fields(of: capture, limit: Self.limit, options)
         var compared = 0
         try CaptureReading.forEachPacket(of: fixture) { packet in
-            guard packet.frame <= Self.limit, packet.dialect != nil, !packet.message.description.hasPrefix("ring-test") else { return }
+            guard packet.frame <= Self.limit, packet.dialect != nil, !packet.message.description.hasPrefix("ring-test")
+            else { return }
             let fields = try #require(theirs[packet.frame], "frame \(packet.frame): tshark sees no totemsrp")
             compared += Self.compare(packet, fields, subject.fixture)
         }
@@ -156,7 +164,8 @@ enum Tshark {
     static func fields(of capture: String, limit: Int, _ options: [String]) throws -> [Int: [Field]] {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: path ?? "/usr/bin/tshark")
-        process.arguments = ["-n", "-r", capture, "-c", String(limit), "-T", "pdml", "-J", "frame corosync_totemsrp"] + options
+        process.arguments =
+            ["-n", "-r", capture, "-c", String(limit), "-T", "pdml", "-J", "frame corosync_totemsrp"] + options
         let output = Pipe()
         process.standardOutput = output
         process.standardError = FileHandle.nullDevice

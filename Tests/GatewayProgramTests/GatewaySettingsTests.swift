@@ -13,12 +13,18 @@ import Testing
         peer: {listen: "127.0.0.1:5420", keyFile: key}
         """
 
-    private func read(_ yaml: String = yaml, votes: [Int] = [1, 1, 0], quorum: String = "", keyMode: Int = 0o600) throws -> GatewaySettings
+    private func read(_ yaml: String = yaml, votes: [Int] = [1, 1, 0], quorum: String = "", keyMode: Int = 0o600) throws
+        -> GatewaySettings
     {
         let folder = try TemporaryFolder()
-        let nodes = zip(1..., votes).map { "node {\nname: n\($0)\nnodeid: \($0)\nring0_addr: 127.0.0.\($0)\nquorum_votes: \($1)\n}\n" }
+        let nodes = zip(1..., votes).map {
+            "node {\nname: n\($0)\nnodeid: \($0)\nring0_addr: 127.0.0.\($0)\nquorum_votes: \($1)\n}\n"
+        }
         let totem = "totem {\nversion: 2\ncluster_name: c\ncrypto_cipher: none\ncrypto_hash: none\n}\n"
-        try folder.write("east.conf", "\(totem)nodelist {\n\(nodes.joined())}\nquorum {\nprovider: corosync_votequorum\n\(quorum)\n}\n")
+        try folder.write(
+            "east.conf",
+            "\(totem)nodelist {\n\(nodes.joined())}\nquorum {\nprovider: corosync_votequorum\n\(quorum)\n}\n"
+        )
         try FileManager.default.setAttributes(
             [.posixPermissions: keyMode],
             ofItemAtPath: folder.write("key", String(repeating: "k", count: 32))
@@ -37,25 +43,37 @@ import Testing
         expectRefusal("with two_node") { try read(votes: [1, 1, 0, 0], quorum: "two_node: 1") }
     }
 
-    @Test(arguments: ["last_man_standing: 1", "allow_downscale: 1", "auto_tie_breaker: 1", "device {\nmodel: net\nvotes: 1\n}"])
-    func ringsThatCountMembersAreRefused(_ quorum: String) { expectRefusal("counts members instead of votes") { try read(quorum: quorum) } }
+    @Test(arguments: [
+        "last_man_standing: 1", "allow_downscale: 1", "auto_tie_breaker: 1", "device {\nmodel: net\nvotes: 1\n}",
+    ])
+    func ringsThatCountMembersAreRefused(_ quorum: String) {
+        expectRefusal("counts members instead of votes") { try read(quorum: quorum) }
+    }
 
     @Test func theSummarySaysWhatWasReadAndWhatWasNotChecked() throws {
         let lines = try read().summary.split(separator: "\n")
-        #expect(lines.prefix(2) == ["ring east: joins as node 3 at 127.0.0.3, one of 3 nodes", "peer: listens at 127.0.0.1:5420"])
+        #expect(
+            lines.prefix(2) == [
+                "ring east: joins as node 3 at 127.0.0.3, one of 3 nodes", "peer: listens at 127.0.0.1:5420",
+            ]
+        )
         #expect(lines.last?.hasPrefix("not checked: that neither ring runs Pacemaker") == true)
     }
 
     @Test func aGatewayWithAVoteIsRefused() { expectRefusal("quorum_votes to 0") { try read(votes: [1, 1, 1]) } }
 
-    @Test(arguments: ["crmd", "\"cib\\0\"", "stonith-ng", "\"dlm:ls:gfs\"", "\"dlm:controld\"", "pve_dcdb_v1", "pve_kvstore_v1"])
+    @Test(arguments: [
+        "crmd", "\"cib\\0\"", "stonith-ng", "\"dlm:ls:gfs\"", "\"dlm:controld\"", "pve_dcdb_v1", "pve_kvstore_v1",
+    ])
     func groupsThatNeedTotalOrderAreRefused(_ group: String) {
         expectRefusal("needs one total order") { try read(Self.yaml.replacing("stock", with: group)) }
     }
 
     @Test(arguments: [
-        ("stock", "a, a", "each once"), ("stock", "\"\"", "1 to 128"), ("name: east", "name: ../x", "not a valid, unique ring name"),
-        ("listen", "connect: x, listen", "either listen or connect"), (":5420", "", "with a port"), ("peer: ", "#", "list two rings"),
+        ("stock", "a, a", "each once"), ("stock", "\"\"", "1 to 128"),
+        ("name: east", "name: ../x", "not a valid, unique ring name"),
+        ("listen", "connect: x, listen", "either listen or connect"), (":5420", "", "with a port"),
+        ("peer: ", "#", "list two rings"),
         ("keyFile: key", "keyFile: short", "needs 32 to 256"), ("keyFile: key", "keyFile: none", "cannot read the key"),
         ("groups", "queueMiB: 1\ngroups", "from 2 to 4095"), ("keyFile", "timeout: 5, keyFile", "2 s or more"),
         ("node: n3", "node: gw", "set rings[].node to one of n1, n2, n3"),

@@ -38,7 +38,9 @@ import WireFormat
         }
 
         var opened: Int { events.count { if case .opened = $0 { true } else { false } } }
-        var hasFailed: Bool { events.contains { if case .failed(let reason) = $0 { reason.contains("TLS") } else { false } } }
+        var hasFailed: Bool {
+            events.contains { if case .failed(let reason) = $0 { reason.contains("TLS") } else { false } }
+        }
         var received: [[UInt8]] { events.compactMap { if case .received(let bytes) = $0 { bytes } else { nil } } }
     }
 

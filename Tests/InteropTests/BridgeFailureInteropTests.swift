@@ -10,9 +10,17 @@ import Testing
 struct BridgeFailureInteropTests {
     private static let everybody: Set<UInt32> = [1, 2, 3, 4, 5]
 
-    private func expectNobodyLeft(_ cluster: MixedCluster, _ what: String, at location: SourceLocation = #_sourceLocation) {
+    private func expectNobodyLeft(
+        _ cluster: MixedCluster,
+        _ what: String,
+        at location: SourceLocation = #_sourceLocation
+    ) {
         for (node, member) in cluster.legacy {
-            #expect(member.departure == nil, "\(what): legacy member \(node) lost its membership", sourceLocation: location)
+            #expect(
+                member.departure == nil,
+                "\(what): legacy member \(node) lost its membership",
+                sourceLocation: location
+            )
         }
     }
 

@@ -6,11 +6,14 @@ import Testing
 /// The bridge between real corosync daemons and legacy members, everything in network namespaces of its own.
 @Suite(Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct BridgeInteropTests {
-    /// The header of cman on Totem in front of a payload: target port, source port, flags, source, target, all little-endian
-    /// (docs/protocol/cman-on-totem.md#header). Written out here so that the test does not share the layout with what it tests.
+    /// The header of cman on Totem in front of a payload: target port, source port, flags, source, target, all
+    /// little-endian (docs/protocol/cman-on-totem.md#header). Written out here so that the test does not share the
+    /// layout with what it tests.
     private func cmanMessage(_ text: String, from source: UInt32, to target: UInt32 = 0, port: UInt8) -> [UInt8] {
         var bytes: [UInt8] = [port, port, 0, 0, 0, 0, 0, 0]
-        for number in [source, target] { for shift in [0, 8, 16, 24] { bytes.append(UInt8(truncatingIfNeeded: number >> UInt32(shift))) } }
+        for number in [source, target] {
+            for shift in [0, 8, 16, 24] { bytes.append(UInt8(truncatingIfNeeded: number >> UInt32(shift))) }
+        }
         return bytes + Array(text.utf8)
     }
 
@@ -59,19 +62,24 @@ struct BridgeInteropTests {
         cluster.expectNoComplaints()
     }
 
-    /// 1,000 messages from every member at once, both ways, while another corosync node joins: on one side the ring re-forms, on the
-    /// other there is a transition.
+    /// 1,000 messages from every member at once, both ways, while another corosync node joins: on one side the ring
+    /// re-forms, on the other there is a transition.
     private func exchangeInBulk(_ cluster: MixedCluster, clients: [UInt32: CPGClient], newcomer: UInt32) throws {
         let count = 1000
         for (node, member) in cluster.legacy { try member.burst(count, prefix: "bulk\(node)", port: 13) }
-        for (node, client) in clients { try client.burst(count, prefix: cmanMessage("bulk\(node)", from: node, port: 13), to: "cman.13") }
+        for (node, client) in clients {
+            try client.burst(count, prefix: cmanMessage("bulk\(node)", from: node, port: 13), to: "cman.13")
+        }
         try cluster.startCorosync(newcomer)
         let senders = Set(cluster.legacy.keys).union(clients.keys)
         let complete = waitUntil(within: 180) {
             usleep(200_000)
             return cluster.legacy.allSatisfy { node, member in
                 member.messages.count { $0.text.hasPrefix("bulk") } >= count * senders.subtracting([node]).count
-            } && clients.values.allSatisfy { $0.deliveries.count { parse($0.payload).text.hasPrefix("bulk") } >= count * senders.count }
+            }
+                && clients.values.allSatisfy {
+                    $0.deliveries.count { parse($0.payload).text.hasPrefix("bulk") } >= count * senders.count
+                }
         }
         #expect(complete, "not every message arrived:\n\(cluster.report())")
         let wanted = Array(1...count)
@@ -85,7 +93,10 @@ struct BridgeInteropTests {
         for (node, client) in clients {
             let deliveries = client.deliveries
             for source in senders {
-                let numbers = numbers(deliveries.filter { $0.node == source }.map { parse($0.payload).text }, of: source)
+                let numbers = numbers(
+                    deliveries.filter { $0.node == source }.map { parse($0.payload).text },
+                    of: source
+                )
                 #expect(numbers == wanted, "client \(node): messages of \(source) are lost, doubled or out of order")
             }
         }
@@ -136,7 +147,9 @@ struct BridgeInteropTests {
         try three.burst(200, prefix: "outstanding", port: 13)
         try cluster.endCorosync(2) { $0.kill() }
         cluster.expectEverybodySees([1, 3, 4], "corosync node 2 was killed")
-        for (node, member) in cluster.legacy { #expect(member.departure == nil, "legacy member \(node) lost its membership") }
+        for (node, member) in cluster.legacy {
+            #expect(member.departure == nil, "legacy member \(node) lost its membership")
+        }
         let four = try #require(cluster.legacy[4])
         #expect(
             waitUntil { four.messages.filter { $0.text.hasPrefix("outstanding") }.count == 200 },
@@ -162,7 +175,11 @@ struct BridgeInteropTests {
     }
 
     /// Either network of a redundant ring fails under traffic, and is used again. Only corosync 2 has such rings.
-    @Test(.enabled(if: MixedCluster.installation.dialect == .corosync2), arguments: ["udpu", "udp"], ["passive", "active"])
+    @Test(
+        .enabled(if: MixedCluster.installation.dialect == .corosync2),
+        arguments: ["udpu", "udp"],
+        ["passive", "active"]
+    )
     func twoNetworks(_ transport: String, _ mode: String) throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3, 4], transport: transport, redundancy: mode)
         defer { cluster.end() }
@@ -211,7 +228,8 @@ struct BridgeInteropTests {
         cluster.expectNoComplaints()
     }
 
-    /// Several proxies on one side, whichever it is: three, and sixteen processors of one process in a ring with two daemons.
+    /// Several proxies on one side, whichever it is: three, and sixteen processors of one process in a ring with two
+    /// daemons.
     @Test(arguments: [([1, 2, 3], 4), ([1], 4), (Array(1...16), 18)] as [([UInt32], UInt32)])
     func manyProxies(_ legacy: [UInt32], of count: UInt32) throws {
         let cluster = try MixedCluster(nodes: Array(1...count), transport: "udpu")

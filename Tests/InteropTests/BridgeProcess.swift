@@ -25,7 +25,9 @@ final class BridgeProcess: Sendable {
         corosyncConfPath = folder + "/bridge-corosync.conf"
         try corosyncConf.write(toFile: corosyncConfPath, atomically: true, encoding: .utf8)
         configuration = folder + "/bridge.yaml"
-        let addresses = legacyAddresses.sorted { $0.key < $1.key }.map { "node\($0.key): \($0.value)" }.joined(separator: ", ")
+        let addresses = legacyAddresses.sorted { $0.key < $1.key }.map { "node\($0.key): \($0.value)" }.joined(
+            separator: ", "
+        )
         let settings = """
             cluster: \(MixedCluster.name)
             legacy: { clusterConf: cluster.conf, interface: eth0, addresses: { \(addresses) }, timers: \(timers) }
@@ -44,7 +46,9 @@ final class BridgeProcess: Sendable {
     }
 
     /// Replaces corosync.conf, which takes effect only at the next reload.
-    func setCorosyncConf(_ text: String) throws { try text.write(toFile: corosyncConfPath, atomically: true, encoding: .utf8) }
+    func setCorosyncConf(_ text: String) throws {
+        try text.write(toFile: corosyncConfPath, atomically: true, encoding: .utf8)
+    }
 
     /// Whether it still runs.
     var isRunning: Bool { child.isRunning }

@@ -15,7 +15,8 @@ final class CPGClient: Sendable {
     private let child: TestProcess
     private let reading = Reading { line -> Delivery? in
         let words = line.split(separator: " ", omittingEmptySubsequences: false)
-        guard words.count == 5, words[0] == "DELIVER", let node = UInt32(words[2]), let process = UInt32(words[3]) else { return nil }
+        guard words.count == 5, words[0] == "DELIVER", let node = UInt32(words[2]), let process = UInt32(words[3])
+        else { return nil }
         return Delivery(group: String(words[1]), node: node, process: process, payload: bytes(hexadecimal: words[4]))
     }
 
@@ -28,21 +29,31 @@ final class CPGClient: Sendable {
     init(_ child: TestProcess, ofNode node: UInt32) throws {
         self.child = child
         guard waitUntil({ child.lines.contains { $0.hasPrefix("READY") } }) else {
-            throw CommandError(description: "the libcpg client of node \(node) does not connect: \(child.lines) \(child.errorLines)")
+            throw CommandError(
+                description: "the libcpg client of node \(node) does not connect: \(child.lines) \(child.errorLines)"
+            )
         }
     }
 
     /// Compiles the client for an installation's daemons into `folder`, and returns the command that starts it.
     static func compile(into folder: String, for installation: DaemonInstallation = .system) throws -> [String] {
-        let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Client/cpg-client.c").path
-        let directory = folder + "/client" + (installation.hostSystem == DaemonInstallation.system.hostSystem ? "" : "-of-installation")
+        let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
+            "Client/cpg-client.c"
+        ).path
+        let directory =
+            folder + "/client"
+            + (installation.hostSystem == DaemonInstallation.system.hostSystem ? "" : "-of-installation")
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let program = directory + "/cpg-client"
         try run(["cc", "-O1", "-Wall", "-o", program, source] + installation.compilerFlags + ["-lcpg"])
         guard installation.hostSystem.root != nil else { return [program] }
         // The C library of another system may be older than the one that the client was linked with.
         let libraries = sharedLibraries(of: program)
-        guard let loader = libraries.map({ URL(fileURLWithPath: $0).lastPathComponent }).first(where: { $0.hasPrefix("ld") }) else {
+        guard
+            let loader = libraries.map({ URL(fileURLWithPath: $0).lastPathComponent }).first(where: {
+                $0.hasPrefix("ld")
+            })
+        else {
             throw CommandError(description: "ldd names no dynamic loader for \(program): \(libraries)")
         }
         try run(["cp", "--dereference", "--target-directory", directory] + libraries)

@@ -25,23 +25,34 @@ struct CompatInteropTests {
         // A starved run may fail once. Only a cell that fails every time fails this test.
         try "cells:\n  '*': flaky\n".write(toFile: folder.path + "/known.yaml", atomically: true, encoding: .utf8)
         let text = try Ringbridge.run(
-            ["compat", "kill", "wait-for-all", "--old", "/", "--new", "ours", "--representative", "old", "--timeout", "90"]
+            [
+                "compat", "kill", "wait-for-all", "--old", "/", "--new", "ours", "--representative", "old", "--timeout",
+                "90",
+            ]
                 + ["--expect", folder.path + "/known.yaml", "--output", output]
         )
         #expect(text.contains("libknet.so") && text.contains("crypto_"))
-        for file in ["index.html", "results.json", "junit.xml"] { #expect(FileManager.default.fileExists(atPath: "\(output)/\(file)")) }
+        for file in ["index.html", "results.json", "junit.xml"] {
+            #expect(FileManager.default.fileExists(atPath: "\(output)/\(file)"))
+        }
 
         func passedRun(_ scenario: String) throws -> String {
             let runs = (1...3).map { "\(output)/cells/old+new/\(scenario)/encrypted/old/run-\($0)" }
             return try #require(
-                runs.first { (try? String(contentsOfFile: $0 + "/steps.log", encoding: .utf8))?.contains("result: passed") == true }
+                runs.first {
+                    (try? String(contentsOfFile: $0 + "/steps.log", encoding: .utf8))?.contains("result: passed")
+                        == true
+                }
             )
         }
         let library = ["--library", folder.path + "/library"]
         try Ringbridge.run(["fixtures", "import", try passedRun("kill"), "--name", "kill"] + library)
         #expect(try Ringbridge.run(["fixtures", "verify"] + library).contains("PASS corosync-3/kill"))
         let other = try passedRun("wait-for-all")
-        let command = [Ringbridge.program, "fixtures", "verify", "kill", "--capture", other + "/capture.pcap", "--key", other + "/authkey"]
+        let command = [
+            Ringbridge.program, "fixtures", "verify", "kill", "--capture", other + "/capture.pcap", "--key",
+            other + "/authkey",
+        ]
         #expect(try run(command + library, mayFail: true).contains("FAIL corosync-3/kill  behaviour"))
     }
 }

@@ -40,7 +40,8 @@ final class CorosyncDaemon: Sendable {
             }
             let lines = status.split(separator: "\n")
             isQuorate = lines.contains { $0.hasPrefix("Quorum:") && !$0.contains("blocked") }
-            totalVotes = lines.first { $0.hasPrefix("Total votes:") }.flatMap { Int($0.split(separator: " ").last ?? "") } ?? 0
+            totalVotes =
+                lines.first { $0.hasPrefix("Total votes:") }.flatMap { Int($0.split(separator: " ").last ?? "") } ?? 0
             if totalVotes != votes.count { votes = [:] }
         }
 
@@ -58,8 +59,8 @@ final class CorosyncDaemon: Sendable {
     private let configurationPath: String
     private let installation: DaemonInstallation
 
-    /// Starts a daemon with a configuration file's text; `name` is what cman calls its node. The host must have booted the
-    /// installation's system.
+    /// Starts a daemon with a configuration file's text; `name` is what cman calls its node. The host must have booted
+    /// the installation's system.
     init(
         node: UInt32,
         on host: Testbed.Host,
@@ -78,12 +79,15 @@ final class CorosyncDaemon: Sendable {
         }
         var environment: [String] = []
         if installation.dialect == .openais080 {
-            environment += ["OPENAIS_MAIN_CONFIG_FILE=/etc/corosync/corosync.conf", "OPENAIS_RUN_DIR=/var/lib/corosync"]
+            environment += [
+                "OPENAIS_MAIN_CONFIG_FILE=/etc/corosync/corosync.conf", "OPENAIS_RUN_DIR=/var/lib/corosync",
+            ]
         }
         if installation.runsCman {
             try host.run(["sh", "-c", "rm -rf /etc/cluster && ln -s corosync /etc/cluster"])
             environment += [
-                "CMAN_NODENAME=\(name)", "OPENAIS_DEFAULT_CONFIG_IFACE=cmanconfig", "COROSYNC_DEFAULT_CONFIG_IFACE=xmlconfig:cmanpreconfig",
+                "CMAN_NODENAME=\(name)", "OPENAIS_DEFAULT_CONFIG_IFACE=cmanconfig",
+                "COROSYNC_DEFAULT_CONFIG_IFACE=xmlconfig:cmanpreconfig",
             ]
         }
         process = try host.start("corosync\(node)", ["env"] + environment + installation.daemon)
@@ -98,7 +102,8 @@ final class CorosyncDaemon: Sendable {
     /// Lines of its log that a faulty peer causes.
     var complaints: [String] {
         var signs = [
-            "Invalid", "incompatible", "FAILED TO RECEIVE", "not supported", "Digest", "digest", "corrupted", "ignoring", "Rejecting",
+            "Invalid", "incompatible", "FAILED TO RECEIVE", "not supported", "Digest", "digest", "corrupted",
+            "ignoring", "Rejecting",
         ]
         // corosync 1 daemons log this even among themselves, whenever a ring forms under load.
         if installation.dialect != .corosync1 { signs.append("JOIN or LEAVE message was thrown away") }
@@ -116,7 +121,9 @@ final class CorosyncDaemon: Sendable {
         }
         let tool = installation.command("corosync-quorumtool")
         // corosync 1's tool prints either the totals or the nodes.
-        return Quorum(try self.tool(tool + ["-s"]) + (installation.dialect == .corosync1 ? self.tool(tool + ["-l"]) : ""))
+        return Quorum(
+            try self.tool(tool + ["-s"]) + (installation.dialect == .corosync1 ? self.tool(tool + ["-l"]) : "")
+        )
     }
 
     /// Sets the expected votes on all members.
@@ -138,7 +145,9 @@ final class CorosyncDaemon: Sendable {
     }
 
     /// Replaces the configuration file, which takes effect only at the next reload.
-    func setConfiguration(_ text: String) throws { try text.write(toFile: configurationPath, atomically: true, encoding: .utf8) }
+    func setConfiguration(_ text: String) throws {
+        try text.write(toFile: configurationPath, atomically: true, encoding: .utf8)
+    }
 
     /// Makes every member of the ring reload its configuration file.
     func reload() throws { _ = try tool(installation.command("corosync-cfgtool") + ["-R"]) }

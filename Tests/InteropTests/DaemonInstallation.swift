@@ -2,7 +2,8 @@ import Foundation
 import Laboratory
 import LaboratorySupport
 
-/// Where the real daemons of a ring are: this machine's corosync 3, a corosync or openais under a prefix, or the corosync of a Debian root.
+/// Where the real daemons of a ring are: this machine's corosync 3, a corosync or openais under a prefix, or the
+/// corosync of a Debian root.
 struct DaemonInstallation: Sendable {
     /// Generations of daemons, by the first number of their versions.
     enum Dialect: Int, Sendable, Comparable {
@@ -17,8 +18,9 @@ struct DaemonInstallation: Sendable {
     /// The corosync 3 of this machine.
     static let system = DaemonInstallation(hostSystem: .init(), dialect: .corosync3)
 
-    /// The daemons that rings are tested with: this machine's, or those in the directory that RINGBRIDGE_DAEMON names. That is the `--prefix`
-    /// or `PREFIX` that they were configured with, or the root of a system. Nil if the directory has no daemon.
+    /// The daemons that rings are tested with: this machine's, or those in the directory that RINGBRIDGE_DAEMON names.
+    /// That is the `--prefix` or `PREFIX` that they were configured with, or the root of a system. Nil if the directory
+    /// has no daemon.
     static let ofRings: DaemonInstallation? = {
         guard let name = ProcessInfo.processInfo.environment["RINGBRIDGE_DAEMON"] else { return system }
         let folder = URL(fileURLWithPath: name).path
@@ -27,9 +29,14 @@ struct DaemonInstallation: Sendable {
         }
         let isRoot = FileManager.default.fileExists(atPath: folder + "/usr/bin/env")
         let corosync =
-            isRoot ? ["chroot", folder, "/usr/sbin/corosync"] : ["env", "LD_LIBRARY_PATH=\(folder)/lib", folder + "/sbin/corosync"]
+            isRoot
+            ? ["chroot", folder, "/usr/sbin/corosync"]
+            : ["env", "LD_LIBRARY_PATH=\(folder)/lib", folder + "/sbin/corosync"]
         // Corosync Cluster Engine, version '2.4.6'
-        guard let version = (try? run(corosync + ["-v"]))?.split(separator: "'").dropFirst().first?.first?.wholeNumberValue else {
+        guard
+            let version = (try? run(corosync + ["-v"]))?.split(separator: "'").dropFirst().first?.first?
+                .wholeNumberValue
+        else {
             return nil
         }
         return Dialect(rawValue: version).map {
@@ -45,7 +52,8 @@ struct DaemonInstallation: Sendable {
 
     /// Whether cman is installed too, as a service of the daemon.
     var hasCman: Bool {
-        hostSystem.prefix.map { FileManager.default.fileExists(atPath: $0 + "/libexec/lcrso/service_cman.lcrso") } ?? false
+        hostSystem.prefix.map { FileManager.default.fileExists(atPath: $0 + "/libexec/lcrso/service_cman.lcrso") }
+            ?? false
     }
 
     /// The name of its configuration file.

@@ -4,7 +4,8 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-/// `ringbridge` as an extcap program, driven as Wireshark drives it: options alone, packets through a named pipe, SIGTERM at the end.
+/// `ringbridge` as an extcap program, driven as Wireshark drives it: options alone, packets through a named pipe,
+/// SIGTERM at the end.
 @Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct ExtcapTests {
     private let testbed: Testbed
@@ -36,7 +37,9 @@ struct ExtcapTests {
         let reader = try TestProcess("wireshark", ["sh", "-c", "exec cat '\(pipe)' > '\(file)'"])
         let key = "\(testbed.folder)/authkey"
         try FileManager.default.copyItem(atPath: TestSupport.path(of: "corosync/keys/authkey-256.bin"), toPath: key)
-        let command = [Ringbridge.program, "--capture", "--extcap-interface", "ringbridge-lo", "--fifo", pipe, "--key", key]
+        let command = [
+            Ringbridge.program, "--capture", "--extcap-interface", "ringbridge-lo", "--fifo", pipe, "--key", key,
+        ]
         let capture = try host.start("extcap", command)
         func size() -> Int { (try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int) ?? 0 }
         // The header of the file is written when the capture has begun.

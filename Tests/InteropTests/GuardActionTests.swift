@@ -9,7 +9,8 @@ import Testing
 /// because only the virtual machine tests may reset a host.
 @Suite(.needsLaboratory, Lanes(3)) struct GuardActionTests {
     private static let notice = "the guard killed corosync"
-    private static let fencing = "start nothing and stop nothing on this node; fence it from another node, or power-cycle it"
+    private static let fencing =
+        "start nothing and stop nothing on this node; fence it from another node, or power-cycle it"
 
     /// An upgraded node with a working relay and guard.
     private final class Node {
@@ -22,9 +23,11 @@ import Testing
         init() throws {
             let testbed = try Testbed()
             let host = try testbed.addHost(1, addresses: ["10.77.1.1"])
-            let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.77.1.\($0)\n}\n" }.joined()
+            let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.77.1.\($0)\n}\n" }
+                .joined()
             let files = try [("old", 5405), ("new", 5406)].flatMap { name, port in
-                let totem = "version: 2\ntransport: udpu\nsecauth: off\ntoken: 3000\ninterface {\nmcastport: \(port)\n}\n"
+                let totem =
+                    "version: 2\ntransport: udpu\nsecauth: off\ntoken: 3000\ninterface {\nmcastport: \(port)\n}\n"
                 let path = "\(testbed.folder)/\(name).conf"
                 try "totem {\n\(totem)}\nnodelist {\n\(nodes)}\nsystem {\nsched_rr: no\n}\n"
                     .write(toFile: path, atomically: false, encoding: .utf8)
@@ -35,7 +38,9 @@ import Testing
             relay = try Self.start("relay", files, on: host, until: "ready")
         }
 
-        private static func start(_ command: String, _ files: [String], on host: Testbed.Host, until text: String) throws -> TestProcess {
+        private static func start(_ command: String, _ files: [String], on host: Testbed.Host, until text: String)
+            throws -> TestProcess
+        {
             let process = try host.start(command, [BuiltProgram.path, command] + files)
             _ = try line(of: process, with: text)
             return process
@@ -63,7 +68,8 @@ import Testing
         /// Starts an idle process called `name`, which holds a UDP port.
         func startDaemon(_ name: String, port: Int = 0) throws -> TestProcess {
             try host.run(["ln", "-sf", "/usr/bin/perl", "/tmp/\(name)"])
-            let script = "my $s = IO::Socket::INET->new(Proto => 'udp', LocalAddr => '10.77.1.1:\(port)') or die; warn 'bound'; sleep"
+            let script =
+                "my $s = IO::Socket::INET->new(Proto => 'udp', LocalAddr => '10.77.1.1:\(port)') or die; warn 'bound'; sleep"
             let daemon = try host.start(name, ["/tmp/\(name)", "-MIO::Socket::INET", "-e", script])
             try #require(waitUntil { !daemon.isRunning || daemon.errorLines.contains { $0.hasPrefix("bound") } })
             return daemon
@@ -97,7 +103,9 @@ import Testing
     @Test(arguments: ["SBD", "DLM"]) func withSharedStorageTheNodeIsLatched(_ name: String) throws {
         let node = try Node()
         let bystander = try node.startDaemon(name == "SBD" ? "sbd" : "dlm_controld")
-        if name == "DLM" { try node.host.run(["sh", "-ec", "mount -t tmpfs tmpfs /sys/kernel; mkdir -p /sys/kernel/dlm/shared"]) }
+        if name == "DLM" {
+            try node.host.run(["sh", "-ec", "mount -t tmpfs tmpfs /sys/kernel; mkdir -p /sys/kernel/dlm/shared"])
+        }
         let (corosync, pacemaker) = (try node.startDaemon("corosync", port: 5406), try node.startDaemon("pacemakerd"))
         try node.loseRelay()
 
@@ -107,9 +115,13 @@ import Testing
         #expect(waitUntil { !corosync.isRunning })
         #expect(bystander.isRunning && pacemaker.isRunning)
         let unanswered = try node.status()
-        #expect(unanswered.contains(Self.notice) && unanswered.contains(advice) && unanswered.hasSuffix("exit 2"), "\(unanswered)")
+        #expect(
+            unanswered.contains(Self.notice) && unanswered.contains(advice) && unanswered.hasSuffix("exit 2"),
+            "\(unanswered)"
+        )
 
-        // Against that advice the operator stops the daemon, restarts guard and relay, and starts corosync. The node still is not safe.
+        // Against that advice the operator stops the daemon, restarts guard and relay, and starts corosync. The node
+        // still is not safe.
         bystander.killAndWait()
         try node.restartGuard()
         try node.restartRelay()
@@ -131,7 +143,11 @@ import Testing
         #expect(try !node.statusOfRunningRelay().contains(Self.notice))
         let corosync = try node.startDaemon("corosync", port: 5406)
         try node.loseRelay()
-        #expect(try Self.line(of: node.guardProcess, with: "no heartbeat from the relay").contains("then start corosync and Pacemaker"))
+        #expect(
+            try Self.line(of: node.guardProcess, with: "no heartbeat from the relay").contains(
+                "then start corosync and Pacemaker"
+            )
+        )
         #expect(waitUntil { !corosync.isRunning })
         try node.restartRelay()
         let status = try node.statusOfRunningRelay()

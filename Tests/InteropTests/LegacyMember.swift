@@ -83,7 +83,9 @@ final class LegacyMember: Sendable {
     /// The messages received, in order.
     var messages: [Message] {
         events.compactMap { event in
-            guard event.event == "message", let source = event.from, let port = event.port, let text = event.text else { return nil }
+            guard event.event == "message", let source = event.from, let port = event.port, let text = event.text else {
+                return nil
+            }
             return Message(source: source, port: port, text: text)
         }
     }

@@ -4,7 +4,8 @@ import Testing
 
 /// A cluster in the middle of its upgrade: some hosts run a legacy member, some a real corosync, and one the bridge.
 ///
-/// Node N has the legacy address 10.77.1.N and the Totem address 10.77.2.N; its host holds the one that its protocol uses.
+/// Node N has the legacy address 10.77.1.N and the Totem address 10.77.2.N; its host holds the one that its protocol
+/// uses.
 final class MixedCluster {
     /// Name of the cluster on both sides.
     static let name = "interop"
@@ -20,7 +21,8 @@ final class MixedCluster {
         var timers: String {
             switch self {
             case .kernel: "{ joinWait: 6 s, newCluster: 3 s }"
-            case .quick: "{ joinWait: 3 s, newCluster: 1 s, hello: 1 s, deadNode: 10 s, duplicateJoin: 2 s, generationGrace: 2 s }"
+            case .quick:
+                "{ joinWait: 3 s, newCluster: 1 s, hello: 1 s, deadNode: 10 s, duplicateJoin: 2 s, generationGrace: 2 s }"
             }
         }
     }
@@ -55,7 +57,9 @@ final class MixedCluster {
         bridgeFolder = testbed.folder
         installation = Self.installation
         clientCommand = try CPGClient.compile(into: testbed.folder, for: installation)
-        for node in nodes { hosts[node] = try testbed.addHost(Int(node), addresses: [], system: installation.hostSystem) }
+        for node in nodes {
+            hosts[node] = try testbed.addHost(Int(node), addresses: [], system: installation.hostSystem)
+        }
         bridgeHost = try testbed.addHost(99, addresses: ["10.77.3.1", "10.78.3.1"])
     }
 
@@ -68,7 +72,9 @@ final class MixedCluster {
     static var transports: [String] { installation.dialect == .corosync2 ? ["udpu", "udp"] : ["udpu", "udp", "knet"] }
 
     func legacyAddress(_ node: UInt32) -> String { "10.77.1.\(node)" }
-    func totemAddresses(_ node: UInt32) -> [String] { (redundancy == nil ? [77] : [77, 78]).map { "10.\($0).2.\(node)" } }
+    func totemAddresses(_ node: UInt32) -> [String] {
+        (redundancy == nil ? [77] : [77, 78]).map { "10.\($0).2.\(node)" }
+    }
 
     private func host(_ node: UInt32) throws -> Testbed.Host { try #require(hosts[node]) }
 
@@ -151,7 +157,8 @@ final class MixedCluster {
         )
     }
 
-    /// Starts a libcpg client beside the corosync of a node, joined to `group`. A client of libcpg is in one group at most.
+    /// Starts a libcpg client beside the corosync of a node, joined to `group`. A client of libcpg is in one group at
+    /// most.
     func client(_ node: UInt32, group: String) throws -> CPGClient {
         let client = try CPGClient(of: try #require(corosync[node]), command: clientCommand)
         try client.join(group)
@@ -172,8 +179,12 @@ final class MixedCluster {
 
     private var corosyncConf: String {
         let isOld = installation.dialect == .corosync2
-        let interfaces = (0...1).map { "interface {\nringnumber: \($0)\nbindnetaddr: 10.\(77 + $0).0.0\nmcastaddr: 239.1.1.\(1 + $0)\n}\n" }
-        func addresses(_ node: UInt32) -> String { totemAddresses(node).enumerated().map { "        ring\($0)_addr: \($1)\n" }.joined() }
+        let interfaces = (0...1).map {
+            "interface {\nringnumber: \($0)\nbindnetaddr: 10.\(77 + $0).0.0\nmcastaddr: 239.1.1.\(1 + $0)\n}\n"
+        }
+        func addresses(_ node: UInt32) -> String {
+            totemAddresses(node).enumerated().map { "        ring\($0)_addr: \($1)\n" }.joined()
+        }
         return """
             totem {
                 version: 2
@@ -198,7 +209,8 @@ final class MixedCluster {
             """
     }
 
-    /// Waits until every member of both sides, legacy members and real corosync daemons, sees exactly `members` and is quorate.
+    /// Waits until every member of both sides, legacy members and real corosync daemons, sees exactly `members` and is
+    /// quorate.
     func expectEverybodySees(
         _ members: Set<UInt32>,
         _ what: String,
@@ -277,7 +289,10 @@ final class MixedCluster {
     /// synchronisation proves nothing.
     func expectNoComplaints() {
         for daemon in retired + corosync.values {
-            #expect(daemon.log.contains { $0.contains("Completed service synchronization") }, "corosync \(daemon.node) did not synchronise")
+            #expect(
+                daemon.log.contains { $0.contains("Completed service synchronization") },
+                "corosync \(daemon.node) did not synchronise"
+            )
             #expect(daemon.complaints.isEmpty, "corosync \(daemon.node) complains")
         }
     }
@@ -294,7 +309,9 @@ final class MixedCluster {
         var text = (try? bridge?.status()) ?? "no bridge"
         text += "\nbridge log:\n" + (bridge?.log.suffix(60).joined(separator: "\n") ?? "")
         for (node, member) in legacy { text += "\nlegacy \(node):\n\(member.tail)" }
-        for (node, daemon) in corosync { text += "\ncorosync \(node):\n\(daemon.log.suffix(15).joined(separator: "\n"))" }
+        for (node, daemon) in corosync {
+            text += "\ncorosync \(node):\n\(daemon.log.suffix(15).joined(separator: "\n"))"
+        }
         return text
     }
 }

@@ -62,19 +62,29 @@ struct NetworkSurveyTests {
             let text = try hosts[0].run([Ringbridge.program] + command, mayFail: true)
             let report = try JSONDecoder().decode(Report.self, from: Data(text.utf8))
             let subjects = ["addresses", "firewall", "large packets", "clocks", "network"] + more
-            return Dictionary(report.checks.filter { subjects.contains($0.subject) }.map { ($0.subject, $0) }) { first, _ in first }
+            return Dictionary(report.checks.filter { subjects.contains($0.subject) }.map { ($0.subject, $0) }) {
+                first,
+                _ in first
+            }
         }
 
         /// Adds the nftables `rule` on `host`.
         func filter(_ rule: String, on host: Testbed.Host) throws {
-            try host.nft("table inet lab { chain arriving { type filter hook prerouting priority -450; policy accept;\n\(rule)\n}\n}")
+            try host.nft(
+                "table inet lab { chain arriving { type filter hook prerouting priority -450; policy accept;\n\(rule)\n}\n}"
+            )
         }
     }
 
     @Test func hostsThatAnswer() throws {
         let cluster = try Cluster()
         let checks = try cluster.check()
-        #expect(checks.mapValues(\.verdict) == ["addresses": "ok", "firewall": "ok", "large packets": "ok", "clocks": "ok"], "\(checks)")
+        #expect(
+            checks.mapValues(\.verdict) == [
+                "addresses": "ok", "firewall": "ok", "large packets": "ok", "clocks": "ok",
+            ],
+            "\(checks)"
+        )
     }
 
     @Test func firewalls() throws {
@@ -99,7 +109,8 @@ struct NetworkSurveyTests {
     @Test func aRingOfAnotherGeneration() throws {
         let cluster = try Cluster()
         // The header of a token of corosync 1, ten times a second.
-        let script = #"for _ in $(seq 600); do printf '\x00\x00\x22\xff%066d' 0 > /dev/udp/10.77.0.1/5405; sleep 0.1; done"#
+        let script =
+            #"for _ in $(seq 600); do printf '\x00\x00\x22\xff%066d' 0 > /dev/udp/10.77.0.1/5405; sleep 0.1; done"#
         let sender = try cluster.hosts[1].start("sender", ["bash", "-c", script])
         defer { sender.killAndWait() }
         var found: Report.Check?
@@ -107,7 +118,10 @@ struct NetworkSurveyTests {
             found = try? cluster.check(and: ["generation"])["generation"]
             return found?.verdict == "fail"
         }
-        #expect(found?.finding.hasPrefix("openais or corosync 1 detected on node2") == true, "\(String(describing: found))")
+        #expect(
+            found?.finding.hasPrefix("openais or corosync 1 detected on node2") == true,
+            "\(String(describing: found))"
+        )
     }
 
     @Test func beforeABridge() throws {
@@ -124,7 +138,10 @@ struct NetworkSurveyTests {
             #expect(text.contains(words))
         }
         expect("a process of this host uses 10.77.2.1")
-        expect("another host (02:77:00:00:00:63) has 10.77.2.1", on: try cluster.testbed.addHost(98, addresses: ["10.77.3.2"]))
+        expect(
+            "another host (02:77:00:00:00:63) has 10.77.2.1",
+            on: try cluster.testbed.addHost(98, addresses: ["10.77.3.2"])
+        )
         bridge.stop()
         expect("Nothing stops the upgrade")
         try cluster.endLegacy(3) { try $0.leave() }

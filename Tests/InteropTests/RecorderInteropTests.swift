@@ -37,16 +37,19 @@ struct RecorderInteropTests {
             }
 
             """
-        let daemons = try hosts.enumerated().map { try CorosyncDaemon(node: UInt32($0 + 1), on: $1, configuration: configuration) }
+        let daemons = try hosts.enumerated().map {
+            try CorosyncDaemon(node: UInt32($0 + 1), on: $1, configuration: configuration)
+        }
         try #require(try waitUntil { try daemons[0].quorum().isQuorate }, "\(daemons[0].log)")
         let command = [Ringbridge.program, "record", "--directory", directory, "--after", "600"]
         let recorder = try hosts[0].start("recorder", ServiceUnit.recorder.command(writing: testbed.folder) + command)
         func hasLogged(_ text: String) -> Bool { waitUntil { recorder.errorLines.contains { $0.contains(text) } } }
         func messages(_ filter: String) throws -> [Substring] {
             let files = try FileManager.default.contentsOfDirectory(atPath: directory).map { "\(directory)/\($0)" }
-            return try Ringbridge.run(["decode", "--key", key, "-Y", filter, "-T", "fields", "-e", "message"] + files).split(
-                separator: "\n"
-            )
+            return try Ringbridge.run(["decode", "--key", key, "-Y", filter, "-T", "fields", "-e", "message"] + files)
+                .split(
+                    separator: "\n"
+                )
         }
         try #require(hasLogged(", quorate"), "\(recorder.errorLines)")
         // Traffic from before the outage, which the file must contain.
@@ -67,7 +70,10 @@ struct RecorderInteropTests {
         #expect(recorder.stop(within: 60))
         let files = try FileManager.default.contentsOfDirectory(atPath: directory)
         try #require(files.count == 1)
-        #expect(try FileManager.default.attributesOfItem(atPath: "\(directory)/\(files[0])")[.posixPermissions] as? Int == 0o600)
+        #expect(
+            try FileManager.default.attributesOfItem(atPath: "\(directory)/\(files[0])")[.posixPermissions] as? Int
+                == 0o600
+        )
         #expect(try messages("udp.dstport == 9").isEmpty)
         withExtendedLifetime(daemons) {}
     }

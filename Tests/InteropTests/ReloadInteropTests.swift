@@ -22,7 +22,10 @@ struct ReloadInteropTests {
             let file = testbed.folder + "/ringbridge.conf"
             try text.write(toFile: file, atomically: true, encoding: .utf8)
             let host = try testbed.addHost(3, addresses: [Self.address(3)])
-            ours = try host.start("node 3", ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node3"])
+            ours = try host.start(
+                "node 3",
+                ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node3"]
+            )
         }
 
         private static func address(_ node: UInt32) -> String { "10.77.2.\(node)" }
@@ -33,7 +36,9 @@ struct ReloadInteropTests {
         }
 
         private static func configuration(_ nodes: [UInt32], _ transport: String) -> String {
-            let list = nodes.map { "    node {\n        nodeid: \($0)\n        name: node\($0)\n        ring0_addr: \(address($0))\n    }" }
+            let list = nodes.map {
+                "    node {\n        nodeid: \($0)\n        name: node\($0)\n        ring0_addr: \(address($0))\n    }"
+            }
             return """
                 totem {
                     version: 2

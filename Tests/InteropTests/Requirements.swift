@@ -9,7 +9,9 @@ enum Requirements {
         for program in ["corosync", "nft", "chrt", "tcpdump", "cc"] where !isOnPath(program) {
             return "needs the program \(program)"
         }
-        guard DaemonInstallation.ofRings != nil else { return "no daemon is under the folder that RINGBRIDGE_DAEMON names" }
+        guard DaemonInstallation.ofRings != nil else {
+            return "no daemon is under the folder that RINGBRIDGE_DAEMON names"
+        }
         guard FileManager.default.fileExists(atPath: "/usr/include/corosync/cpg.h") else { return "needs libcpg-dev" }
         return nil
     }()

@@ -4,7 +4,10 @@ import Testing
 
 /// Rings of real corosync daemons and our own members. docs/internals/interop.md describes the scenarios and how to run
 /// them all.
-@Suite(Lanes(Requirements.ringsAtATime), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(
+    Lanes(Requirements.ringsAtATime),
+    .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? ""))
+)
 struct RingInteropTests {
     /// The scenarios of this run: those of CI, or those that RINGBRIDGE_INTEROP selects with `all` or with words from
     /// their names.

@@ -17,7 +17,10 @@ struct SchedulerInteropTests {
     private func check(_ resources: String, schema: String = "pacemaker-3.7") throws -> [String] {
         let folder = try TemporaryFolder()
         let nodes = (1...3).map { "node {\nring0_addr: 192.0.2.\($0)\nnodeid: \($0)\nname: node\($0)\n}\n" }.joined()
-        let old = try folder.write("old.conf", "totem {\nversion: 2\nsecauth: off\ntransport: udpu\n}\nnodelist {\n\(nodes)}\n")
+        let old = try folder.write(
+            "old.conf",
+            "totem {\nversion: 2\nsecauth: off\ntransport: udpu\n}\nnodelist {\n\(nodes)}\n"
+        )
         let cib = try folder.write(
             "cib.xml",
             """
@@ -47,9 +50,15 @@ struct SchedulerInteropTests {
 
     @Test func findsTheCloneThatPacemaker3Restarts() throws {
         let lines = try check(clone())
-        #expect(lines.contains { $0.hasPrefix("fail scheduler") } && lines.contains { $0.hasPrefix("Stop db ( node1 )") }, "\(lines)")
+        #expect(
+            lines.contains { $0.hasPrefix("fail scheduler") } && lines.contains { $0.hasPrefix("Stop db ( node1 )") },
+            "\(lines)"
+        )
         let cured = try check(clone("<nvpair id=\"unique\" name=\"globally-unique\" value=\"false\"/>"))
-        #expect(cured.contains { $0.hasPrefix("ok scheduler") } && cured.contains { $0.hasPrefix("ok agents") }, "\(cured)")
+        #expect(
+            cured.contains { $0.hasPrefix("ok scheduler") } && cured.contains { $0.hasPrefix("ok agents") },
+            "\(cured)"
+        )
     }
 
     @Test func findsDroppedResourcesAndMissingAgents() throws {
@@ -62,6 +71,9 @@ struct SchedulerInteropTests {
 
     @Test func failsWhenTheNewSchedulerRejectsTheCIB() throws {
         let lines = try check("", schema: "pacemaker-next")
-        #expect(lines.contains { $0.hasPrefix("fail scheduler") && $0.contains("3.0.0") && $0.contains("rejects the CIB") }, "\(lines)")
+        #expect(
+            lines.contains { $0.hasPrefix("fail scheduler") && $0.contains("3.0.0") && $0.contains("rejects the CIB") },
+            "\(lines)"
+        )
     }
 }

@@ -94,7 +94,9 @@ struct SecurityInteropTests {
     /// The capability sets of all threads, and whether they can gain privileges.
     private func privileges(of child: TestProcess) throws -> Set<String> {
         var found: Set<String> = []
-        guard let pid = child.identifier else { throw CommandError(description: "\(child.name) has ended: \(child.errorLines)") }
+        guard let pid = child.identifier else {
+            throw CommandError(description: "\(child.name) has ended: \(child.errorLines)")
+        }
         for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task") {
             let text = try String(contentsOfFile: "/proc/\(pid)/task/\(thread)/status", encoding: .utf8)
             for line in text.split(separator: "\n")
@@ -108,11 +110,14 @@ struct SecurityInteropTests {
     private func expected(_ capabilities: [Int]) -> Set<String> {
         let digits = String(capabilities.reduce(1 << 40) { $0 | 1 << $1 }, radix: 16).suffix(10)
         return [
-            "CapInh: 0000000000000000", "CapPrm: 000000\(digits)", "CapEff: 000000\(digits)", "CapBnd: 000000\(digits)", "NoNewPrivs: 1",
+            "CapInh: 0000000000000000", "CapPrm: 000000\(digits)", "CapEff: 000000\(digits)", "CapBnd: 000000\(digits)",
+            "NoNewPrivs: 1",
         ]
     }
 
-    private var relayFiles: [String] { ["--old", "\(testbed.folder)/corosync.conf", "--new", "\(testbed.folder)/new.conf"] }
+    private var relayFiles: [String] {
+        ["--old", "\(testbed.folder)/corosync.conf", "--new", "\(testbed.folder)/new.conf"]
+    }
 
     @Test func theRelayKeepsWhatItNeeds() throws {
         let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
@@ -162,8 +167,15 @@ struct SecurityInteropTests {
     /// The old nodes use a key. A sender without the key is refused, and so is one with an unlisted address.
     @Test func strangersAreRefused() throws {
         let key = "\(testbed.folder)/authkey"
-        _ = FileManager.default.createFile(atPath: key, contents: Data(repeating: 7, count: 128), attributes: [.posixPermissions: 0o400])
-        try write("old.conf", Self.corosyncConf(port: 5405, network: "10.77.1", security: "crypto_cipher: aes256\n    keyfile: \(key)"))
+        _ = FileManager.default.createFile(
+            atPath: key,
+            contents: Data(repeating: 7, count: 128),
+            attributes: [.posixPermissions: 0o400]
+        )
+        try write(
+            "old.conf",
+            Self.corosyncConf(port: 5405, network: "10.77.1", security: "crypto_cipher: aes256\n    keyfile: \(key)")
+        )
         try write("new.conf", Self.corosyncConf(port: 5407, network: "10.77.1"))
         let (old, new) = ("\(testbed.folder)/old.conf", "\(testbed.folder)/new.conf")
         let relay = try start(["relay", "--old", old, "--new", new], sign: "ready")
@@ -175,7 +187,11 @@ struct SecurityInteropTests {
         try send(to: 5405, from: member)
         #expect(waitUntil { relay.errorLines.contains { $0.contains("authentication with the key of the old nodes") } })
         try send(to: 5408, from: stranger)
-        #expect(waitUntil { relay.errorLines.contains { $0.contains("refused: a packet: it contains the address 10.77.1.9") } })
+        #expect(
+            waitUntil {
+                relay.errorLines.contains { $0.contains("refused: a packet: it contains the address 10.77.1.9") }
+            }
+        )
         let status = try run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
         #expect(status.contains("relay of node1"))
 
@@ -184,19 +200,29 @@ struct SecurityInteropTests {
             if event == "request" { relay.kill(SIGUSR1) }
             var file: Substring?
             _ = waitUntil {
-                let text = try? run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
+                let text = try? run(
+                    [Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"],
+                    mayFail: true
+                )
                 file = text?.split(whereSeparator: \.isWhitespace).first { $0.contains("/relay-old-\(event)-") }
                 usleep(200_000)
                 return file != nil
             }
-            #expect(try run(["tcpdump", "-Z", "root", "-nr", String(try #require(file))]).contains("10.77.1.1.5405: UDP, length 200"))
+            #expect(
+                try run(["tcpdump", "-Z", "root", "-nr", String(try #require(file))]).contains(
+                    "10.77.1.1.5405: UDP, length 200"
+                )
+            )
         }
     }
 
     /// Another user of the host gets no answer.
     private func expectClosedToOthers(_ socket: String, at location: SourceLocation = #_sourceLocation) throws {
         let answer = try run(
-            ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", Ringbridge.program, "status", "--socket", socket],
+            [
+                "setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", Ringbridge.program, "status",
+                "--socket", socket,
+            ],
             mayFail: true
         )
         #expect(answer.contains("Permission denied"), "\(answer)", sourceLocation: location)

@@ -12,11 +12,14 @@ struct ServiceUnit {
     private let capabilities: [String]
 
     private init(file: String) {
-        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
         let text = (try? String(contentsOf: folder.appending(path: "packaging/systemd/\(file)"), encoding: .utf8)) ?? ""
         let key = "CapabilityBoundingSet="
-        capabilities = text.split(separator: "\n").filter { $0.hasPrefix(key) }.flatMap { $0.dropFirst(key.count).split(separator: " ") }
-            .map { $0.dropFirst("CAP_".count).lowercased() }
+        capabilities = text.split(separator: "\n").filter { $0.hasPrefix(key) }.flatMap {
+            $0.dropFirst(key.count).split(separator: " ")
+        }
+        .map { $0.dropFirst("CAP_".count).lowercased() }
     }
 
     /// The command prefix for a program that may write under `folder`.

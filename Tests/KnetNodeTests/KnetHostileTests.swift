@@ -38,7 +38,11 @@ import WireFormat
         network.run(.seconds(1))
         network.refusals = []
         for (count, sequence) in [(2, 0), (2, 3), (255, 1)] as [(UInt8, UInt8)] {
-            network.give([1, 0, 0, 1, 0, 0, 0, 9, 0, 0, 1, count, sequence, 0, 42], to: 2, from: KnetNetwork.endpoint(1))
+            network.give(
+                [1, 0, 0, 1, 0, 0, 0, 9, 0, 0, 1, count, sequence, 0, 42],
+                to: 2,
+                from: KnetNetwork.endpoint(1)
+            )
         }
         #expect(network.refusals == Array(repeating: .contradictoryFragment(host: 1), count: 3))
     }
@@ -55,7 +59,10 @@ import WireFormat
         for _ in 0..<20_000 {
             var bytes = recorded.randomElement(using: &random) ?? []
             for _ in 0..<Int.random(in: 1...4, using: &random) {
-                bytes[Int.random(in: 0..<min(bytes.count, 27), using: &random)] = UInt8.random(in: 0...255, using: &random)
+                bytes[Int.random(in: 0..<min(bytes.count, 27), using: &random)] = UInt8.random(
+                    in: 0...255,
+                    using: &random
+                )
             }
             bytes.removeLast(Int.random(in: 0...min(3, bytes.count), using: &random))
             network.give(bytes, to: 2, from: KnetNetwork.endpoint(1))

@@ -25,7 +25,8 @@ import WireFormat
     }
 
     @Test(arguments: [
-        (KnetLinkMode.passive, [0, 0, 0, 0]), (.active, [0, 1, 2, 0, 1, 2, 0, 1, 2, 0, 1, 2]), (.roundRobin, [0, 1, 2, 0]),
+        (KnetLinkMode.passive, [0, 0, 0, 0]), (.active, [0, 1, 2, 0, 1, 2, 0, 1, 2, 0, 1, 2]),
+        (.roundRobin, [0, 1, 2, 0]),
     ])
     func messagesTakeTheirLinks(_ mode: KnetLinkMode, _ expected: [Int]) throws {
         let network = try network(3, mode)
@@ -128,7 +129,9 @@ import WireFormat
         network.startAll()
         network.run(.seconds(1))
         for links in [2, 1] {
-            for host: UInt16 in 1...2 { try network.setPeers(KnetNetwork.configuration(host, of: 2, links: links).peers, of: host) }
+            for host: UInt16 in 1...2 {
+                try network.setPeers(KnetNetwork.configuration(host, of: 2, links: links).peers, of: host)
+            }
             #expect(network.send([UInt8(links)], from: 1))
             network.run(.seconds(1))
             #expect(network.hosts[1]?.status.map(\.isUp) == Array(repeating: true, count: links))

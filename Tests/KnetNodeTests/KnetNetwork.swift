@@ -71,7 +71,10 @@ final class KnetNetwork {
 
     /// Adds a host, replacing any with the same id. The host is not started.
     func add(_ configuration: KnetConfiguration) throws {
-        hosts[configuration.hostID] = try KnetNode(configuration: configuration, salts: RandomSource(seed: UInt64(configuration.hostID)))
+        hosts[configuration.hostID] = try KnetNode(
+            configuration: configuration,
+            salts: RandomSource(seed: UInt64(configuration.hostID))
+        )
     }
 
     func remove(_ host: UInt16) { hosts[host] = nil }
@@ -80,7 +83,9 @@ final class KnetNetwork {
 
     func resume(_ host: UInt16) { with(host) { $0.resume(at: $1, into: &$2) } }
 
-    func pingAhead(_ host: UInt16, by span: Interval) { with(host) { $0.pingAhead(until: $1 + span, at: $1, into: &$2) } }
+    func pingAhead(_ host: UInt16, by span: Interval) {
+        with(host) { $0.pingAhead(until: $1 + span, at: $1, into: &$2) }
+    }
 
     func startAll() {
         for host in hosts.keys.sorted() { start(host) }
@@ -89,7 +94,9 @@ final class KnetNetwork {
     @discardableResult
     func send(_ message: [UInt8], from host: UInt16, to target: KnetTarget = .all) -> Bool {
         var isSent = false
-        with(host) { node, now, effects in isSent = message.withUnsafeBytes { node.send($0, to: target, at: now, into: &effects) } }
+        with(host) { node, now, effects in
+            isSent = message.withUnsafeBytes { node.send($0, to: target, at: now, into: &effects) }
+        }
         return isSent
     }
 
@@ -127,7 +134,9 @@ final class KnetNetwork {
             underWay.removeAll { $0.arrival <= now }
             for datagram in due {
                 let host = UInt16(truncatingIfNeeded: datagram.destination.address.ipv4Number ?? 0)
-                if hosts[host] != nil { give(datagram.bytes, to: host, from: Self.endpoint(datagram.source, link: datagram.link)) }
+                if hosts[host] != nil {
+                    give(datagram.bytes, to: host, from: Self.endpoint(datagram.source, link: datagram.link))
+                }
             }
             for host in hosts.keys.sorted() { with(host) { $0.advance(to: $1, into: &$2) } }
         }
@@ -149,7 +158,13 @@ final class KnetNetwork {
 
     private func transmit(_ bytes: [UInt8], from host: UInt16, to destination: KnetDestination) {
         let link = Int(destination.link)
-        let datagram = Datagram(source: host, link: link, destination: destination.endpoint, bytes: bytes, arrival: now + Self.latency)
+        let datagram = Datagram(
+            source: host,
+            link: link,
+            destination: destination.endpoint,
+            bytes: bytes,
+            arrival: now + Self.latency
+        )
         sent.append(datagram)
         guard bytes.count + 28 <= mtus[link] else { return }
         for copy in 0..<fate(datagram) {
@@ -161,7 +176,8 @@ final class KnetNetwork {
 
     private func note(_ event: KnetEvent, of host: UInt16) {
         switch event {
-        case .received(let range, let sender): deliveries[host, default: []].append(Delivery(from: sender, bytes: effects.bytes(range)))
+        case .received(let range, let sender):
+            deliveries[host, default: []].append(Delivery(from: sender, bytes: effects.bytes(range)))
         case .compressed(_, let compression, _): compressed.append(compression)
         case .linkUp: changes[host, default: []].append(true)
         case .linkDown: changes[host, default: []].append(false)
@@ -179,5 +195,8 @@ func message(_ count: Int, _ seed: UInt64 = 0) -> [UInt8] {
 
 /// Security of knet by its names in corosync.conf; the key is made of `seed`.
 func security(_ cipher: SecurityCipher, _ hash: SecurityHash, key seed: UInt64 = 1) throws -> KnetEnvelope {
-    try KnetEnvelope(SecurityScheme(.knet, cipher: cipher, hash: hash), key: SecurityKey(name: "test", bytes: message(256, seed)))
+    try KnetEnvelope(
+        SecurityScheme(.knet, cipher: cipher, hash: hash),
+        key: SecurityKey(name: "test", bytes: message(256, seed))
+    )
 }

@@ -38,7 +38,9 @@ import WireFormat
     }
 
     /// A restarted relay restarts its knet hosts, and a ring cannot wait for three pings.
-    @Test(arguments: [100, 600, 3000], [1, 2]) func aHostThatResumesIsHeardAtOnce(_ milliseconds: Int64, _ links: Int) throws {
+    @Test(arguments: [100, 600, 3000], [1, 2]) func aHostThatResumesIsHeardAtOnce(_ milliseconds: Int64, _ links: Int)
+        throws
+    {
         let network = try KnetNetwork(2, links: links)
         network.startAll()
         network.run(.milliseconds(990))
@@ -149,7 +151,10 @@ import WireFormat
                 try KnetNode(configuration: configuration, salts: RandomSource(seed: 1))
             }
         }
-        #expect(failure { $0.peers[0].links = (0..<9).map { KnetNetwork.endpoint(2, link: $0) } } == .links(host: 2, count: 9))
+        #expect(
+            failure { $0.peers[0].links = (0..<9).map { KnetNetwork.endpoint(2, link: $0) } }
+                == .links(host: 2, count: 9)
+        )
         #expect(failure { $0.peers[0].links = [] } == .links(host: 2, count: 0))
         #expect(failure { $0.links = [] } == .links(host: 2, count: 1))
         let endpoint = KnetNetwork.endpoint(2)
@@ -164,7 +169,9 @@ import WireFormat
         node.beginAnew(at: .zero, into: &effects)
         try node.setPeers(KnetNetwork.configuration(1, of: 4).peers)
         #expect(node.status.map(\.host) == [2, 3, 4])
-        #expect(throws: KnetConfiguration.Failure.repeatedHost(1)) { try node.setPeers(KnetNetwork.configuration(2, of: 2).peers) }
+        #expect(throws: KnetConfiguration.Failure.repeatedHost(1)) {
+            try node.setPeers(KnetNetwork.configuration(2, of: 2).peers)
+        }
         #expect(node.status.count == 3)
     }
 }
@@ -214,7 +221,11 @@ import WireFormat
         var data = KnetData()
         for (sequence, compression) in [KnetCompression.zlib, .zstd, .none].enumerated() {
             (data.sequence, data.compression) = (UInt16(sequence + 1), compression.rawValue)
-            network.give(try KnetPacket(node: 1, .data(data)).bytes(payload: [42]), to: 2, from: KnetNetwork.endpoint(1))
+            network.give(
+                try KnetPacket(node: 1, .data(data)).bytes(payload: [42]),
+                to: 2,
+                from: KnetNetwork.endpoint(1)
+            )
         }
         #expect(network.compressed == [.zlib, .zstd])
         #expect(network.deliveries[2]?.map(\.bytes) == [[42]])
@@ -230,7 +241,9 @@ import WireFormat
             if count % 100 == 0 { network.run(.milliseconds(1)) }
         }
         #expect(network.deliveries[2]?.count == 70_000)
-        let untimed = network.sent.filter { $0.bytes[1] == 0x81 && $0.bytes[25] == 0 }.map { Int($0.bytes[23]) << 8 | Int($0.bytes[24]) }
+        let untimed = network.sent.filter { $0.bytes[1] == 0x81 && $0.bytes[25] == 0 }.map {
+            Int($0.bytes[23]) << 8 | Int($0.bytes[24])
+        }
         #expect(untimed == (1...8).map { $0 * 8191 })
     }
 
@@ -270,7 +283,9 @@ import WireFormat
         ping.timed = 1
         var data = KnetData()
         data.sequence = 1
-        for packet in [try KnetPacket(node: 1, .ping(ping)).bytes(), try KnetPacket(node: 1, .data(data)).bytes(payload: [42])] {
+        for packet in [
+            try KnetPacket(node: 1, .ping(ping)).bytes(), try KnetPacket(node: 1, .data(data)).bytes(payload: [42]),
+        ] {
             network.give(packet, to: 2, from: KnetNetwork.endpoint(1))
         }
         #expect(network.deliveries[2]?.map(\.bytes) == (isAnnounced ? [[42]] : nil))

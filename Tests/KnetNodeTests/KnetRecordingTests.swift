@@ -13,7 +13,9 @@ import WireFormat
 
     @Test(arguments: names)
     func messagesAreThoseThatTheDecoderFinds(_ name: String) throws {
-        let datagrams = try TestSupport.datagrams(of: "corosync/3.1.7-knet-\(name).pcap").filter { $0.destination.port == 5405 }
+        let datagrams = try TestSupport.datagrams(of: "corosync/3.1.7-knet-\(name).pcap").filter {
+            $0.destination.port == 5405
+        }
         var envelope: KnetEnvelope?
         if name.contains("aes") {
             let key = try SecurityKeyFile.load(path: TestSupport.path(of: "corosync/keys/authkey-256.bin")).key
@@ -22,7 +24,9 @@ import WireFormat
         let addresses = try hosts(of: datagrams, envelope)
         #expect(addresses.count >= 3)
         for (host, address) in addresses {
-            let peers = addresses.filter { $0.key != host }.map { KnetConfiguration.Peer(id: $0.key, links: [$0.value]) }
+            let peers = addresses.filter { $0.key != host }.map {
+                KnetConfiguration.Peer(id: $0.key, links: [$0.value])
+            }
             var node = try KnetNode(
                 configuration: KnetConfiguration(
                     hostID: host,
@@ -59,13 +63,16 @@ import WireFormat
     }
 
     /// What `node` receives after its peers have answered its pings.
-    private func receive(_ datagrams: [CapturedDatagram], as node: inout KnetNode, _ envelope: KnetEnvelope?) throws -> [[UInt8]] {
+    private func receive(_ datagrams: [CapturedDatagram], as node: inout KnetNode, _ envelope: KnetEnvelope?) throws
+        -> [[UInt8]]
+    {
         var effects = KnetNode.Output()
         node.beginAnew(at: .zero, into: &effects)
         var answers: [(Endpoint, [UInt8])] = []
         for case .transmit(let range, let destination) in effects.effects {
             var answer = try plain(effects.bytes(range), envelope)
-            guard answer[1] == KnetPacketKind.ping.rawValue, let peer = node.status.first(where: { $0.endpoint == destination.endpoint })
+            guard answer[1] == KnetPacketKind.ping.rawValue,
+                let peer = node.status.first(where: { $0.endpoint == destination.endpoint })
             else {
                 continue
             }
@@ -99,10 +106,19 @@ import WireFormat
             let (source, destination) = (datagram.source.address, datagram.destination.address)
             try bytes.withUnsafeBytes { bytes in
                 let packet = try KnetPacket(reading: bytes)
-                if case .ping(let ping) = packet.body { defragmenter.note(ping, from: packet.node, at: source, to: destination) }
+                if case .ping(let ping) = packet.body {
+                    defragmenter.note(ping, from: packet.node, at: source, to: destination)
+                }
                 guard case .data(let data) = packet.body else { return }
                 let payload = UnsafeRawBufferPointer(rebasing: bytes[data.payload.range])
-                switch defragmenter.add(data, payload, from: packet.node, at: source, to: destination, mark: datagram.frame) {
+                switch defragmenter.add(
+                    data,
+                    payload,
+                    from: packet.node,
+                    at: source,
+                    to: destination,
+                    mark: datagram.frame
+                ) {
                 case .whole: messages.append(Array(payload))
                 case .complete: messages.append(defragmenter.message)
                 default: break

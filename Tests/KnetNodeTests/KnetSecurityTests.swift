@@ -8,7 +8,8 @@ import WireFormat
 @Suite struct KnetSecurityTests {
     /// libknet's values for 1500 bytes, from `calc_max_data_outlen`.
     @Test(arguments: [
-        (SecurityCipher.aes256, SecurityHash.sha256, 1397), (.aes128, .sha1, 1397), (.aes256, .sha512, 1365), (.none, .sha256, 1414),
+        (SecurityCipher.aes256, SecurityHash.sha256, 1397), (.aes128, .sha1, 1397), (.aes256, .sha512, 1365),
+        (.none, .sha256, 1414),
     ])
     func packetsAreSealed(_ cipher: SecurityCipher, _ hash: SecurityHash, _ size: Int) throws {
         let network = try KnetNetwork(2, security: KnetSecurity(active: security(cipher, hash)))
@@ -22,7 +23,13 @@ import WireFormat
         var opener = SecurityOpener(keys: [SecurityKey(name: "k", bytes: message(256, 1))])
         for datagram in network.sent.suffix(100) {
             datagram.bytes.withUnsafeBytes { bytes in
-                guard case .opened(let content) = opener.open(bytes, from: KnetNetwork.endpoint(1), to: datagram.destination) else {
+                guard
+                    case .opened(let content) = opener.open(
+                        bytes,
+                        from: KnetNetwork.endpoint(1),
+                        to: datagram.destination
+                    )
+                else {
                     Issue.record("the decoder does not open it")
                     return
                 }
@@ -33,7 +40,9 @@ import WireFormat
 
     @Test func strangersAreRefused() throws {
         let network = try KnetNetwork(2, security: KnetSecurity(active: security(.aes256, .sha256)))
-        try network.add(KnetNetwork.configuration(2, of: 2, security: KnetSecurity(active: security(.aes256, .sha256, key: 2))))
+        try network.add(
+            KnetNetwork.configuration(2, of: 2, security: KnetSecurity(active: security(.aes256, .sha256, key: 2)))
+        )
         network.startAll()
         network.run(.seconds(1))
         #expect(network.changes.isEmpty)

@@ -36,12 +36,15 @@ package func run(_ arguments: [String], mayFail: Bool = false) throws -> String 
     try? output.fileHandleForReading.close()
     process.waitUntilExit()
     guard process.terminationStatus == 0 || mayFail else {
-        throw CommandError(description: "`\(arguments.joined(separator: " "))` exited with \(process.terminationStatus): \(text)")
+        throw CommandError(
+            description: "`\(arguments.joined(separator: " "))` exited with \(process.terminationStatus): \(text)"
+        )
     }
     return text
 }
 
-/// The paths of the shared libraries that a program of this machine loads, the dynamic loader included. Empty for a static program.
+/// The paths of the shared libraries that a program of this machine loads, the dynamic loader included. Empty for a
+/// static program.
 package func sharedLibraries(of program: String) -> [String] {
     let words = ((try? run(["ldd", program])) ?? "").split(whereSeparator: \.isWhitespace)
     return words.filter { $0.hasPrefix("/") }.map(String.init)

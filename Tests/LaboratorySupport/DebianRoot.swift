@@ -9,7 +9,8 @@ package enum DebianRoot: String, Sendable, CaseIterable {
 
     /// The root directory.
     package var path: String {
-        (0..<3).reduce(URL(fileURLWithPath: #filePath)) { path, _ in path.deletingLastPathComponent() }.path + "/.build/debian/\(rawValue)"
+        (0..<3).reduce(URL(fileURLWithPath: #filePath)) { path, _ in path.deletingLastPathComponent() }.path
+            + "/.build/debian/\(rawValue)"
     }
 
     /// Which release is missing and how to get it, or nil.

@@ -27,7 +27,9 @@ package struct SwitchCapture: Sendable {
             throw CommandError(description: "the capture lacks \(sofar.dropped) packets that the kernel dropped")
         }
         guard try waitUntil({ try counters().captured >= sofar.received }) else {
-            throw CommandError(description: "tcpdump does not write all \(sofar.received) packets: \(tcpdump.errorLines.suffix(1))")
+            throw CommandError(
+                description: "tcpdump does not write all \(sofar.received) packets: \(tcpdump.errorLines.suffix(1))"
+            )
         }
     }
 
@@ -40,7 +42,9 @@ package struct SwitchCapture: Sendable {
             numbers = tcpdump.errorLines.dropFirst(known).first?.split(separator: " ").compactMap { Int($0) } ?? []
             return numbers.count >= 3
         }
-        guard hasAnswered else { throw CommandError(description: "tcpdump does not report its counters: \(tcpdump.errorLines.suffix(3))") }
+        guard hasAnswered else {
+            throw CommandError(description: "tcpdump does not report its counters: \(tcpdump.errorLines.suffix(3))")
+        }
         return (numbers[0], numbers[1], numbers[2])
     }
 }

@@ -42,7 +42,9 @@ package final class TestProcess: Sendable {
     private let errors = Output()
 
     /// Starts `arguments[0]`, found on the PATH, with the rest as its arguments.
-    package convenience init(_ name: String, _ arguments: [String]) throws { try self.init(name, arguments, isInNamespaces: false) }
+    package convenience init(_ name: String, _ arguments: [String]) throws {
+        try self.init(name, arguments, isInNamespaces: false)
+    }
 
     /// Starts a program with a command prefix of the laboratory, which leaves a parent process outside the namespaces.
     package convenience init(_ name: String, _ arguments: [String], entering prefix: [String]) throws {

@@ -57,7 +57,9 @@ extension Testbed {
         package func ip(_ arguments: String...) throws -> String { try ip(arguments) }
 
         @discardableResult
-        package func ip(_ arguments: [String]) throws -> String { try LaboratorySupport.run(enterNetwork + ["ip"] + arguments) }
+        package func ip(_ arguments: [String]) throws -> String {
+            try LaboratorySupport.run(enterNetwork + ["ip"] + arguments)
+        }
 
         /// Runs commands of this machine's nft(8) in the host's network namespace.
         package func nft(_ commands: String) throws { try LaboratorySupport.run(enterNetwork + ["nft", commands]) }
@@ -71,8 +73,10 @@ extension Testbed {
                 guard path.hasPrefix("/lib") || path.hasPrefix("/usr/lib") else {
                     return URL(fileURLWithPath: path).deletingLastPathComponent().path
                 }
-                // Without following links: an absolute one, such as the dynamic loader, has its target only inside the root.
-                return (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + path)) == nil ? path : nil
+                // Without following links: an absolute one, such as the dynamic loader, has its target only inside the
+                // root.
+                return (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + path)) == nil
+                    ? path : nil
             }
             var system = system
             system.binds += [folder, URL(fileURLWithPath: BuiltProgram.path).path] + Set(libraries).sorted()

@@ -21,9 +21,12 @@ struct Bench {
 }
 
 extension Laboratory.Host.Access {
-    /// Runs a bash script on the host and returns its output, without the last line break. Throws unless it exits with 0.
+    /// Runs a bash script on the host and returns its output, without the last line break. Throws unless it exits with
+    /// 0.
     @discardableResult
-    func shell(_ script: String) throws -> String { try run(enter + ["bash", "-ec", script]).trimmingCharacters(in: .newlines) }
+    func shell(_ script: String) throws -> String {
+        try run(enter + ["bash", "-ec", script]).trimmingCharacters(in: .newlines)
+    }
 
     /// Whether a bash script exits with 0 on the host.
     func succeeds(_ script: String) -> Bool { (try? shell(script)) != nil }

@@ -25,7 +25,9 @@ struct HostTests {
     @Test func onlyTheDiskAndTheSharedDirectorySurviveABoot() throws {
         let (host, other) = (try bench.addHost(1), try bench.addHost(2).boot())
         let name = "marker-\(UUID().uuidString)"
-        let kept = ["etc/corosync", "var/log", "var/lib/corosync", "var/lib/pacemaker", "var/lib/ringbridge"].map { "/\($0)/\(name)" }
+        let kept = ["etc/corosync", "var/log", "var/lib/corosync", "var/lib/pacemaker", "var/lib/ringbridge"].map {
+            "/\($0)/\(name)"
+        }
         let lost = ["etc", "usr/bin", "var/lib", "run", "tmp", "dev/shm"].map { "/\($0)/\(name)" }
         try host.boot().shell("touch /mnt/\(name) " + (kept + lost).joined(separator: " "))
         for path in kept + lost {
@@ -37,7 +39,10 @@ struct HostTests {
 
         let rebooted = try host.boot()
         for path in kept {
-            #expect(rebooted.succeeds("[ -e \(path) ]") && FileManager.default.fileExists(atPath: host.disk + path), "\(path)")
+            #expect(
+                rebooted.succeeds("[ -e \(path) ]") && FileManager.default.fileExists(atPath: host.disk + path),
+                "\(path)"
+            )
         }
         for path in lost { #expect(rebooted.succeeds("[ ! -e \(path) ]"), "\(path)") }
     }
@@ -84,7 +89,9 @@ struct HostTests {
         #expect(noSystem?.description.contains("has no /bin/bash") == true)
         // A file cannot replace the directory /usr.
         try bench.folder.writeScript("layer/usr", "")
-        let badLayer = #expect(throws: LaboratoryError.self) { try host.boot(.init(layers: [bench.folder.path + "/layer"])) }
+        let badLayer = #expect(throws: LaboratoryError.self) {
+            try host.boot(.init(layers: [bench.folder.path + "/layer"]))
+        }
         #expect(badLayer?.description.hasPrefix("node1 does not boot: cp: ") == true)
         #expect(try host.boot().shell("uname -n") == "node1")
     }
@@ -92,10 +99,17 @@ struct HostTests {
     @Test func programsStartWithACleanEnvironmentAndSignalMask() throws {
         let host = try bench.addHost(1).boot()
         let spoiled = ["env", "--block-signal=CHLD,TERM", "--ignore-signal=HUP", "SECRET=1"] + host.enter
-        #expect(try run(spoiled + ["env"]).split(separator: "\n").map { $0.prefix { $0 != "=" } }.sorted() == ["HOME", "LC_ALL", "PATH"])
+        #expect(
+            try run(spoiled + ["env"]).split(separator: "\n").map { $0.prefix { $0 != "=" } }.sorted() == [
+                "HOME", "LC_ALL", "PATH",
+            ]
+        )
         // The last eight digits are the standard signals.
         let masks = try run(spoiled + ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]).split(separator: "\n")
-        #expect(masks.count == 2 && masks.allSatisfy { UInt32($0.suffix(8), radix: 16).map { $0 & 0x7FFF_FFFF } == 0 }, "\(masks)")
+        #expect(
+            masks.count == 2 && masks.allSatisfy { UInt32($0.suffix(8), radix: 16).map { $0 & 0x7FFF_FFFF } == 0 },
+            "\(masks)"
+        )
         #expect(try run(["sh", "-c", "\"$@\"; echo $?", "sh"] + host.enter + ["sh", "-c", "exit 7"]) == "7\n")
     }
 
@@ -155,7 +169,11 @@ struct HostTests {
         DispatchQueue.concurrentPerform(iterations: 9) { turn in
             #expect(throws: Never.self) { try hosts[turn % 3].boot() }
         }
-        #expect(try run(bench.laboratory.enterSwitch + ["ip", "-brief", "link", "show", "type", "veth"]).split(separator: "\n").count == 6)
+        #expect(
+            try run(bench.laboratory.enterSwitch + ["ip", "-brief", "link", "show", "type", "veth"]).split(
+                separator: "\n"
+            ).count == 6
+        )
     }
 }
 

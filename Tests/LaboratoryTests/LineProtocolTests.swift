@@ -21,8 +21,13 @@ struct LineProtocolTests {
         let process: TestProcess
 
         init(directory: String) throws {
-            let runner = URL(fileURLWithPath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe"))
-            process = try TestProcess("ringbridge-lab", [runner.deletingLastPathComponent().path + "/ringbridge-lab", directory])
+            let runner = URL(
+                fileURLWithPath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+            )
+            process = try TestProcess(
+                "ringbridge-lab",
+                [runner.deletingLastPathComponent().path + "/ringbridge-lab", directory]
+            )
         }
 
         /// Sends a request that has to succeed.
@@ -52,7 +57,9 @@ struct LineProtocolTests {
         #expect(try run(#require(replies[2].enterNetwork) + ["ip", "-brief", "address"]).contains("10.83.0.1/24"))
 
         let started = try TestProcess("sleeper", ["sleep", "600"], entering: enter)
-        func processes() throws -> [HostProcess] { try #require(program.ask(#"{"op":"processes","host":"node1"}"#).processes) }
+        func processes() throws -> [HostProcess] {
+            try #require(program.ask(#"{"op":"processes","host":"node1"}"#).processes)
+        }
         try #require(try waitUntil { try processes().map(\.arguments) == [["sleep", "600"]] })
         let sleeper = try #require(try processes().first).pid
         try program.ask(#"{"op":"pause","host":"node1"}"#)
@@ -84,7 +91,8 @@ struct LineProtocolTests {
         for (index, prefix) in [enterSwitch, try #require(replies[2].enterNetwork)].enumerated() {
             try run(
                 prefix + [
-                    "ip", "link", "add", "type", "veth", "peer", "name", "witness\(index)", "netns", "/proc/\(witness.initPID)/ns/net",
+                    "ip", "link", "add", "type", "veth", "peer", "name", "witness\(index)", "netns",
+                    "/proc/\(witness.initPID)/ns/net",
                 ]
             )
         }
@@ -124,12 +132,21 @@ struct LineProtocolTests {
         [
             [("op", #""add""#), ("host", #""node2""#), ("number", "2"), ("interfaces", #"[["10.83.0.2/24"]]"#)],
             [("op", #""cable""#), ("host", #""node1""#), ("network", "0"), ("plugged", "false")],
-        ] + ["boot", "power-off", "pause", "resume", "replug", "processes"].map { [("op", "\"\($0)\""), ("host", #""node1""#)] }
+        ]
+        + ["boot", "power-off", "pause", "resume", "replug", "processes"].map {
+            [("op", "\"\($0)\""), ("host", #""node1""#)]
+        }
 
     /// JSON values that are wrong for a key.
     private static func wrongValues(for key: String) -> [String] {
-        let addresses = ["10.83.0.2", "10.83.0.2/33", "10.83.0.256/24", "fd83::2/129", "10.83.0.2/+4", "/", #"10.83.0.2/24\nlink del lo"#]
-        let names = ["", ".", "..", "../node2", "node 2", "-node2", "nöde", #"node\u00002"#, "shared", String(repeating: "n", count: 64)]
+        let addresses = [
+            "10.83.0.2", "10.83.0.2/33", "10.83.0.256/24", "fd83::2/129", "10.83.0.2/+4", "/",
+            #"10.83.0.2/24\nlink del lo"#,
+        ]
+        let names = [
+            "", ".", "..", "../node2", "node 2", "-node2", "nöde", #"node\u00002"#, "shared",
+            String(repeating: "n", count: 64),
+        ]
         let particular: [String] =
             switch key {
             case "op": [#""switch""#, #""Boot""#, #""""#, "1"]
@@ -150,14 +167,18 @@ struct LineProtocolTests {
         switch Int.random(in: 0..<8, using: &random) {
         case 0:
             return String(
-                decoding: (0..<Int.random(in: 0..<60, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random) },
+                decoding: (0..<Int.random(in: 0..<60, using: &random)).map { _ in
+                    UInt8.random(in: 0...255, using: &random)
+                },
                 as: UTF8.self
             )
         case 1: return String(text().prefix(Int.random(in: 0..<text().count, using: &random)))
         case 2: fields.remove(at: place)
         case 3:
             let key = ["root", "prefix", "layers", "binds"].randomElement(using: &random)!
-            let path = [#""""#, #""relative""#, #""/nonexistent/ringbridge""#, #""/\u0000""#, "7"].randomElement(using: &random)!
+            let path = [#""""#, #""relative""#, #""/nonexistent/ringbridge""#, #""/\u0000""#, "7"].randomElement(
+                using: &random
+            )!
             fields = [("op", #""boot""#), ("host", #""node1""#), (key, key.hasSuffix("s") ? "[\(path)]" : path)]
         default: fields[place].value = wrongValues(for: fields[place].key).randomElement(using: &random)!
         }
@@ -179,9 +200,14 @@ struct LineProtocolTests {
         for _ in 0..<1000 {
             let request = Self.malformedRequest(using: &random)
             let line = laboratory.reply(to: request)
-            try #require(try !line.utf8.contains(UInt8(ascii: "\n")) && Reply(line).error?.isEmpty == false, "\(request) gets \(line)")
+            try #require(
+                try !line.utf8.contains(UInt8(ascii: "\n")) && Reply(line).error?.isEmpty == false,
+                "\(request) gets \(line)"
+            )
         }
         #expect(try snapshot() == before)
-        #expect(try Reply(laboratory.reply(to: #"{"op":"add","host":"node2","number":2,"interfaces":[]}"#)).error == nil)
+        #expect(
+            try Reply(laboratory.reply(to: #"{"op":"add","host":"node2","number":2,"interfaces":[]}"#)).error == nil
+        )
     }
 }

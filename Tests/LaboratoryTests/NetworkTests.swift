@@ -17,12 +17,16 @@ struct NetworkTests {
         for address in ["10.83.0.2", "10.83.1.2", "fd83:1::2"] {
             #expect(try waitUntil { try one.reaches(address) }, "\(address)")
         }
-        for group in ["239.1.2.3", "ff15::1"] { #expect(try run(one.enterNetwork + ["ip", "route", "get", group]).contains("dev eth")) }
+        for group in ["239.1.2.3", "ff15::1"] {
+            #expect(try run(one.enterNetwork + ["ip", "route", "get", group]).contains("dev eth"))
+        }
     }
 
     @Test func aCableStaysUnpluggedAcrossBoots() throws {
         let (host, other) = (try bench.addHost(1), try bench.addHost(2).boot())
-        func carriers(_ access: Laboratory.Host.Access) throws -> String { try access.shell("echo $(cat /sys/class/net/eth?/carrier)") }
+        func carriers(_ access: Laboratory.Host.Access) throws -> String {
+            try access.shell("echo $(cat /sys/class/net/eth?/carrier)")
+        }
         let first = try host.boot()
         try host.setCable(network: 0, plugged: false)
         #expect(try carriers(first) == "0 1")
@@ -42,7 +46,9 @@ struct NetworkTests {
         try host.replug()
         #expect(try access.shell("cat /sys/class/net/eth1/ifindex") != index)
         #expect(try access.shell("cat /sys/class/net/eth1/address") == "02:77:00:00:01:01")
-        for address in ["10.83.0.1", "fd83:1::1"] { #expect(try waitUntil { try other.reaches(address) }, "\(address)") }
+        for address in ["10.83.0.1", "fd83:1::1"] {
+            #expect(try waitUntil { try other.reaches(address) }, "\(address)")
+        }
     }
 
     @Test func twoLaboratoriesWithTheSameAddressesDoNotMeet() throws {
@@ -79,7 +85,11 @@ struct NetworkTests {
         var hosts: [Laboratory.Host.Access] = []
         for (index, root) in [DebianRoot.bookworm, .trixie].enumerated() {
             let host = try bench.addHost(index + 1)
-            try configuration.write(toFile: host.disk + "/etc/corosync/corosync.conf", atomically: false, encoding: .utf8)
+            try configuration.write(
+                toFile: host.disk + "/etc/corosync/corosync.conf",
+                atomically: false,
+                encoding: .utf8
+            )
             hosts.append(try host.boot(.init(root: root.path)))
         }
         #expect(try hosts[0].shell("corosync -v | head -n 1") != hosts[1].shell("corosync -v | head -n 1"))

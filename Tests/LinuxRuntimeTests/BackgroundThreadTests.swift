@@ -12,7 +12,8 @@ import Testing
         return sigismember(&mask, signal) == 1
     }
 
-    /// A relay that logged a warning before it had its event loop died of `systemctl stop`, instead of waiting for corosync.
+    /// A relay that logged a warning before it had its event loop died of `systemctl stop`, instead of waiting for
+    /// corosync.
     @Test(arguments: [SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGPIPE])
     func leavesSignalsToTheEventLoop(_ signal: Int32) throws {
         var (open, previous) = (sigset_t(), sigset_t())

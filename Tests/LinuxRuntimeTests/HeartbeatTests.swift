@@ -18,7 +18,9 @@ import WireFormat
         relay.beat(at: start)
         relay.claim(details)
         relay.expect(within: .milliseconds(600))
-        #expect(watcher.lastBeat == start && watcher.watchdogTimeout == .milliseconds(600) && watcher.details == details)
+        #expect(
+            watcher.lastBeat == start && watcher.watchdogTimeout == .milliseconds(600) && watcher.details == details
+        )
         #expect(watcher.process == getpid() && relay.isOwn)
         relay.expect(within: nil)
         #expect(watcher.watchdogTimeout == nil)
@@ -46,6 +48,7 @@ import WireFormat
     }
 
     private func ownName() -> String {
-        (try? String(contentsOfFile: "/proc/self/comm", encoding: .utf8))?.split(separator: "\n").first.map(String.init) ?? ""
+        (try? String(contentsOfFile: "/proc/self/comm", encoding: .utf8))?.split(separator: "\n").first.map(String.init)
+            ?? ""
     }
 }

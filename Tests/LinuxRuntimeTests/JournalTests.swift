@@ -62,7 +62,8 @@ import Testing
         logger.warning("node 3 is gone", metadata: ["node": "3", "side": "legacy"])
         #expect(
             receiver.next() == [
-                "MESSAGE": "node 3 is gone", "PRIORITY": "4", "SYSLOG_IDENTIFIER": "ringbridge", "RINGBRIDGE_PROGRAM": "bridge",
+                "MESSAGE": "node 3 is gone", "PRIORITY": "4", "SYSLOG_IDENTIFIER": "ringbridge",
+                "RINGBRIDGE_PROGRAM": "bridge",
                 "RINGBRIDGE_CLUSTER": "alpha", "RINGBRIDGE_NODE": "3", "RINGBRIDGE_SIDE": "legacy",
             ]
         )

@@ -15,8 +15,13 @@ import Testing
         var stream = EventStream(after: nil)
         #expect(stream.unsentText(of: Self.picture(0, status)).isEmpty)
         let first = stream.unsentText(of: Self.picture(1, status))
-        #expect(first.contains("id: 1700000000500.1\ndata: {\"kind\":\"up\",\"node\":3,\"number\":1,\"side\":\"totem\","))
-        #expect(first.contains("id: 1700000000500.2\n") && first.hasSuffix("event: status\ndata: {\"answers\":true,\"problems\":0}\n\n"))
+        #expect(
+            first.contains("id: 1700000000500.1\ndata: {\"kind\":\"up\",\"node\":3,\"number\":1,\"side\":\"totem\",")
+        )
+        #expect(
+            first.contains("id: 1700000000500.2\n")
+                && first.hasSuffix("event: status\ndata: {\"answers\":true,\"problems\":0}\n\n")
+        )
         #expect(stream.unsentText(of: Self.picture(1, status)).isEmpty)
         #expect(!stream.unsentText(of: Self.picture(2, status)).contains("id: "))
         #expect(stream.unsentText(of: Self.picture(3, nil)) == "event: status\ndata: {\"answers\":false}\n\n")
@@ -41,7 +46,9 @@ import Testing
         try monitor.publish(.bridge(SampleStatus.bridge()))
         #expect(client.read(until: "event: status").contains("node3 (3) is up on the totem side"))
         let list = try monitor.get("/events")
-        let json = try #require(try JSONSerialization.jsonObject(with: Data(list.body.utf8)) as? [String: [[String: Any]]])
+        let json = try #require(
+            try JSONSerialization.jsonObject(with: Data(list.body.utf8)) as? [String: [[String: Any]]]
+        )
         #expect(json["events"]?.map { $0["kind"] as? String } == ["up", "quorum"])
     }
 

@@ -43,7 +43,9 @@ final class MonitorUnderTest {
     }
 
     /// Status, headers and body of the answer to a GET of `path`.
-    func get(_ path: String, host: String = "localhost") throws -> (status: Int, headers: [String: String], body: String) {
+    func get(_ path: String, host: String = "localhost") throws -> (
+        status: Int, headers: [String: String], body: String
+    ) {
         let answer = try send("GET \(path) HTTP/1.1\nHost: \(host)\n\n")
         let parts = answer.split(separator: "\r\n\r\n", maxSplits: 1)
         let lines = parts[0].split(separator: "\r\n")
@@ -52,7 +54,8 @@ final class MonitorUnderTest {
             return (line[..<colon].lowercased(), line[colon...].dropFirst().trimmingCharacters(in: .whitespaces))
         }
         return (
-            Int(lines[0].split(separator: " ")[1]) ?? 0, Dictionary(headers) { first, _ in first }, parts.count > 1 ? String(parts[1]) : ""
+            Int(lines[0].split(separator: " ")[1]) ?? 0, Dictionary(headers) { first, _ in first },
+            parts.count > 1 ? String(parts[1]) : ""
         )
     }
 }

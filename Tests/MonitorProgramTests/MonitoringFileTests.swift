@@ -6,7 +6,8 @@ import Testing
 /// The files for Prometheus and Grafana, and the page that describes the metrics.
 @Suite struct MonitoringFileTests {
     private static func text(of path: String) throws -> String {
-        let checkout = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+        let checkout = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
         return try String(contentsOf: checkout.appendingPathComponent(path), encoding: .utf8)
     }
 
@@ -28,7 +29,9 @@ import Testing
     }
 
     @Test func theBoardIsJSON() throws {
-        let board = try JSONSerialization.jsonObject(with: Data(try Self.text(of: "packaging/monitoring/ringbridge-board.json").utf8))
+        let board = try JSONSerialization.jsonObject(
+            with: Data(try Self.text(of: "packaging/monitoring/ringbridge-board.json").utf8)
+        )
         #expect(((board as? [String: Any])?["panels"] as? [Any])?.isEmpty == false)
     }
 }

@@ -17,7 +17,13 @@ enum SampleStatus {
                 quorum: StatusDocument.Quorum(isQuorate: true, needed: votes / 2 + 1, votes: votes, expected: votes),
                 natives: ids.filter(isNative).map { StatusDocument.Member(id: $0, name: names[Int($0) - 1], votes: 1) },
                 proxies: ids.filter { !isNative($0) }.map {
-                    StatusDocument.Proxy(id: $0, name: names[Int($0) - 1], phase: .member, holdsAddress: true, failures: 0)
+                    StatusDocument.Proxy(
+                        id: $0,
+                        name: names[Int($0) - 1],
+                        phase: .member,
+                        holdsAddress: true,
+                        failures: 0
+                    )
                 },
                 queues: [StatusDocument.Queue(sender: 1, messages: 2, bytes: 100, oldestMilliseconds: 1500)],
                 listeners: [],
@@ -35,7 +41,13 @@ enum SampleStatus {
         var rotations = DurationHistogram()
         for length in [200, 300, 300, 40_000] { rotations.add(.microseconds(Int64(length))) }
         var events = StatusEvents()
-        events.add(.up, side: "totem", node: 3, "\(names[2]) (3) is up on the totem side", at: 1_700_000_000_000_000_000)
+        events.add(
+            .up,
+            side: "totem",
+            node: 3,
+            "\(names[2]) (3) is up on the totem side",
+            at: 1_700_000_000_000_000_000
+        )
         events.add(.quorum, side: "totem", "totem side quorate: 3 votes of 3, 2 needed", at: 1_700_000_001_000_000_000)
         return StatusDocument(
             cluster: "alpha",

@@ -34,7 +34,10 @@ import WireFormat
         status.clock = Double(MonotonicClock.now().nanoseconds) / 1e9 - 60
         try monitor.publish(.bridge(status))
         let still = try monitor.get("/healthz")
-        let seconds = try #require(still.body.firstMatch(of: /has done nothing for (\d+) s/).flatMap { Int($0.1) }, "\(still.body)")
+        let seconds = try #require(
+            still.body.firstMatch(of: /has done nothing for (\d+) s/).flatMap { Int($0.1) },
+            "\(still.body)"
+        )
         #expect(still.status == 503 && 60..<600 ~= seconds)
         #expect(try monitor.get("/metrics").body.contains("\nringbridge_up 0\n"))
     }
@@ -45,7 +48,10 @@ import WireFormat
         for host in ["localhost", "LOCALHOST:8080", "127.0.0.1:1", "127.0.0.1", "[::1]", "[::1]:9000"] {
             #expect(try monitor.get("/healthz", host: host).status == 503, "\(host)")
         }
-        for host in ["", "example.org", "localhost.example.org", "localhost:x", "127.0.0.1.example.org:80", "10.0.0.1:80", "[::2]"] {
+        for host in [
+            "", "example.org", "localhost.example.org", "localhost:x", "127.0.0.1.example.org:80", "10.0.0.1:80",
+            "[::2]",
+        ] {
             #expect(try monitor.get("/healthz", host: host).status == 421, "\(host)")
         }
         #expect(try monitor.send("GET /healthz HTTP/1.1\nHost: localhost\nHost: example.org\n\n").contains(" 421 "))
@@ -70,7 +76,8 @@ import WireFormat
         let line = String(repeating: "a", count: 9000)
         for request in [
             "GET /\(line) HTTP/1.1\nHost: localhost\n\n", "GET / HTTP/1.1\nHost: localhost\nX: \(line)\n\n",
-            "GET / HTTP/1.1\nHost: localhost\n" + String(repeating: "X: a\n", count: 65) + "\n", "no request at all\n\n",
+            "GET / HTTP/1.1\nHost: localhost\n" + String(repeating: "X: a\n", count: 65) + "\n",
+            "no request at all\n\n",
         ] {
             #expect(try monitor.send(request).hasPrefix("HTTP/1.1 400 "))
         }
@@ -113,7 +120,9 @@ import WireFormat
 
     @Test func oneMonitorAtASocket() throws {
         let monitor = try MonitorUnderTest()
-        let error = #expect(throws: SystemCallError.self) { try MonitorServer(Site(watch: monitor.watch), at: monitor.address) }
+        let error = #expect(throws: SystemCallError.self) {
+            try MonitorServer(Site(watch: monitor.watch), at: monitor.address)
+        }
         #expect(error?.description.contains("another monitor answers there") == true)
     }
 }

@@ -15,7 +15,9 @@ import Testing
         #expect(bridge.contains("<title>Healthy: cluster alpha</title>") && bridge.contains("stop cman on node2"))
         #expect(bridge.contains("1 of 3 nodes are upgraded") && bridge.contains("quorate: 3 of 3 votes, 2 needed"))
         #expect(
-            bridge.contains("<th scope=\"row\">node3</th><td><span class=\"stand-in\">proxy</span></td><td><span class=\"home\">member")
+            bridge.contains(
+                "<th scope=\"row\">node3</th><td><span class=\"stand-in\">proxy</span></td><td><span class=\"home\">member"
+            )
         )
         let relay = Self.page(.relay(SampleStatus.relay()))
         #expect(relay.contains("2 of 3 nodes are upgraded") && relay.contains("upgrade node3, the last old node"))
@@ -43,8 +45,12 @@ import Testing
         status.problems = ["<i>"]
         let page = Self.page(.bridge(status))
         for part in ["<img", "<b>", "<i>", "\u{202E}"] { #expect(!page.contains(part), "\(part)") }
-        #expect(page.components(separatedBy: "<script").count == 2 && page.components(separatedBy: "</script").count == 2)
-        for part in ["style=", "onload", "http:", "https:", "<link", "@import", "url("] { #expect(!page.contains(part), "\(part)") }
+        #expect(
+            page.components(separatedBy: "<script").count == 2 && page.components(separatedBy: "</script").count == 2
+        )
+        for part in ["style=", "onload", "http:", "https:", "<link", "@import", "url("] {
+            #expect(!page.contains(part), "\(part)")
+        }
         let monitor = try MonitorUnderTest()
         let policy = try #require(try monitor.get("/").headers["content-security-policy"])
         #expect(policy.hasPrefix("default-src 'none'; ") && !policy.contains("unsafe"))

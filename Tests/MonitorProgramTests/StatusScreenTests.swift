@@ -9,7 +9,9 @@ import Testing
     /// The rows that a terminal shows, without escape sequences.
     static func rows(_ frame: String) -> [String] {
         var text = frame
-        for code in ["\u{1B}[H", "\u{1B}[K", "\u{1B}[J", "\u{1B}[7m", "\u{1B}[27m"] { text = text.replacing(code, with: "") }
+        for code in ["\u{1B}[H", "\u{1B}[K", "\u{1B}[J", "\u{1B}[7m", "\u{1B}[27m"] {
+            text = text.replacing(code, with: "")
+        }
         #expect(!text.contains("\u{1B}"))
         return text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     }
@@ -30,7 +32,9 @@ import Testing
         let status = ProgramStatus.bridge(SampleStatus.bridge())
         let rows = Self.rows(screen.frame(of: status, width: 300, height: 100))
         #expect(rows.joined(separator: "\n").hasPrefix(status.text()))
-        #expect(rows.contains("recent events:") && rows.contains { $0.hasSuffix("  node3 (3) is up on the totem side") })
+        #expect(
+            rows.contains("recent events:") && rows.contains { $0.hasSuffix("  node3 (3) is up on the totem side") }
+        )
         // The newest event is the last.
         #expect(rows.dropLast().last?.hasSuffix("  totem side quorate: 3 votes of 3, 2 needed") == true)
     }

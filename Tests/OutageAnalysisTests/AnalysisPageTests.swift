@@ -9,7 +9,8 @@ import Testing
 
 /// The page of `analyze --html`.
 @Suite struct AnalysisPageTests {
-    /// The page for a recording, whose bytes may be changed and which may be repeated, each time `period` nanoseconds later.
+    /// The page for a recording, whose bytes may be changed and which may be repeated, each time `period` nanoseconds
+    /// later.
     static func page(
         of recording: String,
         input: String = "outage.pcap",
@@ -80,7 +81,9 @@ import Testing
 
     /// Both sides of a partition have lanes, and the smaller one is marked.
     @Test func bothSidesOfAPartition() throws {
-        let members = try #require(try Self.data(of: Self.page(of: "corosync/needle2.4-udpu-partition.pcap"))["members"] as? [String: Any])
+        let members = try #require(
+            try Self.data(of: Self.page(of: "corosync/needle2.4-udpu-partition.pcap"))["members"] as? [String: Any]
+        )
         let rings = try #require(members["rings"] as? [[Any]])
         #expect(rings.contains { $0[2] as? Int == 0 } && rings.allSatisfy { $0.count == 3 })
     }
@@ -91,17 +94,21 @@ import Testing
         let input = "</script><img src=x onerror=alert(1)>'\u{202E}\u{1}.pcap"
         let page = try Self.page(of: "corosync/3.1.7-udpu-cpg.pcap", input: input) { bytes in
             let name = Array("alpha".utf8)
-            for start in bytes.indices.dropLast(name.count) where bytes[start] == name[0] && bytes[start..<start + name.count] == name[...]
-            {
+            for start in bytes.indices.dropLast(name.count)
+            where bytes[start] == name[0] && bytes[start..<start + name.count] == name[...] {
                 bytes.replaceSubrange(start..<start + name.count, with: hostile)
             }
         }
         #expect(page.contains("&lt;b&gt;&quot;&amp;") && page.contains("\\u003cb>\\\"&"))
-        #expect(!page.contains("<b>\"&") && !page.contains("<img") && !page.contains("\u{202E}") && !page.contains("\u{1}"))
+        #expect(
+            !page.contains("<b>\"&") && !page.contains("<img") && !page.contains("\u{202E}") && !page.contains("\u{1}")
+        )
         #expect(page.contains("&lt;/script&gt;&lt;img src=x onerror=alert(1)&gt;&#39;"))
         // Data and script: two elements, both closed.
         #expect(Self.count("<script", in: page) == 2 && Self.count("</script", in: page) == 2)
-        for loader in ["<link", "@import", "url(", "<iframe", "fetch(", "import("] { #expect(!page.contains(loader), "\(loader)") }
+        for loader in ["<link", "@import", "url(", "<iframe", "fetch(", "import("] {
+            #expect(!page.contains(loader), "\(loader)")
+        }
         #expect(page.contains("default-src 'none'") && Self.count("unsafe-inline", in: page) == 1)
         _ = try Self.data(of: page)
     }

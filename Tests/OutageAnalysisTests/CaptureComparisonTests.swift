@@ -8,7 +8,8 @@ import Testing
 @Suite struct CaptureComparisonTests {
     @Test(
         arguments: [
-            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]), ("two-ends-deaf", "one-way", [3]),
+            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]),
+            ("two-ends-deaf", "one-way", [3]),
             ("two-ends-mute", "one-way", [2]),
         ] as [(String, String, [UInt32])]
     )

@@ -53,7 +53,10 @@ import Testing
     @Test func aLossAndItsFenceAreOneIncident() throws {
         let finding = try onlyAlarm(Self.loss + Self.fencing + [Self.start])
         #expect(finding.nodes == [1] && finding.names == ["elm"] && finding.severity == "critical")
-        #expect(finding.outcome == "node 1 (elm) was fenced; db started on node 2 (fir), after it had been down for up to 20 s")
+        #expect(
+            finding.outcome
+                == "node 1 (elm) was fenced; db started on node 2 (fir), after it had been down for up to 20 s"
+        )
         #expect(finding.fired("fenceFollowsTheLoss") && finding.fired("fenceEndsTheEvidence"))
         #expect(finding.details.allSatisfy { $0.contains("(messages:") }, "\(finding.details)")
     }
@@ -66,7 +69,11 @@ import Testing
 
     @Test func aLaterFailureIsAnotherIncident() throws {
         let failure = "900 fir pacemaker-controld[5]: notice: Result of monitor operation for db on fir: not running"
-        #expect(try alarms(Self.loss + Self.fencing + [Self.start, failure]).map(\.cause) == ["undecided", "resource-failed"])
+        #expect(
+            try alarms(Self.loss + Self.fencing + [Self.start, failure]).map(\.cause) == [
+                "undecided", "resource-failed",
+            ]
+        )
     }
 
     @Test func pacemakersLinesAloneLeaveTheLossOpen() throws {
@@ -75,8 +82,10 @@ import Testing
     }
 
     @Test func aFenceOnRequestNamesTheClient() throws {
-        let request = "5 fir pacemaker-fenced[3]: notice: Client stonith_admin.77 wants to fence (reboot) elm using any device"
-        let result = "19 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for stonith_admin.77@fir: OK"
+        let request =
+            "5 fir pacemaker-fenced[3]: notice: Client stonith_admin.77 wants to fence (reboot) elm using any device"
+        let result =
+            "19 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for stonith_admin.77@fir: OK"
         let finding = try onlyAlarm([request] + Self.loss + [Self.fencing[0], result])
         #expect(finding.summary == "node 1 (elm) was fenced at the request of stonith_admin on node 2 (fir)")
         #expect(finding.cause == "fence-requested" && finding.fired("clientAskedForTheFence"))
@@ -100,9 +109,14 @@ import Testing
     }
 
     @Test(arguments: [true, false]) func aLogThatBreaksOffShowsNoCrashIfSystemdWritesToIt(_ hasSystemd: Bool) throws {
-        let before = ["1 elm corosync[9]: [QUORUM] Members[2]: 1 2"] + (hasSystemd ? ["2 elm systemd[1]: Started Session 4."] : [])
+        let before =
+            ["1 elm corosync[9]: [QUORUM] Members[2]: 1 2"]
+            + (hasSystemd ? ["2 elm systemd[1]: Started Session 4."] : [])
         let finding = try onlyAlarm(before + Self.loss + Self.fencing)
-        #expect(finding.candidates == (hasSystemd ? ["host-down", "node-paused"] : ["host-down", "daemon-died", "node-paused"]))
+        #expect(
+            finding.candidates
+                == (hasSystemd ? ["host-down", "node-paused"] : ["host-down", "daemon-died", "node-paused"])
+        )
         #expect(finding.fired("systemdWouldLogACrash") == hasSystemd)
     }
 
@@ -117,10 +131,14 @@ import Testing
         let first = loss(of: 1, at: 13, by: "fir", leaving: "2 3") + Self.fencing
         let start = ["1 fir corosync[9]: [QUORUM] Members[1]: 2", "2 fir corosync[9]: [QUORUM] Members[3]: 1 2 3"]
         let alone = [
-            "60 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up", "61 elm corosync[9]: [QUORUM] Members[1]: 1",
+            "60 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
+            "61 elm corosync[9]: [QUORUM] Members[1]: 1",
         ]
         let alarms = try alarms(start + first + alone + loss(of: 3, at: 300, by: "fir", leaving: "2"))
-        #expect(alarms.map(\.nodes) == [[1], [3]] && alarms.allSatisfy { $0.candidates.contains("host-down") }, "\(alarms.map(\.summary))")
+        #expect(
+            alarms.map(\.nodes) == [[1], [3]] && alarms.allSatisfy { $0.candidates.contains("host-down") },
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test func aLinkThatIsBackAtOnceIsNotLeftDown() throws {
@@ -158,7 +176,9 @@ import Testing
         #expect(!finding.kinds.contains("resource-down"))
     }
 
-    @Test(arguments: [("error (no such volume)", true), ("Timed Out", true), ("not running", false), ("not installed", false)])
+    @Test(arguments: [
+        ("error (no such volume)", true), ("Timed Out", true), ("not running", false), ("not installed", false),
+    ])
     func aFailedProbeNeedsNoLineOfTheScheduler(_ result: String, _ isFailure: Bool) throws {
         let line = "5 elm pacemaker-controld[3]: notice: Result of probe operation for db on elm: \(result)"
         #expect(try alarms([line]).map(\.cause) == (isFailure ? ["resource-failed"] : []))
@@ -167,7 +187,8 @@ import Testing
     @Test(arguments: [true, false]) func aLoneNodeThatRejectsSeveralHostsIsTheOddOne(_ areSeveral: Bool) throws {
         let start = [
             "2 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
-            "2 elm corosync[9]: [TOTEM ] A new membership (1.5) was formed. Members joined: 1", "2 elm corosync[9]: [QUORUM] Members[1]: 1",
+            "2 elm corosync[9]: [TOTEM ] A new membership (1.5) was formed. Members joined: 1",
+            "2 elm corosync[9]: [QUORUM] Members[1]: 1",
         ]
         let rejections = [2, areSeveral ? 3 : 2].enumerated().map { second, host in
             "\(second + 3) elm corosync[9]: [TOTEM ] Message received from 10.0.0.\(host) has bad magic number "
@@ -187,16 +208,23 @@ import Testing
             ].map { "\(second) elm corosync[9]: \($0)" }
         }
         let stop = [
-            "3 elm corosync[9]: [QUORUM] Members[3]: 1 2 3", "60 elm corosync[9]: [MAIN  ] Node was shut down by a signal",
+            "3 elm corosync[9]: [QUORUM] Members[3]: 1 2 3",
+            "60 elm corosync[9]: [MAIN  ] Node was shut down by a signal",
             "60 fir corosync[9]: [TOTEM ] A new membership (10.0.0.2:16) was formed. Members left: 1",
             "60 fir corosync[9]: [QUORUM] Members[2]: 2 3",
         ]
-        let alarms = try alarms(start(at: 2, "aes128", ring: 4) + stop + start(at: 62, cipher, ring: 20) + ["99 fir cron[1]: job"])
-        #expect(alarms.contains { $0.setting == "cipher" && $0.nodes == [1] } == (cipher == "none"), "\(alarms.map(\.summary))")
+        let alarms = try alarms(
+            start(at: 2, "aes128", ring: 4) + stop + start(at: 62, cipher, ring: 20) + ["99 fir cron[1]: job"]
+        )
+        #expect(
+            alarms.contains { $0.setting == "cipher" && $0.nodes == [1] } == (cipher == "none"),
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test func anOldFailureIsNoAlarm() throws {
-        let line = "5 elm pacemaker-schedulerd[2]: warning: Unexpected result (error) was recorded for monitor of db on elm at"
+        let line =
+            "5 elm pacemaker-schedulerd[2]: warning: Unexpected result (error) was recorded for monitor of db on elm at"
         #expect(try alarms([line + " Mar  2 08:00:00 2026"]).isEmpty)
         #expect(try onlyAlarm([line + " Mar 10 10:00:04 2026"]).cause == "resource-failed")
     }
@@ -221,7 +249,8 @@ import Testing
     }
 
     @Test func aNodeWithoutQuorumIsInNoSplitBrain() throws {
-        let line = "17 fir corosync[9]: [QUORUM] This node is within the non-primary component and will NOT provide any services."
+        let line =
+            "17 fir corosync[9]: [QUORUM] This node is within the non-primary component and will NOT provide any services."
         let kinds = try onlyAlarm(Self.loss + [line]).kinds
         #expect(kinds.contains("quorum-lost") && !kinds.contains("quorum-at-risk") && !kinds.contains("split-brain"))
     }
@@ -229,7 +258,10 @@ import Testing
     @Test(arguments: [true, false]) func aRebootIsOrderlyIfPacemakerShutDown(_ isOrderly: Bool) throws {
         var lines = ["2 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up"]
         if isOrderly { lines.append("600 elm pacemakerd[1]: notice: Shutdown complete") }
-        lines += ["650 elm kernel: Linux version 6.1.0", "670 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up"]
+        lines += [
+            "650 elm kernel: Linux version 6.1.0",
+            "670 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
+        ]
         #expect(try alarms(lines).map(\.cause) == (isOrderly ? [] : ["host-down"]))
     }
 
@@ -245,18 +277,25 @@ import Testing
     }
 
     @Test func textFromLogsStaysTextOnThePage() throws {
-        let line = "5 elm crmd[3]: error: Result of start operation for \"><img/src=x> on elm: 1 (</script><b>\u{1B}]0;x)"
+        let line =
+            "5 elm crmd[3]: error: Result of start operation for \"><img/src=x> on elm: 1 (</script><b>\u{1B}]0;x)"
         var text = TextBuffer()
         try Self.analysis([line]).appendPage(to: &text)
         let page = String(decoding: text.bytes, as: UTF8.self)
-        #expect(page.contains("&lt;img/src=x") && !page.contains("<img") && !page.contains("</script><b>") && !page.contains("\u{1B}"))
+        #expect(
+            page.contains("&lt;img/src=x") && !page.contains("<img") && !page.contains("</script><b>")
+                && !page.contains("\u{1B}")
+        )
     }
 
     @Test(arguments: [(1000, false), (30_000, true)]) func thresholdsFollowTheToken(_ token: Int, _ isOneFault: Bool) {
         func seen(_ sign: Sign, at second: Int64) -> OutageAnalysis.Observation {
             .init(sign, [], from: Moment(time: second * Span.second), until: Moment(time: 60 * Span.second), "")
         }
-        let episodes = Episode.all(of: [seen(.stalled, at: 10), seen(.silent, at: 35)], Timeouts(token: Int64(token) * Span.millisecond))
+        let episodes = Episode.all(
+            of: [seen(.stalled, at: 10), seen(.silent, at: 35)],
+            Timeouts(token: Int64(token) * Span.millisecond)
+        )
         #expect(episodes.count == (isOneFault ? 1 : 2))
     }
 }

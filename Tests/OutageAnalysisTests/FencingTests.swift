@@ -21,7 +21,9 @@ import Testing
     }
 
     @Test func whoWasFencedAndWhoAskedForIt() throws {
-        let analysis = try Self.analysis(try PacketReader(path: "\(TestSupport.folder)/../Tests/Captures/pacemaker.pcap"))
+        let analysis = try Self.analysis(
+            try PacketReader(path: "\(TestSupport.folder)/../Tests/Captures/pacemaker.pcap")
+        )
         let fencing = try #require(analysis.findings().flatMap(\.consequences).first { $0.kind == .nodeFenced })
         #expect(
             fencing.text
@@ -41,15 +43,21 @@ import Testing
             let start = try #require(bytes.indices.first { bytes[$0...].starts(with: old) })
             bytes.replaceSubrange(start..<start + message.count, with: message)
         }
-        let incident = try Self.analysis(source).findings().first { $0.consequences.contains { $0.kind == .nodeFenced } }
+        let incident = try Self.analysis(source).findings().first {
+            $0.consequences.contains { $0.kind == .nodeFenced }
+        }
         guard isNews == 1 else {
             // The announcement is repeated for a node that has rejoined.
             #expect(incident == nil)
             return
         }
         let fencing = incident?.consequences.first { $0.kind == .nodeFenced }
-        #expect(fencing?.text == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))")
-        #expect(incident?.hosts == [.node(3)] && incident?.consequences.contains { $0.kind == .membershipChanged } == true)
+        #expect(
+            fencing?.text == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))"
+        )
+        #expect(
+            incident?.hosts == [.node(3)] && incident?.consequences.contains { $0.kind == .membershipChanged } == true
+        )
     }
 }
 

@@ -8,16 +8,21 @@ import WireFormat
 
 /// Captures from one node (captures/outages/generated), each for a step of the reasoning that the others do not need.
 @Suite struct GeneratedOutageTests {
-    /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
+    /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the
+    /// number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
-        "alone-without-device": (["10.84.0."], 1, 2), "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5),
+        "alone-without-device": (["10.84.0."], 1, 2), "recorder-hangs": (["fd84:1::"], 11, 2),
+        "token-skips-a-node": (["10.84.0."], 11, 5),
         "firewall-drops": (["10.84.0."], 11, 2),
         "dead-ring": (["10.84.0.", "10.84.1."], 1, 3),
-        "restarted-with-another-key": (["10.84.0."], 1, 2), "mute-recorder": (["10.84.0."], 37, 3), "lone-recorder": (["10.84.0."], 1, 3),
+        "restarted-with-another-key": (["10.84.0."], 1, 2), "mute-recorder": (["10.84.0."], 37, 3),
+        "lone-recorder": (["10.84.0."], 1, 3),
         "split-not-reached": (["10.84.0."], 1, 2), "token-passes-over": (["10.84.0.", "10.84.1."], 1, 4),
         "deaf-ring": (["10.84.0.", "10.84.1."], 37, 3), "signed-only": (["10.84.0.", "10.84.1."], 101, 3),
-        "slow-neighbour": (["10.84.0."], 1, 3), "pause-and-retort": (["10.84.0."], 101, 4), "merged-stranger": (["10.84.0."], 1, 2),
-        "still-gathering": (["10.84.0."], 1, 3), "unseen-member": (["10.84.0."], 37, 4), "waiting-for-commit": (["10.84.0."], 37, 3),
+        "slow-neighbour": (["10.84.0."], 1, 3), "pause-and-retort": (["10.84.0."], 101, 4),
+        "merged-stranger": (["10.84.0."], 1, 2),
+        "still-gathering": (["10.84.0."], 1, 3), "unseen-member": (["10.84.0."], 37, 4),
+        "waiting-for-commit": (["10.84.0."], 37, 3),
     ]
 
     static func analysis(_ name: String) throws -> CaptureAnalysis {
@@ -29,36 +34,47 @@ import WireFormat
         )
         if let (networks, first, count) = nodelists[name] {
             analysis.cluster = ClusterDescription(
-                nodes: (1...count).map { id in .init(id: id, name: nil, addresses: networks.map { IPAddress("\($0)\(first + id - 1)") }) }
+                nodes: (1...count).map { id in
+                    .init(id: id, name: nil, addresses: networks.map { IPAddress("\($0)\(first + id - 1)") })
+                }
             )
             analysis.cluster?.isTwoNode = name == "split-not-reached"
         }
         return analysis
     }
 
-    private static func alarms(_ name: String) throws -> [AnalysisReport.Entry] { RebuiltOutageTests.alarms(try analysis(name).report()) }
+    private static func alarms(_ name: String) throws -> [AnalysisReport.Entry] {
+        RebuiltOutageTests.alarms(try analysis(name).report())
+    }
 
     @Test(arguments: [
-        "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings", "messages-like-pings",
+        "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings",
+        "messages-like-pings",
         "hold-cancels", "quick-restart",
     ])
     func healthyClustersRaiseNoAlarm(_ name: String) throws { #expect(try Self.alarms(name).map(\.summary) == []) }
 
     @Test(
         arguments: [
-            ("resumed-and-accusing", "node-paused", [2]), ("recorder-hangs", "node-paused", [1]), ("lossy-knet", "packet-loss", [1]),
-            ("lossy-multicast", "packet-loss", [3]), ("firewall-drops", "one-way", [1]), ("dead-ring", "link-down", [3]),
+            ("resumed-and-accusing", "node-paused", [2]), ("recorder-hangs", "node-paused", [1]),
+            ("lossy-knet", "packet-loss", [1]),
+            ("lossy-multicast", "packet-loss", [3]), ("firewall-drops", "one-way", [1]),
+            ("dead-ring", "link-down", [3]),
             ("long-token-timeout", "timeouts", [1]), ("short-nodelist", "nodelist", [3]),
         ] as [(String, String, [UInt32])]
     )
     func oneFindingNamesCauseAndNode(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
         let alarms = try Self.alarms(name)
-        #expect(alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+        #expect(
+            alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes,
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test(
         arguments: [
-            ("signs-only", ["config-mismatch"], ["cipher"], "10.84.0.2"), ("no-multicast", ["mtu", "multicast-blocked"], [], "10.84.0.39"),
+            ("signs-only", ["config-mismatch"], ["cipher"], "10.84.0.2"),
+            ("no-multicast", ["mtu", "multicast-blocked"], [], "10.84.0.39"),
             ("started-with-another-key", ["config-mismatch"], ["key", "cipher", "hash"], "10.84.0.4"),
             ("busy-ring-other-key", ["config-mismatch"], ["key", "cipher", "nodelist"], "10.84.0.13"),
             ("old-config-version", ["config-mismatch", "planned-leave"], ["config_version"], "10.84.0.2"),
@@ -67,38 +83,52 @@ import WireFormat
     )
     func sizesAndTimesAreEnough(_ name: String, _ causes: [String], _ settings: [String], _ address: String) throws {
         let first = try #require(try Self.alarms(name).first)
-        #expect(first.candidates == causes && first.settings == settings && first.addresses.first == address, "\(first.summary)")
+        #expect(
+            first.candidates == causes && first.settings == settings && first.addresses.first == address,
+            "\(first.summary)"
+        )
     }
 
     @Test(
         arguments: [
-            ("restarted-with-another-key", "key", [2]), ("recorder-drops", "one-way", [2]), ("clone-joins-once", "duplicate-node-id", [3]),
+            ("restarted-with-another-key", "key", [2]), ("recorder-drops", "one-way", [2]),
+            ("clone-joins-once", "duplicate-node-id", [3]),
             ("signed-only", "cipher", [2]), ("loss-like-a-pair", "packet-loss", [3]),
-            ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]), ("unlisted-over-udpu", "nodelist", []),
+            ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]),
+            ("unlisted-over-udpu", "nodelist", []),
             ("locked-overload", "node-overloaded", []), ("every-other-ping-lost", "packet-loss", [1]),
-            ("rejected-once", "firewall-reject", []), ("reboot-over-multicast", "host-down", [2]), ("deaf-to-arp", "one-way", [2]),
+            ("rejected-once", "firewall-reject", []), ("reboot-over-multicast", "host-down", [2]),
+            ("deaf-to-arp", "one-way", [2]),
             ("commit-token-stops", "pair-blocked", [2, 3]),
-            ("large-multicasts-lost", "mtu", [2]), ("knet-among-udpu", "transport", [1]), ("alone-with-knet", "transport", [1]),
-            ("recorder-pauses", "node-paused", [1]), ("resumed-late", "node-paused", [4]), ("mute-by-turns", "one-way", [1]),
-            ("port-reopened", "nodelist", [3]), ("join-in-loss", "packet-loss", [1]), ("stranger-aborts-node", "foreign-cluster", []),
+            ("large-multicasts-lost", "mtu", [2]), ("knet-among-udpu", "transport", [1]),
+            ("alone-with-knet", "transport", [1]),
+            ("recorder-pauses", "node-paused", [1]), ("resumed-late", "node-paused", [4]),
+            ("mute-by-turns", "one-way", [1]),
+            ("port-reopened", "nodelist", [3]), ("join-in-loss", "packet-loss", [1]),
+            ("stranger-aborts-node", "foreign-cluster", []),
         ] as [(String, String, [UInt32])]
     )
     func aCauseIsToldFromItsLookalike(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
         let alarms = try Self.alarms(name)
-        #expect(alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+        #expect(
+            alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes,
+            "\(alarms.map(\.summary))"
+        )
     }
 
     /// No critical finding may leave the true cause out, or blame another node.
     @Test(
         arguments: [
-            ("mute-recorder", "one-way", [1]), ("cut-off-with-device", "node-isolated", [2]), ("lone-recorder", "node-isolated", [1]),
+            ("mute-recorder", "one-way", [1]), ("cut-off-with-device", "node-isolated", [2]),
+            ("lone-recorder", "node-isolated", [1]),
             ("pair-gathers-twice", "pair-blocked", []),
             ("token-passes-over", "host-down", [2]), ("larger-cluster", "foreign-cluster", []),
             ("short-list-stuck", "config-mismatch", [2]),
             ("clusters-merge", "foreign-cluster", [3, 4, 5]), ("slow-neighbour", "node-overloaded", [1]),
             ("pause-and-retort", "node-paused", [4]),
             ("merged-stranger", "foreign-cluster", [5]), ("still-gathering", "config-mismatch", [2]),
-            ("loss-like-one-way", "packet-loss", [1]), ("firewall-unseen", "firewall-reject", [1]), ("lone-ring", "one-way", [4]),
+            ("loss-like-one-way", "packet-loss", [1]), ("firewall-unseen", "firewall-reject", [1]),
+            ("lone-ring", "one-way", [4]),
             ("cable-out", "node-isolated", [1]), ("alone-without-device", "node-isolated", [2]),
             ("idle-beside-strangers", "foreign-cluster", []),
         ] as [(String, String, [UInt32])]
@@ -133,7 +163,8 @@ import WireFormat
 
     @Test(
         arguments: [
-            ("isolated-recorder", "node-isolated", 2), ("quiet-bystander", "config-mismatch", 2), ("logs-reach-back", "node-isolated", 1),
+            ("isolated-recorder", "node-isolated", 2), ("quiet-bystander", "config-mismatch", 2),
+            ("logs-reach-back", "node-isolated", 1),
             ("logs-on-another-clock", "node-paused", 2), ("deaf-locked-recorder", "one-way", 2),
         ]
             as [(String, String, UInt32)]
@@ -162,7 +193,10 @@ import WireFormat
     )
     func sizesAndTimesAloneShowTheCause(_ name: String, _ cause: String, _ address: String) throws {
         let alarms = try Self.alarms(name)
-        #expect(alarms.map(\.candidates.first) == [cause] && alarms.first?.addresses.first == address, "\(alarms.map(\.summary))")
+        #expect(
+            alarms.map(\.candidates.first) == [cause] && alarms.first?.addresses.first == address,
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test(arguments: [("one-stranger-left", "foreign-cluster"), ("unseen-side", "partition")])
@@ -172,15 +206,25 @@ import WireFormat
     }
 
     @Test func nobodyIsBlamedIfTheJoinsListMoreHostsThanWereSeen() throws {
-        #expect(try Self.alarms("unseen-members").map { $0.candidates.contains("partition") && $0.addresses.isEmpty } == [true])
+        #expect(
+            try Self.alarms("unseen-members").map { $0.candidates.contains("partition") && $0.addresses.isEmpty } == [
+                true
+            ]
+        )
     }
 
     @Test func aNodeWhosePacketsDrawNoJoinsIsUnlisted() throws {
-        #expect(try Self.alarms("ignored-stranger").map { $0.candidates == ["config-mismatch"] && $0.nodes == [2] } == [true])
+        #expect(
+            try Self.alarms("ignored-stranger").map { $0.candidates == ["config-mismatch"] && $0.nodes == [2] } == [
+                true
+            ]
+        )
     }
 
     @Test func tokensThatAreResentOnTheOtherRingShowADeadOne() throws {
-        #expect(try Self.alarms("passive-ring-dead").map { "\($0.cause) \($0.addresses[0])" } == ["link-down 10.84.0.102"])
+        #expect(
+            try Self.alarms("passive-ring-dead").map { "\($0.cause) \($0.addresses[0])" } == ["link-down 10.84.0.102"]
+        )
     }
 
     @Test func aPortThatClosesForAnInstantIsNoCrash() throws {
@@ -193,11 +237,14 @@ import WireFormat
         #expect(alarms.filter { !$0.nodes.isEmpty }.map { "\($0.cause) \($0.nodes)" } == ["one-way [3]"])
     }
 
-    @Test(arguments: ["unseen-member", "waiting-for-commit", "still-gathering", "long-token-timeout", "loss-like-a-pair"])
+    @Test(arguments: [
+        "unseen-member", "waiting-for-commit", "still-gathering", "long-token-timeout", "loss-like-a-pair",
+    ])
     func aGuessSaysSoAndHowToConfirmIt(_ name: String) throws {
         let first = try #require(try Self.alarms(name).first)
         #expect(
-            first.isProbable && first.summary.contains(first.candidates.count == 1 ? "(probable cause)" : "possible causes include")
+            first.isProbable
+                && first.summary.contains(first.candidates.count == 1 ? "(probable cause)" : "possible causes include")
                 && first.next != nil
         )
     }
@@ -212,7 +259,9 @@ import WireFormat
         #expect(try Self.alarms("split-long-ago").map(\.addresses.count) == [6])
     }
 
-    @Test func aRingThatIsOnlySentOnIsDown() throws { #expect(try Self.alarms("deaf-ring").map(\.cause) == ["link-down"]) }
+    @Test func aRingThatIsOnlySentOnIsDown() throws {
+        #expect(try Self.alarms("deaf-ring").map(\.cause) == ["link-down"])
+    }
 
     @Test func aRecorderThatIsAloneIsTheOddOne() throws {
         #expect(try Self.alarms("alone-with-another-version").map(\.nodes) == [[2]])
@@ -220,14 +269,19 @@ import WireFormat
 
     @Test func severalSharedIDsAreAnotherCluster() throws {
         let alarms = try Self.alarms("second-cluster-same-ids")
-        #expect(alarms.map(\.cause) == ["foreign-cluster"] && alarms.first?.addresses == ["10.84.0.121", "10.84.0.122"])
+        #expect(
+            alarms.map(\.cause) == ["foreign-cluster"] && alarms.first?.addresses == ["10.84.0.121", "10.84.0.122"]
+        )
     }
 
-    @Test func theWayOfTheTokenShowsWhoIsMissing() throws { #expect(try Self.alarms("token-skips-a-node").map(\.nodes) == [[2]]) }
+    @Test func theWayOfTheTokenShowsWhoIsMissing() throws {
+        #expect(try Self.alarms("token-skips-a-node").map(\.nodes) == [[2]])
+    }
 
     @Test(arguments: [
         ("generated/restart-alone-first", "nobody-listens"), ("generated/long-token-timeout", "unstable-ring"),
-        ("generated/resumed-and-accusing", "token-held"), ("generated/reboot-of-two", "host-unreachable"), ("frozen-node", "node-joined"),
+        ("generated/resumed-and-accusing", "token-held"), ("generated/reboot-of-two", "host-unreachable"),
+        ("frozen-node", "node-joined"),
         ("closed-firewall", "link-down"), ("one-node/two-clusters", "separate-rings"),
     ])
     func programsStillFindSymptomsByKind(_ name: String, _ kind: String) throws {

@@ -6,7 +6,9 @@ import Testing
 
 /// The membership of kernel cman, compared with each node's own reports during the capture.
 @Suite struct LegacyViewTests {
-    static let names = ((try? FixtureCatalogue(directory: "\(TestSupport.folder)/..").names()) ?? []).filter { $0.hasPrefix("cman-5/") }
+    static let names = ((try? FixtureCatalogue(directory: "\(TestSupport.folder)/..").names()) ?? []).filter {
+        $0.hasPrefix("cman-5/")
+    }
 
     @Test(arguments: names) func membersAreThoseOfTheNodes(_ name: String) throws {
         let (report, fixture) = try RecordedOutageTests.analysis(name)

@@ -11,13 +11,16 @@ import Testing
 
     @Test(
         arguments: [
-            ([.silent, .portClosed], [.daemonDied]), ([.silent, .portClosedLater], [.hostDown]), ([.silent, .resumed], [.nodePaused]),
+            ([.silent, .portClosed], [.daemonDied]), ([.silent, .portClosedLater], [.hostDown]),
+            ([.silent, .resumed], [.nodePaused]),
             ([.silent, .ranOn], [.nodeIsolated, .oneWay]), ([.silent, .portClosed, .saidGoodbye], [.plannedLeave]),
             ([.saidGoodbye, .settingDiffers], [.configMismatch]), ([.silent, .restarted], [.hostDown, .daemonDied]),
         ] as [([Sign], Set<Cause>)]
     )
     func observationsStrikeOutCauses(_ signs: [Sign], _ causes: Set<Cause>) {
-        for order in [signs, signs.reversed()] { #expect(Episode.all(of: order.map { Self.seen($0) }).map(\.candidates) == [causes]) }
+        for order in [signs, signs.reversed()] {
+            #expect(Episode.all(of: order.map { Self.seen($0) }).map(\.candidates) == [causes])
+        }
     }
 
     @Test func aFaultExplainsOnlyTheSymptomsOfItsTime() {
@@ -26,7 +29,9 @@ import Testing
     }
 
     @Test func aPlannedStopDoesNotHideAnotherNodesFailure() {
-        let episodes = Episode.all(of: [Self.seen(.saidGoodbye, 2), Self.seen(.silent, from: 12), Self.seen(.portClosed, from: 12)])
+        let episodes = Episode.all(of: [
+            Self.seen(.saidGoodbye, 2), Self.seen(.silent, from: 12), Self.seen(.portClosed, from: 12),
+        ])
         #expect(episodes.map(\.candidates) == [[.plannedLeave], [.daemonDied]])
     }
 
@@ -51,11 +56,14 @@ import Testing
     /// The defaults of corosync 2 for two nodes, and of corosync 3 for two and for five.
     @Test(arguments: [1000, 3000, 4950]) func thresholdsRiseOnlyAboveTheDefaultTimeouts(_ token: Int64) {
         let thresholds: [KeyPath<Timeouts, Int64>] = [
-            \.idleRotation, \.pingGap, \.linksUp, \.tokenLoss, \.commitWait, \.crashNoticed, \.carrierNoticed, \.longRound,
+            \.idleRotation, \.pingGap, \.linksUp, \.tokenLoss, \.commitWait, \.crashNoticed, \.carrierNoticed,
+            \.longRound,
             \.overlongRound, \.idleBreak, \.nextRound, \.unrestAfterStart, \.pause, \.together,
         ]
         for threshold in thresholds {
-            #expect(Timeouts(token: token * Span.millisecond)[keyPath: threshold] == Timeouts.standard[keyPath: threshold])
+            #expect(
+                Timeouts(token: token * Span.millisecond)[keyPath: threshold] == Timeouts.standard[keyPath: threshold]
+            )
             #expect(Timeouts(token: 30 * Span.second)[keyPath: threshold] > Timeouts.standard[keyPath: threshold])
         }
     }
@@ -69,8 +77,13 @@ import Testing
 
     @Test func addressesAreMaskedConsistently() {
         var mask = AddressMask()
-        let masked = mask.apply(to: "10.1.2.3:5405 [fd00::7] on-10.1.2.4.pcap 10.1.2.3. fd00::7: ring 1.17 at 09:54:02.28 of 3.1.7")
-        #expect(masked == "192.0.2.1:5405 [2001:db8::0:2] on-192.0.2.3.pcap 192.0.2.1. 2001:db8::0:2: ring 1.17 at 09:54:02.28 of 3.1.7")
+        let masked = mask.apply(
+            to: "10.1.2.3:5405 [fd00::7] on-10.1.2.4.pcap 10.1.2.3. fd00::7: ring 1.17 at 09:54:02.28 of 3.1.7"
+        )
+        #expect(
+            masked
+                == "192.0.2.1:5405 [2001:db8::0:2] on-192.0.2.3.pcap 192.0.2.1. 2001:db8::0:2: ring 1.17 at 09:54:02.28 of 3.1.7"
+        )
     }
 
     @Test func localTimeCarriesItsOffset() {

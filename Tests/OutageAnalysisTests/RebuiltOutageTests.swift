@@ -10,7 +10,9 @@ import WireFormat
 
 /// Outages rebuilt with real daemons (captures/outages): the first finding names what was done to the cluster.
 @Suite struct RebuiltOutageTests {
-    static func analysis(_ name: String, hasKey: Bool = true, keyName: String = "one-node/authkey.bin") throws -> CaptureAnalysis {
+    static func analysis(_ name: String, hasKey: Bool = true, keyName: String = "one-node/authkey.bin") throws
+        -> CaptureAnalysis
+    {
         let source = try PacketReader(path: TestSupport.path(of: "outages/\(name).pcap"))
         let key = try SecurityKeyFile.load(path: TestSupport.path(of: "outages/\(keyName)")).key
         return try analysis(of: source, keys: hasKey ? [key] : [])
@@ -28,13 +30,17 @@ import WireFormat
         return analysis
     }
 
-    static func alarms(_ report: AnalysisReport) -> [AnalysisReport.Entry] { report.findings.filter { $0.severity != "notice" } }
+    static func alarms(_ report: AnalysisReport) -> [AnalysisReport.Entry] {
+        report.findings.filter { $0.severity != "notice" }
+    }
 
     @Test(
         arguments: [
             ("frozen-node", "node-paused", [2]), ("closed-firewall", "firewall-reject", [3]), ("mtu-hole", "mtu", [3]),
-            ("one-way-link", "one-way", [3]), ("one-way-link-udpu", "one-way", [3]), ("overloaded-node", "node-overloaded", [2]),
-            ("duplicate-id", "duplicate-node-id", [3]), ("slow-disk", "disk-slow", [2]), ("one-node/slow-link", "slow-link", [3]),
+            ("one-way-link", "one-way", [3]), ("one-way-link-udpu", "one-way", [3]),
+            ("overloaded-node", "node-overloaded", [2]),
+            ("duplicate-id", "duplicate-node-id", [3]), ("slow-disk", "disk-slow", [2]),
+            ("one-node/slow-link", "slow-link", [3]),
             ("one-node/wrong-key", "config-mismatch", []), ("one-node/old-configuration", "config-mismatch", [3]),
             ("one-node/quorum-device-lost", "qdevice-lost", [1]), ("one-node/pair-blocked", "pair-blocked", [1, 2]),
             ("one-node/two-clusters", "foreign-cluster", [4, 5, 6]), ("one-node/reboot-loop", "host-down", [3]),
@@ -49,7 +55,8 @@ import WireFormat
     }
 
     @Test(arguments: [
-        ("slow-link", "slow-link"), ("reboot-loop", "host-down"), ("begun-late", "host-down"), ("wrong-key", "config-mismatch"),
+        ("slow-link", "slow-link"), ("reboot-loop", "host-down"), ("begun-late", "host-down"),
+        ("wrong-key", "config-mismatch"),
     ])
     func withoutTheKeyTheAddressIsNamed(_ name: String, _ cause: String) throws {
         let first = try #require(try Self.analysis("one-node/\(name)", hasKey: false).report().findings.first)
@@ -67,13 +74,18 @@ import WireFormat
         #expect(first.setting == setting && first.addresses == ["10.88.0.3"])
     }
 
-    @Test(arguments: [("two-nodes-one-off", 2, "critical"), ("begun-late", 3, "warning")] as [(String, UInt32, String)])
+    @Test(
+        arguments: [("two-nodes-one-off", 2, "critical"), ("begun-late", 3, "warning")] as [(String, UInt32, String)]
+    )
     func aSilentNodeLeavesTheCauseOpen(_ name: String, _ node: UInt32, _ severity: String) throws {
         let report = try Self.analysis("one-node/\(name)").report()
         let first = try #require(report.findings.first)
         #expect(report.vantage.map(\.node) == [1])
         #expect(first.severity == severity && first.cause == "undecided" && first.nodes == [node] && first.next != nil)
-        #expect(Set(first.candidates).isSuperset(of: ["host-down", "node-isolated"]) && !first.candidates.contains("daemon-died"))
+        #expect(
+            Set(first.candidates).isSuperset(of: ["host-down", "node-isolated"])
+                && !first.candidates.contains("daemon-died")
+        )
         #expect(report.members.last?.left == [node])
     }
 

@@ -30,13 +30,17 @@ import Testing
 
     /// Every multi-node ring that a daemon installed is found with its members, and no other ring is.
     @Test(arguments: [
-        "3.1.7-knet-form", "3.1.7-knet-partition", "3.1.7-knet-stop", "3.1.7-udp-form", "3.1.7-udp-kill", "3.1.7-udp-partition",
-        "3.1.7-udp-pause", "3.1.7-udp-recovery", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udpu-pause", "3.1.7-udpu6-kill",
+        "3.1.7-knet-form", "3.1.7-knet-partition", "3.1.7-knet-stop", "3.1.7-udp-form", "3.1.7-udp-kill",
+        "3.1.7-udp-partition",
+        "3.1.7-udp-pause", "3.1.7-udp-recovery", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udpu-pause",
+        "3.1.7-udpu6-kill",
     ])
     func ringsAreThoseOfTheDaemons(_ name: String) throws {
         let (report, fixture) = try Self.report("corosync-3/\(name)")
         let expected = try fixture.expectations()
-        let reported = Set(expected.formations.filter { $0.members.count > 1 }.map { "\($0.ring ?? "?") \($0.members)" })
+        let reported = Set(
+            expected.formations.filter { $0.members.count > 1 }.map { "\($0.ring ?? "?") \($0.members)" }
+        )
         #expect(!reported.isEmpty)
         let found = Set(report.members.map { "\($0.ring) \($0.members)" })
         #expect(reported.subtracting(found) == [])
@@ -50,7 +54,8 @@ import Testing
         ("3.1.7-udp-pause", "node-paused", "node 2"), ("3.1.7-udpu-pause", "node-paused", "node 2"),
         ("3.1.7-udp-kill", "node-restarted", "node 3"), ("3.1.7-udpu6-kill", "daemon-ended", "node 3"),
         ("3.1.7-udp-partition", "node-cut-off", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
-        ("3.1.7-udp-recovery", "large-packets-lost", "large packets"), ("3.1.7-udp-loss", "token-lost", "loses packets"),
+        ("3.1.7-udp-recovery", "large-packets-lost", "large packets"),
+        ("3.1.7-udp-loss", "token-lost", "loses packets"),
     ])
     func theFirstFindingNamesTheCause(_ name: String, _ kind: String, _ subject: String) throws {
         let first = try #require(try Self.report("corosync-3/\(name)").report.findings.first)
@@ -59,7 +64,9 @@ import Testing
     }
 
     /// A healthy ring has nothing to report.
-    @Test(arguments: ["3.1.7-udp-idle", "3.1.7-udpu-idle", "3.1.7-knet-idle"]) func nothingIsWrong(_ name: String) throws {
+    @Test(arguments: ["3.1.7-udp-idle", "3.1.7-udpu-idle", "3.1.7-knet-idle"]) func nothingIsWrong(_ name: String)
+        throws
+    {
         let report = try Self.report("corosync-3/\(name)").report
         #expect(report.findings.isEmpty, "\(report.findings.map(\.summary))")
         #expect(report.members.first?.members == [1, 2, 3])

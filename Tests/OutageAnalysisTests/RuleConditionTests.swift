@@ -3,7 +3,8 @@ import Testing
 
 @testable import OutageAnalysis
 
-/// For each rule, an input on which it fires, and a similar one on which it must not. A new rule does not compile without them.
+/// For each rule, an input on which it fires, and a similar one on which it must not. A new rule does not compile
+/// without them.
 @Suite struct RuleConditionTests {
     private typealias Line = LoggedOutageTests.Line
 
@@ -27,16 +28,19 @@ import Testing
         case .outsiderIsIgnored: (.capture("ignored-stranger"), .capture("deaf-node-accused-first"))
         case .newcomersExpectFewerVotes: (.capture("clusters-merge"), .capture("restart-alone-first"))
         case .leaveMayBeUnreadable: (.capture("restarted-with-another-key"), .capture("locked-crash"))
-        case .leftRightAfterJoining: (.capture("old-config-version"), .rebuilt("one-node/planned-restart", hasKey: false))
+        case .leftRightAfterJoining:
+            (.capture("old-config-version"), .rebuilt("one-node/planned-restart", hasKey: false))
         case .gatheringDespiteContact: (.capture("endless-gathering"), .capture("locked-crash"))
-        case .severalAreAbsent: (.capture("dead-ring", listing: 1, 2, 3, 4, 5), .capture("dead-ring", listing: 1, 2, 3, 4))
+        case .severalAreAbsent:
+            (.capture("dead-ring", listing: 1, 2, 3, 4, 5), .capture("dead-ring", listing: 1, 2, 3, 4))
         case .absentWithoutClosedPort: (nil, .capture("token-skips-a-node"))
         case .portClosedAfterTimeToBoot: (.capture("boot-between-tokens"), .capture("locked-crash"))
         case .unreadableRingsStayApart: (.capture("busy-ring-other-key"), .capture("hold-cancels"))
         case .ringsTriedToMerge: (.settingsOnASwitch("busy-ring-other-key"), .capture("busy-ring-other-key"))
         case .joinsAreIgnored: (.rebuilt("generated/firewall-drops", hasKey: false), .capture("firewall-drops"))
         case .multicastIsOpenToAll: (.capture("one-stranger-left"), .capture("unlisted-over-udpu"))
-        case .senderHasNoReadableID: (.capture("lossy-multicast", listing: 11), .capture("lossy-multicast", listing: 11, 12, 13))
+        case .senderHasNoReadableID:
+            (.capture("lossy-multicast", listing: 11), .capture("lossy-multicast", listing: 11, 12, 13))
         case .linkStaysDown: (.capture("dead-ring"), .capture("restart-links-come-up"))
         case .pingsArriveUnanswered: (.capture("started-with-another-key"), .unansweredOnASwitch(5))
         case .groupIsIgnored: (.unansweredOnASwitch(4, 5), .unansweredOnASwitch(5))
@@ -56,9 +60,13 @@ import Testing
         case .restartMayBeFencing: (.capture("reboot-of-two"), .capture("locked-pause"))
 
         // MARK: Several sources
-        case .captureShowsNoRejection: (.loggedDeafness(secondsIntoCapture: 1), .loggedDeafness(secondsIntoCapture: 3600))
+        case .captureShowsNoRejection:
+            (.loggedDeafness(secondsIntoCapture: 1), .loggedDeafness(secondsIntoCapture: 3600))
         case .logsShowOneDirection:
-            (.silenceInPackets(linesOfLoss(ofLast: 3, reforming: [1, 2])), .silenceInPackets(linesOfLoss(ofLast: 3, reforming: [])))
+            (
+                .silenceInPackets(linesOfLoss(ofLast: 3, reforming: [1, 2])),
+                .silenceInPackets(linesOfLoss(ofLast: 3, reforming: []))
+            )
         case .oneDirectionArrived: (.bothEnds("deaf"), .bothEnds("isolated"))
         case .sidesShareANode: (.pings(areBlocked: true), .pings(areBlocked: false))
         case .oneSideIsOneNode: (.bothEnds("isolated"), .bothEnds("split"))
@@ -71,23 +79,39 @@ import Testing
                 .logs(of: 2, over: "udpu", [lateToken, (61, 1, ring(1, 13))]),
                 .logs(of: 2, over: "udpu", [lateToken, (61, 1, ring(1, 13, [3]))])
             )
-        case .strangersDisturbMulticast: (.logs(of: 3, over: "udp", drop(1, [3], 60)), .logs(of: 3, over: "udpu", drop(1, [3], 60)))
+        case .strangersDisturbMulticast:
+            (.logs(of: 3, over: "udp", drop(1, [3], 60)), .logs(of: 3, over: "udpu", drop(1, [3], 60)))
         case .ownIDLeftTheRing: (exchange(of: 1), exchange(of: 2))
-        case .ringUsesNoMulticast: (.logs(of: 3, over: "udpu", retransmissions), .logs(of: 3, over: "udp", retransmissions))
+        case .ringUsesNoMulticast:
+            (.logs(of: 3, over: "udpu", retransmissions), .logs(of: 3, over: "udp", retransmissions))
         case .probesFailOnPoorPaths:
-            (.logs(of: 3, over: "knet", [failedProbe]), .logs(of: 3, over: "knet", [failedProbe, (65, 2, .failedToReceive)]))
+            (
+                .logs(of: 3, over: "knet", [failedProbe]),
+                .logs(of: 3, over: "knet", [failedProbe, (65, 2, .failedToReceive)])
+            )
         case .corosync2WaitsSilently: (silence(ofVersion: "2.4.6"), silence(ofVersion: "3.1.7"))
         case .startedAlone, .portOrNodelistUnknown:
             (.logs(of: 3, over: "udpu", restart(3)), .logs(of: 3, over: "udpu", restart(3), rejections))
         case .startedWithOthers:
             (
-                .logs(of: 5, over: "udpu", restart(4), restart(5), [(70, 4, .members([4, 5])), (70, 5, .members([4, 5]))]),
+                .logs(
+                    of: 5,
+                    over: "udpu",
+                    restart(4),
+                    restart(5),
+                    [(70, 4, .members([4, 5])), (70, 5, .members([4, 5]))]
+                ),
                 .logs(of: 5, over: "udpu", restart(4), restart(5))
             )
-        case .packetsWereRejected: (.logs(of: 3, over: "udpu", restart(3), rejections), .logs(of: 3, over: "udpu", restart(3)))
-        case .rejectedSenderIsNoMember: (.logs(of: 3, over: "udp", rejections), .logs(of: 3, over: "udp", restart(3), rejections))
+        case .packetsWereRejected:
+            (.logs(of: 3, over: "udpu", restart(3), rejections), .logs(of: 3, over: "udpu", restart(3)))
+        case .rejectedSenderIsNoMember:
+            (.logs(of: 3, over: "udp", rejections), .logs(of: 3, over: "udp", restart(3), rejections))
         case .systemdWouldLogACrash:
-            (.excerpt([member, "2 elm systemd[1]: Started Session 4."], ChainTests.loss), .excerpt([member], ChainTests.loss))
+            (
+                .excerpt([member, "2 elm systemd[1]: Started Session 4."], ChainTests.loss),
+                .excerpt([member], ChainTests.loss)
+            )
 
         // MARK: Connectivity from the logs
         case .linkWasDownBriefly: (spareLink(downFor: 1), spareLink(downFor: 30))
@@ -98,15 +122,30 @@ import Testing
         case .sidesKeepReforming: (split([1, 2, 3], [4, 5], reforming: true), split([1, 2, 3], [4, 5]))
         case .logsShowNoICMPOrARP: (.excerpt(lossOfBoth), .excerpt(ChainTests.loss))
         case .knetGivesUpBothEnds:
-            (.logs(of: 2, over: "knet", down(1, 2, 60), down(2, 1, 61)), .logs(of: 2, over: "knet", down(1, 2, 60), drop(1, [2], 67)))
+            (
+                .logs(of: 2, over: "knet", down(1, 2, 60), down(2, 1, 61)),
+                .logs(of: 2, over: "knet", down(1, 2, 60), drop(1, [2], 67))
+            )
         case .heardAndHearing: (loss(ofLast: 3, reforming: [1, 2, 3]), loss(ofLast: 2, reforming: [1, 2]))
         case .twoNodesHearEachOther: (loss(ofLast: 2, reforming: [1, 2]), loss(ofLast: 2, reforming: []))
         case .heardButNotHearing: (loss(ofLast: 3, reforming: [1, 2]), loss(ofLast: 3, reforming: [3]))
         case .hearingButNotHeard: (loss(ofLast: 3, reforming: [3]), loss(ofLast: 3, reforming: [1, 2]))
         case .hearingSomeNodes:
-            (.logs(of: 3, over: "udpu", [(60, 1, .tokenLost)], drop(1, [3], 64), drop(2, [3], 64), drop(3, [1, 2], 64)), isolated)
+            (
+                .logs(
+                    of: 3,
+                    over: "udpu",
+                    [(60, 1, .tokenLost)],
+                    drop(1, [3], 64),
+                    drop(2, [3], 64),
+                    drop(3, [1, 2], 64)
+                ), isolated
+            )
         case .stillGathering:
-            (.logs(of: 2, over: "udpu", [(60, 1, .tokenLost), (60, 2, .tokenLost)], drop(2, [1], 66)), loss(ofLast: 2, reforming: []))
+            (
+                .logs(of: 2, over: "udpu", [(60, 1, .tokenLost), (60, 2, .tokenLost)], drop(2, [1], 66)),
+                loss(ofLast: 2, reforming: [])
+            )
         case .neitherSideHears: (isolated, loss(ofLast: 3, reforming: [3]))
         case .linkCameBack: (linkLoss(lasting: 30), linkLoss(lasting: nil))
         case .loggedLossWasBrief, .briefLossOfRunningNode: (linkLoss(lasting: 4), linkLoss(lasting: 30))
@@ -115,11 +154,15 @@ import Testing
 
         // MARK: Episodes
         case .startIsNoNews: (.episodes((.restarted, 10, 20), (.appeared, 20, 20)), .episodes((.appeared, 20, 20)))
-        case .shortPausesAreOverload: (.episodes((.resumed, 10, 11), (.starved, 10, 30)), .episodes((.resumed, 10, 20), (.starved, 10, 30)))
+        case .shortPausesAreOverload:
+            (.episodes((.resumed, 10, 11), (.starved, 10, 30)), .episodes((.resumed, 10, 20), (.starved, 10, 30)))
 
         // MARK: Chains
         case .fenceEndsTheEvidence:
-            (.excerpt(ChainTests.loss, ChainTests.fencing), .excerpt(ChainTests.loss, Array(ChainTests.fencing.prefix(4))))
+            (
+                .excerpt(ChainTests.loss, ChainTests.fencing),
+                .excerpt(ChainTests.loss, Array(ChainTests.fencing.prefix(4)))
+            )
         case .fenceFollowsTheLoss: (.excerpt(ChainTests.loss, ChainTests.fencing), .excerpt(ChainTests.fencing))
         case .schedulerGaveTheReason: (.excerpt(ChainTests.fencing), .excerpt(Array(ChainTests.fencing.suffix(3))))
         case .clientAskedForTheFence: (fence(for: "stonith_admin"), fence(for: "pacemaker-controld"))
@@ -148,7 +191,9 @@ import Testing
         LoggedOutageTests.ring(representative, sequence, joined: joined)
     }
 
-    private func drop(_ node: UInt32, _ peers: [UInt32], _ time: Double) -> [Line] { LoggedOutageTests.drop(node, peers, at: time) }
+    private func drop(_ node: UInt32, _ peers: [UInt32], _ time: Double) -> [Line] {
+        LoggedOutageTests.drop(node, peers, at: time)
+    }
 
     private func down(_ node: UInt32, _ peer: UInt32, _ time: Double, until: Double? = nil) -> [Line] {
         LoggedOutageTests.down(node, peer, at: time, until: until)
@@ -196,7 +241,8 @@ import Testing
     private func silence(ofVersion version: String) -> RuleSituation {
         let banner = version == "2.4.6" ? "('2.4.6'): started and ready to provide service." : "\(version) starting up"
         let start = [
-            "[MAIN  ] Corosync Cluster Engine \(banner)", "[TOTEM ] A new membership (1.5) was formed. Members joined: 1",
+            "[MAIN  ] Corosync Cluster Engine \(banner)",
+            "[TOTEM ] A new membership (1.5) was formed. Members joined: 1",
             "[QUORUM] Members[1]: 1", "[QUORUM] Members[3]: 1 2 3",
         ]
         let loss = [
@@ -208,26 +254,43 @@ import Testing
     }
 
     private func spareLink(downFor seconds: Double) -> RuleSituation {
-        .logs(of: 2, over: "knet", [(60, 1, .link(peer: 2, link: 1, isUp: false)), (60 + seconds, 1, .link(peer: 2, link: 1, isUp: true))])
+        .logs(
+            of: 2,
+            over: "knet",
+            [(60, 1, .link(peer: 2, link: 1, isUp: false)), (60 + seconds, 1, .link(peer: 2, link: 1, isUp: true))]
+        )
     }
 
     private func linkLoss(lasting seconds: Double?) -> RuleSituation {
         let end = seconds.map { 60 + $0 }
-        return .logs(of: 2, over: "knet", down(1, 2, 60, until: end), down(2, 1, 60, until: end), [(200, 1, .quorum(true))])
+        return .logs(
+            of: 2,
+            over: "knet",
+            down(1, 2, 60, until: end),
+            down(2, 1, 60, until: end),
+            [(200, 1, .quorum(true))]
+        )
     }
 
     /// Nodes 2 and 3 lose each other. The nodes of `listing` have logged their nodelists.
     private func blockedPair(listing: [UInt32]) -> RuleSituation {
-        let lists: [Line] = listing.flatMap { node in [1, 2, 3].map { (peer: UInt32) -> Line in (0.2, node, .noActiveLinks(peer: peer)) } }
+        let lists: [Line] = listing.flatMap { node in
+            [1, 2, 3].map { (peer: UInt32) -> Line in (0.2, node, .noActiveLinks(peer: peer)) }
+        }
         return .logs(of: 3, over: "knet", lists, down(2, 3, 60), down(3, 2, 60), [(200, 1, .quorum(true))])
     }
 
     private func fence(for client: String) -> RuleSituation {
-        .excerpt(["19 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for \(client).77@fir: OK"])
+        .excerpt([
+            "19 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for \(client).77@fir: OK"
+        ])
     }
 
     private func requests(against target: String) -> RuleSituation {
-        .excerpt([ChainTests.fencing[3], "19 elm pacemaker-controld[5]: notice: Requesting fencing (reboot) of node \(target)"])
+        .excerpt([
+            ChainTests.fencing[3],
+            "19 elm pacemaker-controld[5]: notice: Requesting fencing (reboot) of node \(target)",
+        ])
     }
 
     private func failedStart(at second: Int) -> RuleSituation {

@@ -28,16 +28,21 @@ struct RuleSituation {
             guard withLogs else { return analysis }
             var reader = LogReader()
             reader.year = 2026
-            analysis.log = try reader.read([LogInput(path: TestSupport.path(of: "outages/generated/\(name).logs.tar.gz"))])
+            analysis.log = try reader.read([
+                LogInput(path: TestSupport.path(of: "outages/generated/\(name).logs.tar.gz"))
+            ])
             return analysis
         }
     }
 
-    /// The same without a key, and with a nodelist of the addresses in 10.84.0.0/24 that end in `hosts`. The first is the recorder.
+    /// The same without a key, and with a nodelist of the addresses in 10.84.0.0/24 that end in `hosts`. The first is
+    /// the recorder.
     static func capture(_ name: String, listing hosts: UInt32...) -> Self {
         diagnosing {
             var analysis = try RebuiltOutageTests.analysis("generated/\(name)", hasKey: false)
-            let nodes = zip(UInt32(1)..., hosts).map { ClusterDescription.Node(id: $0, name: nil, addresses: [IPAddress("10.84.0.\($1)")]) }
+            let nodes = zip(UInt32(1)..., hosts).map {
+                ClusterDescription.Node(id: $0, name: nil, addresses: [IPAddress("10.84.0.\($1)")])
+            }
             analysis.cluster = ClusterDescription(nodes: nodes)
             analysis.recordedOn = ["1"]
             return analysis
@@ -49,12 +54,17 @@ struct RuleSituation {
         diagnosing { try RebuiltOutageTests.analysis(name, hasKey: hasKey) }
     }
 
-    static func fixture(_ name: String) -> Self { diagnosing { try RecordedOutageTests.analysis("corosync-3/3.1.7-\(name)").analysis } }
+    static func fixture(_ name: String) -> Self {
+        diagnosing { try RecordedOutageTests.analysis("corosync-3/3.1.7-\(name)").analysis }
+    }
 
     static func bothEnds(_ name: String) -> Self {
         diagnosing {
             let paths = ["a", "b"].map { TestSupport.path(of: "outages/generated/two-ends-\(name)-\($0).pcap") }
-            return try RebuiltOutageTests.analysis(of: MergedPackets(try paths.map { try PacketReader(path: $0) }), keys: [])
+            return try RebuiltOutageTests.analysis(
+                of: MergedPackets(try paths.map { try PacketReader(path: $0) }),
+                keys: []
+            )
         }
     }
 
@@ -72,14 +82,20 @@ struct RuleSituation {
     static func episodes(_ signs: (sign: Sign, from: Int64, until: Int64)...) -> Self {
         Self {
             let observations: [OutageAnalysis.Observation] = signs.map {
-                .init($0.sign, [.node(3)], from: Moment(time: $0.from * Span.second), until: Moment(time: $0.until * Span.second), "")
+                .init(
+                    $0.sign,
+                    [.node(3)],
+                    from: Moment(time: $0.from * Span.second),
+                    until: Moment(time: $0.until * Span.second),
+                    ""
+                )
             }
             return Set(Episode.all(of: observations).flatMap(\.rules))
         }
     }
 
-    /// Three nodes ping each other for 20 s, and nodes 1 and 2 record that. Those two may lose each other's pings after 5 s. The merged
-    /// packets have shown node 2 as half connected.
+    /// Three nodes ping each other for 20 s, and nodes 1 and 2 record that. Those two may lose each other's pings after
+    /// 5 s. The merged packets have shown node 2 as half connected.
     static func pings(areBlocked: Bool, rejoins: Bool = false) -> Self {
         Self {
             func address(_ node: UInt8) -> IPAddress { IPAddress(ipv4: 0x0A4D_0200 + UInt32(node)) }
@@ -90,26 +106,50 @@ struct RuleSituation {
                 for second in UInt8(1)...20 {
                     let routes: [(from: UInt8, to: UInt8)] = [(1, 2), (2, 1), (recorder, 3), (3, recorder)]
                     for (from, to) in routes where !(areBlocked && second > 5 && to == recorder && from != 3) {
-                        let ping: [UInt8] = [1, 0x81, 0, from, 0, 0, 0] + [UInt8](repeating: second, count: 16) + [0, second, 1]
+                        let ping: [UInt8] =
+                            [1, 0x81, 0, from, 0, 0, 0] + [UInt8](repeating: second, count: 16) + [0, second, 1]
                         let time = Int64(second) * Span.second
                         try ping.withUnsafeBytes {
-                            try writer.write($0, from: Endpoint(address(from), 5405), to: Endpoint(address(to), 5405), time: time)
+                            try writer.write(
+                                $0,
+                                from: Endpoint(address(from), 5405),
+                                to: Endpoint(address(to), 5405),
+                                time: time
+                            )
                         }
                     }
                 }
             }
-            var analysis = try RebuiltOutageTests.analysis(of: MergedPackets(try paths.map { try PacketReader(path: $0) }), keys: [])
+            var analysis = try RebuiltOutageTests.analysis(
+                of: MergedPackets(try paths.map { try PacketReader(path: $0) }),
+                keys: []
+            )
             withExtendedLifetime(folder) {}
             analysis.recordedOn = [1, 2].map { address($0).description }
             let roster = Roster(analysis)
             var evidence = Evidence()
             evidence.end = Moment(time: 20 * Span.second)
             evidence.observations = [
-                .init(.halfConnected, [roster[address(2)]], from: Moment(time: 5 * Span.second), until: evidence.end, "")
+                .init(
+                    .halfConnected,
+                    [roster[address(2)]],
+                    from: Moment(time: 5 * Span.second),
+                    until: evidence.end,
+                    ""
+                )
             ]
-            if rejoins { evidence.views = [View(moment: evidence.end, members: roster.members.sorted(), joined: [roster[address(2)]])] }
-            CaptureComparison(analysis: analysis, roster: roster, wording: Wording(dialect: nil, roster: roster), timeouts: .standard)
-                .apply(to: &evidence)
+            if rejoins {
+                evidence.views = [
+                    View(moment: evidence.end, members: roster.members.sorted(), joined: [roster[address(2)]])
+                ]
+            }
+            CaptureComparison(
+                analysis: analysis,
+                roster: roster,
+                wording: Wording(dialect: nil, roster: roster),
+                timeouts: .standard
+            )
+            .apply(to: &evidence)
             return Set(evidence.observations.flatMap(\.rules))
         }
     }
@@ -122,8 +162,13 @@ struct RuleSituation {
             var evidence = Evidence()
             evidence.start = try #require(analysis.recording.first)
             evidence.end = try #require(analysis.recording.last)
-            SettingsEvidence(analysis: analysis, roster: roster, wording: Wording(dialect: nil, roster: roster), timeouts: .standard)
-                .add(to: &evidence)
+            SettingsEvidence(
+                analysis: analysis,
+                roster: roster,
+                wording: Wording(dialect: nil, roster: roster),
+                timeouts: .standard
+            )
+            .add(to: &evidence)
             return Set(evidence.observations.flatMap(\.rules))
         }
     }
@@ -133,7 +178,9 @@ struct RuleSituation {
         Self {
             let analysis = try GeneratedOutageTests.analysis("reboot-of-two")
             let onset = Moment(time: try #require(analysis.recording.first).time + seconds * Span.second)
-            var deafness = OutageAnalysis.Observation(.hearsNobody, [.node(3)], from: onset, "").applying(.logsShowNoICMPOrARP)
+            var deafness = OutageAnalysis.Observation(.hearsNobody, [.node(3)], from: onset, "").applying(
+                .logsShowNoICMPOrARP
+            )
             deafness.isOnlyLogged = true
             var evidence = Evidence()
             evidence.observations = [deafness]
@@ -147,7 +194,13 @@ struct RuleSituation {
         Self {
             let analysis = LoggedOutageTests.analysis(of: 3, over: "udpu", lines)
             let roster = Roster(analysis)
-            var logs = LogEvidence(analysis.log, configured: [:], roster, Wording(dialect: nil, roster: roster), .standard)
+            var logs = LogEvidence(
+                analysis.log,
+                configured: [:],
+                roster,
+                Wording(dialect: nil, roster: roster),
+                .standard
+            )
             var evidence = Evidence()
             logs.add(to: &evidence)
             let onset = try #require(analysis.log.events.first { $0.kind == .tokenLost })
@@ -164,11 +217,15 @@ struct RuleSituation {
             let outside = others.map(OutageAnalysis.Host.node)
             let inside = roster.members.subtracting(outside).sorted()
             var evidence = Evidence()
-            for one in roster.members { evidence.visiblePairs.formUnion(roster.members.subtracting([one]).map { Pair(one, $0) }) }
+            for one in roster.members {
+                evidence.visiblePairs.formUnion(roster.members.subtracting([one]).map { Pair(one, $0) })
+            }
             let onset = Moment(time: 10 * Span.second)
             let end = Moment(time: 40 * Span.second)
             for asker in inside {
-                evidence.breaks += outside.map { Break(asker: asker, target: $0, manner: .mutual, onset: onset, until: end, isOpen: true) }
+                evidence.breaks += outside.map {
+                    Break(asker: asker, target: $0, manner: .mutual, onset: onset, until: end, isOpen: true)
+                }
             }
             let wording = Wording(dialect: nil, roster: roster)
             let connectivity = Connectivity(evidence, roster, wording, .standard, usesMulticast: false, usesKnet: true)

@@ -4,7 +4,9 @@ import Testing
 
 /// Properties of every rule. `RuleConditionTests` shows when each applies.
 @Suite struct RuleTests {
-    private static func observation(_ sign: Sign) -> OutageAnalysis.Observation { .init(sign, [.node(1)], from: Moment(time: 0), "") }
+    private static func observation(_ sign: Sign) -> OutageAnalysis.Observation {
+        .init(sign, [.node(1)], from: Moment(time: 0), "")
+    }
 
     @Test func eachRuleHasAReasonOfItsOwn() {
         #expect(Set(Rule.Name.allCases.map { Rule($0).reason }).count == Rule.Name.allCases.count)
@@ -25,7 +27,10 @@ import Testing
         for (earlier, later) in zip(Rule.Name.allCases, Rule.Name.allCases.dropFirst()) {
             let forwards = silence.applying(earlier).applying(later)
             let backwards = silence.applying(later).applying(earlier)
-            #expect(forwards.suggests == backwards.suggests && forwards.admits == backwards.admits, "\(earlier), \(later)")
+            #expect(
+                forwards.suggests == backwards.suggests && forwards.admits == backwards.admits,
+                "\(earlier), \(later)"
+            )
         }
     }
 }

@@ -7,7 +7,9 @@ import Testing
 
 /// `decode -T sequence`.
 @Suite struct SequenceRendererTests {
-    static func diagram(of recording: String, width: Int, _ characters: SequenceRenderer.Characters) throws -> [Substring] {
+    static func diagram(of recording: String, width: Int, _ characters: SequenceRenderer.Characters) throws
+        -> [Substring]
+    {
         let source = try PacketReader(path: TestSupport.path(of: recording))
         var renderer = SequenceRenderer(width: width, characters: characters)
         var dissector = PacketDissector(source: source)

@@ -26,13 +26,19 @@ import WireFormat
             let time = isForth ? (sent, sent + delay + ahead) : (sent + delay, sent + ahead)
             // A ping of knet: node, link 0, the sender's clock, number, timed.
             let node: UInt8 = isForth ? 1 : 2
-            let payload: [UInt8] = [1, 0x81, 0, node, 0, 0, 0] + [UInt8](repeating: UInt8(number), count: 16) + [0, UInt8(number), 1]
+            let payload: [UInt8] =
+                [1, 0x81, 0, node, 0, 0, 0] + [UInt8](repeating: UInt8(number), count: 16) + [0, UInt8(number), 1]
             try payload.withUnsafeBytes { bytes in
                 try writers[0].write(bytes, from: Endpoint(from, 5405), to: Endpoint(to, 5405), time: time.0)
                 if isForth, number % 20 == 10 {
                     // An unrelated packet takes its place, so that both hosts continue with the same identification.
                     let stranger = IPAddress(ipv4: 0x0A4D_0909)
-                    return try writers[1].write(bytes, from: Endpoint(stranger, 9), to: Endpoint(hosts.1, 9), time: time.1)
+                    return try writers[1].write(
+                        bytes,
+                        from: Endpoint(stranger, 9),
+                        to: Endpoint(hosts.1, 9),
+                        time: time.1
+                    )
                 }
                 try writers[1].write(bytes, from: Endpoint(from, 5405), to: Endpoint(to, 5405), time: time.1)
             }
@@ -61,8 +67,13 @@ import WireFormat
         let losses = analysis.places.losses()
         #expect(losses.map(\.source) == [Self.hosts.0, Self.hosts.1])
         #expect(losses.map(\.lost) == [10, 0])
-        #expect(abs(losses[0].passage.shortest - Self.delay) < 1000 && abs(losses[0].passage.longest - Self.delay) < 1000)
+        #expect(
+            abs(losses[0].passage.shortest - Self.delay) < 1000 && abs(losses[0].passage.longest - Self.delay) < 1000
+        )
         let findings = analysis.findings().map(\.finding)
-        #expect(findings.contains { $0.subject == "clock" } && findings.flatMap(\.details).contains { $0.hasPrefix("10 of ") })
+        #expect(
+            findings.contains { $0.subject == "clock" }
+                && findings.flatMap(\.details).contains { $0.hasPrefix("10 of ") }
+        )
     }
 }

@@ -20,14 +20,18 @@ import Testing
     ])
     func itWarnsOfTheFaultAndNotOfItsTwin(faulty: String, sound: String, size: Int, words: String) throws {
         let usual = try findings(of: sound, size: size)
-        let added = try findings(of: faulty, size: size).filter { finding in !usual.contains { $0.summary == finding.summary } }
+        let added = try findings(of: faulty, size: size).filter { finding in
+            !usual.contains { $0.summary == finding.summary }
+        }
         #expect(added.count == 1 && added.first?.sentence.contains(words) == true, "\(added)")
         #expect(Set(usual.map(\.subject)).isDisjoint(with: ["replicas", "applications", "constraints"]), "\(usual)")
     }
 
     @Test(arguments: [("cli-ban-db", true), ("never-there", false)])
     func aStoppedReplicaIsMissedUnlessItIsConfiguredSo(constraint: String, isMissed: Bool) throws {
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "Cases/paf-streaming.xml")
+        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(
+            path: "Cases/paf-streaming.xml"
+        )
         var cib = try PacemakerCIB(text: String(contentsOf: file, encoding: .utf8), file: "cib.xml")
         let stop = try #require(ReplicationStatus.Operation(["call-id": "999", "operation": "stop", "rc-code": "0"]))
         cib.replication.add(stop, of: "pgsqld", on: "node3")
@@ -39,8 +43,15 @@ import Testing
     }
 
     @Test func db2cmAndHANAScaleOutAreRefused() throws {
-        #expect(try Cluster(resources: primitive("db", "ocf:heartbeat:db2hadr")).findings().worst("applications") == .critical)
-        let hana = primitive("hana", "ocf:suse:SAPHanaController", parameters(["SID": "PRD", "AUTOMATED_REGISTER": "true"]))
+        #expect(
+            try Cluster(resources: primitive("db", "ocf:heartbeat:db2hadr")).findings().worst("applications")
+                == .critical
+        )
+        let hana = primitive(
+            "hana",
+            "ocf:suse:SAPHanaController",
+            parameters(["SID": "PRD", "AUTOMATED_REGISTER": "true"])
+        )
         var cluster = Cluster(resources: "<clone id='c'>\(meta(["promotable": "true"]))\(hana)</clone>")
         #expect(try cluster.findings().worst("applications") == nil)
         cluster.properties["hana_prd_glob_topology"] = "ScaleOut"
@@ -51,7 +62,9 @@ import Testing
     func sharedLVMStopsAnUpgradeToRHEL8(release: String, isRefused: Bool) throws {
         var target = PacemakerTarget()
         target.release = SystemRelease(named: release)
-        let findings = try Cluster(resources: primitive("vg", "ocf:heartbeat:LVM") + primitive("c", "ocf:heartbeat:clvm")).findings(target)
+        let findings = try Cluster(
+            resources: primitive("vg", "ocf:heartbeat:LVM") + primitive("c", "ocf:heartbeat:clvm")
+        ).findings(target)
         #expect(findings.worst("agents") == (isRefused ? .critical : nil))
         #expect(findings.text("agents").contains("vg (ocf:heartbeat:LVM): use LVM-activate") == isRefused)
     }
@@ -67,8 +80,15 @@ import Testing
     }
 
     @Test func aReleaseFindsItsRow() {
-        let names = ["sles-15", "sles-15.0", "sles-15.2", "rocky-9.4", "ubuntu-22.04", "ubuntu-22.10", "debian-14", "arch-1", "9"]
-        #expect(names.map { SystemRelease(named: $0)?.pacemaker } == ["2.1", "1.1", "2.0", "2.1", "2.1", nil, nil, nil, nil])
+        let names = [
+            "sles-15", "sles-15.0", "sles-15.2", "rocky-9.4", "ubuntu-22.04", "ubuntu-22.10", "debian-14", "arch-1",
+            "9",
+        ]
+        #expect(
+            names.map { SystemRelease(named: $0)?.pacemaker } == [
+                "2.1", "1.1", "2.0", "2.1", "2.1", nil, nil, nil, nil,
+            ]
+        )
         #expect(["3", "2.1", "1.1"].map { PacemakerVersion($0).flatMap(SystemRelease.corosync) } == [3, nil, 2])
     }
 
@@ -94,14 +114,19 @@ import Testing
 
     /// The manual's table is the one with the sources.
     @Test func theManualHasEveryRow() throws {
-        let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/reference/distributions.md")
+        let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(
+            path: "../../docs/reference/distributions.md"
+        )
         let rows = try String(contentsOf: page, encoding: .utf8).split(separator: "\n").map { line in
             line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
         }
         for release in SystemRelease.table {
             let glibc = release.glibc.map(String.init).joined(separator: ".")
             let cells = ["\(release.corosync)", release.pacemaker, glibc, release.postgreSQL ?? "-"]
-            #expect(rows.contains { $0.first?.hasPrefix(release.name) == true && $0.dropFirst().starts(with: cells) }, "\(release.name)")
+            #expect(
+                rows.contains { $0.first?.hasPrefix(release.name) == true && $0.dropFirst().starts(with: cells) },
+                "\(release.name)"
+            )
         }
     }
 }

@@ -9,11 +9,16 @@ import Testing
     private static let watchdog = ["have-watchdog": "true", "stonith-watchdog-timeout": "10"]
 
     private static func levels(_ node: Int, _ devices: String...) -> String {
-        let levels = devices.enumerated().map { "<fencing-level target='node\(node)' index='\($0 + 1)' devices='\($1)'/>" }
+        let levels = devices.enumerated().map {
+            "<fencing-level target='node\(node)' index='\($0 + 1)' devices='\($1)'/>"
+        }
         return "<fencing-topology>\(levels.joined())</fencing-topology>"
     }
 
-    @Test(arguments: [(true, "", Finding.Severity.critical), (false, "", .notice), (true, primitive("sbd", "stonith:fence_sbd"), .notice)])
+    @Test(arguments: [
+        (true, "", Finding.Severity.critical), (false, "", .notice),
+        (true, primitive("sbd", "stonith:fence_sbd"), .notice),
+    ])
     func twoNodeNeedsAnSBDDisk(_ isTwoNode: Bool, _ devices: String, _ severity: Finding.Severity) throws {
         let cib = try Cluster(size: 2, properties: Self.watchdog, devices: devices).cib
         let members = [2, 1].map { PacemakerUpgrade.Member(id: $0, name: "node\($0)", place: cib.place) }
@@ -24,8 +29,13 @@ import Testing
 
     @Test func ignoringQuorumDoesNotSuitAWatchdogOrTheDLM() throws {
         let ignore = ["no-quorum-policy": "ignore"]
-        #expect(try Cluster(properties: ignore.merging(Self.watchdog) { $1 }, devices: "").findings().problems == ["sbd"])
-        #expect(try Cluster(properties: ignore, resources: primitive("dlm", "ocf:pacemaker:controld")).findings().problems == ["dlm"])
+        #expect(
+            try Cluster(properties: ignore.merging(Self.watchdog) { $1 }, devices: "").findings().problems == ["sbd"]
+        )
+        #expect(
+            try Cluster(properties: ignore, resources: primitive("dlm", "ocf:pacemaker:controld")).findings().problems
+                == ["dlm"]
+        )
     }
 
     @Test func kdumpSpoilsTheLevelThatItShares() throws {
@@ -37,8 +47,14 @@ import Testing
     }
 
     @Test func aDeviceThatHasFailedEverywhereIsNotCalledWorking() throws {
-        let status = (1...3).map { nodeState($0, "in_ccm='true' crmd='online' join='member'", ["fail-count-fence1#start_0": "INFINITY"]) }
-        #expect(try Cluster(status: status.joined()).findings().text("fencing").contains("fence1 has failed on every other node"))
+        let status = (1...3).map {
+            nodeState($0, "in_ccm='true' crmd='online' join='member'", ["fail-count-fence1#start_0": "INFINITY"])
+        }
+        #expect(
+            try Cluster(status: status.joined()).findings().text("fencing").contains(
+                "fence1 has failed on every other node"
+            )
+        )
     }
 
     @Test func everyDelayIsExplained() throws {
@@ -51,7 +67,11 @@ import Testing
 
     @Test func aRemoteNodeDoesNotHideABan() throws {
         let resources = primitive("web") + primitive("far", "ocf:pacemaker:remote")
-        let cluster = Cluster(size: 2, resources: resources, constraints: location("web", 1, id: "cli-ban-web-on-node1"))
+        let cluster = Cluster(
+            size: 2,
+            resources: resources,
+            constraints: location("web", 1, id: "cli-ban-web-on-node1")
+        )
         #expect(try cluster.findings().text("constraints").contains("web can run only on node2"))
     }
 }

@@ -21,7 +21,9 @@ struct Cluster {
 
     var text: String {
         let all = properties.merging(["dc-version": version, "cluster-name": "shop"]) { own, _ in own }
-        let nodes = (1...size).map { "<node id='\($0)' uname='node\($0)'>\(set("instance_attributes", nodeAttributes[$0] ?? [:]))</node>" }
+        let nodes = (1...size).map {
+            "<node id='\($0)' uname='node\($0)'>\(set("instance_attributes", nodeAttributes[$0] ?? [:]))</node>"
+        }
         return """
             <cib crm_feature_set='3.16.1' have-quorum='1' \(schema.map { "validate-with='\($0)'" } ?? "")><configuration>
             <crm_config>\(set("cluster_property_set", all))</crm_config>
@@ -36,7 +38,9 @@ struct Cluster {
     var cib: PacemakerCIB { get throws { try PacemakerCIB(text: text, file: "cib.xml") } }
 
     /// The highest id is upgraded first.
-    func findings(_ target: PacemakerTarget = PacemakerTarget()) throws -> [Finding] { try check(text, size: size, target) }
+    func findings(_ target: PacemakerTarget = PacemakerTarget()) throws -> [Finding] {
+        try check(text, size: size, target)
+    }
 
     func findings(to version: String?) throws -> [Finding] {
         try findings(PacemakerTarget(version: version.flatMap { PacemakerVersion($0) }))
@@ -46,8 +50,13 @@ struct Cluster {
 func check(_ text: String, size: Int = 3, _ target: PacemakerTarget = PacemakerTarget()) throws -> [Finding] {
     let place = ConfigurationPlace(file: "corosync.conf")
     let members = (1...size).reversed().map { PacemakerUpgrade.Member(id: UInt32($0), name: "node\($0)", place: place) }
-    return PacemakerUpgrade(cib: try PacemakerCIB(text: text, file: "cib.xml"), members: members, clusterName: "shop", target: target)
-        .findings()
+    return PacemakerUpgrade(
+        cib: try PacemakerCIB(text: text, file: "cib.xml"),
+        members: members,
+        clusterName: "shop",
+        target: target
+    )
+    .findings()
 }
 
 func set(_ element: String, _ pairs: [String: String], _ attributes: String = "", rule: Bool = false) -> String {
@@ -57,20 +66,31 @@ func set(_ element: String, _ pairs: [String: String], _ attributes: String = ""
 
 func meta(_ pairs: [String: String], rule: Bool = false) -> String { set("meta_attributes", pairs, rule: rule) }
 
-func parameters(_ pairs: [String: String], rule: Bool = false) -> String { set("instance_attributes", pairs, rule: rule) }
+func parameters(_ pairs: [String: String], rule: Bool = false) -> String {
+    set("instance_attributes", pairs, rule: rule)
+}
 
 func primitive(_ id: String, _ agent: String = "ocf:heartbeat:Dummy", _ content: String = "") -> String {
     let parts = agent.split(separator: ":")
     let provider = parts.count == 3 ? "provider='\(parts[1])'" : ""
-    return "<primitive id='\(id)' class='\(parts[0])' \(provider) type='\(parts[parts.count - 1])'>\(content)</primitive>"
+    return
+        "<primitive id='\(id)' class='\(parts[0])' \(provider) type='\(parts[parts.count - 1])'>\(content)</primitive>"
 }
 
 /// The device that fences one node.
 func device(_ node: Int, _ more: [String: String] = [:]) -> String {
-    primitive("fence\(node)", "stonith:fence_ipmilan", parameters(more.merging(["pcmk_host_list": "node\(node)"]) { own, _ in own }))
+    primitive(
+        "fence\(node)",
+        "stonith:fence_ipmilan",
+        parameters(more.merging(["pcmk_host_list": "node\(node)"]) { own, _ in own })
+    )
 }
 
-func nodeState(_ node: Int, _ state: String = "in_ccm='true' crmd='online' join='member'", _ transient: [String: String] = [:]) -> String {
+func nodeState(
+    _ node: Int,
+    _ state: String = "in_ccm='true' crmd='online' join='member'",
+    _ transient: [String: String] = [:]
+) -> String {
     "<node_state id='\(node)' uname='node\(node)' \(state)><transient_attributes>\(parameters(transient))</transient_attributes></node_state>"
 }
 

@@ -23,10 +23,15 @@ import Testing
             </nodes></configuration></cib>
             """
         let cib = try PacemakerCIB(text: text, file: "cib.xml")
-        #expect(cib.nodes.map(\.id) == [1, 2] && cib.nodes.map(\.name) == ["alpha", "beta"] && cib.nodes.first?.place.line == 5)
+        #expect(
+            cib.nodes.map(\.id) == [1, 2] && cib.nodes.map(\.name) == ["alpha", "beta"]
+                && cib.nodes.first?.place.line == 5
+        )
         #expect(cib.version == "2.1.5-a3f" && cib.noQuorumPolicy == "ignore" && !cib.hasStatus)
         #expect(try Cluster().cib.noQuorumPolicy == "stop")
-        #expect(try Cluster(version: "1.1.24", properties: ["no_quorum_policy": "ignore"]).cib.noQuorumPolicy == "ignore")
+        #expect(
+            try Cluster(version: "1.1.24", properties: ["no_quorum_policy": "ignore"]).cib.noQuorumPolicy == "ignore"
+        )
     }
 
     @Test func followsTemplatesAndReferencesInBothDirections() throws {
@@ -48,22 +53,31 @@ import Testing
         #expect(try Cluster(resources: template + "<primitive id='dlm' template='t'/>").cib.whereDLMIs?.line == 4)
     }
 
-    /// Sets on a primitive, its group and the defaults, with random scores and rules, against a direct statement of the precedence.
+    /// Sets on a primitive, its group and the defaults, with random scores and rules, against a direct statement of the
+    /// precedence.
     @Test(arguments: 0..<40 as Range<UInt64>) func appliesPrecedence(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var expected = Setting.unset
         let owners = (0..<3).map { owner in
             let sets = (0..<Int.random(in: 0...3, using: &random)).map { index in
-                (index: index, score: Int.random(in: -1...1, using: &random), hasRule: Int.random(in: 0..<4, using: &random) == 0)
+                (
+                    index: index, score: Int.random(in: -1...1, using: &random),
+                    hasRule: Int.random(in: 0..<4, using: &random) == 0
+                )
             }
             if expected == .unset, let best = sets.max(by: { ($0.score, $0.index) < ($1.score, $1.index) }) {
                 expected = best.hasRule ? .conditional : .fixed("\(owner)\(best.index)")
             }
-            return sets.map { set("meta_attributes", ["priority": "\(owner)\($0.index)"], "score='\($0.score)'", rule: $0.hasRule) }
-                .joined()
+            return sets.map {
+                set("meta_attributes", ["priority": "\(owner)\($0.index)"], "score='\($0.score)'", rule: $0.hasRule)
+            }
+            .joined()
         }
         let text = Cluster(resources: "<group id='g'>\(primitive("p", "lsb:p", owners[0]))\(owners[1])</group>").text
-        let cib = try PacemakerCIB(text: text.replacing("<rsc_defaults>", with: "<rsc_defaults>" + owners[2]), file: "cib.xml")
+        let cib = try PacemakerCIB(
+            text: text.replacing("<rsc_defaults>", with: "<rsc_defaults>" + owners[2]),
+            file: "cib.xml"
+        )
         #expect(cib.resources.last?.meta[.priority] == expected)
     }
 
@@ -74,16 +88,23 @@ import Testing
             primitive group clone bundle rkt template meta_attributes instance_attributes attributes nvpair rule expression rsc_location \
             resource_set resource_ref rsc_ticket fencing-level tag obj_ref node node_state transient_attributes configuration status
             """.split(separator: " ")
-        let keys = "id id-ref class type name value score rsc rsc-pattern node target target-pattern devices index uname".split(
-            separator: " "
-        )
+        let keys =
+            "id id-ref class type name value score rsc rsc-pattern node target target-pattern devices index uname"
+            .split(
+                separator: " "
+            )
         let values =
-            ["", "a", "stonith", "node1", "fence1", "-INFINITY", "9223372036854775807m", "-9223372036854775808", "(", "PT", ":", "2"]
+            [
+                "", "a", "stonith", "node1", "fence1", "-INFINITY", "9223372036854775807m", "-9223372036854775808", "(",
+                "PT", ":", "2",
+            ]
             + Attributes.Name.allCases.map(\.rawValue)
         func tree(_ depth: Int) -> String {
             (0..<Int.random(in: 0...3, using: &random)).map { _ in
                 let element = elements.randomElement(using: &random)!
-                let attributes = keys.shuffled(using: &random).prefix(8).map { " \($0)='\(values.randomElement(using: &random)!)'" }
+                let attributes = keys.shuffled(using: &random).prefix(8).map {
+                    " \($0)='\(values.randomElement(using: &random)!)'"
+                }
                 return "<\(element)\(attributes.joined())>\(depth > 0 ? tree(depth - 1) : "")</\(element)>"
             }.joined()
         }
@@ -101,14 +122,17 @@ import Testing
     }
 
     static let refusals: [(text: String, problem: String)] = [
-        ("<cluster/>", "the root element is <cluster>"), ("<cib>\n<node", "not well-formed"), ("<cib/>", "has no <configuration>"),
+        ("<cluster/>", "the root element is <cluster>"), ("<cib>\n<node", "not well-formed"),
+        ("<cib/>", "has no <configuration>"),
         ("<!DOCTYPE cib [<!ENTITY a 'b'>]><cib/>", "<!ENTITY>"),
         (Cluster(resources: "<primitive id='p' template='gone'/>").text, "uses the template gone"),
         (Cluster(properties: ["dc-version": String(repeating: "9", count: 70_000)]).text, "longer than 65536 bytes"),
     ]
 
     @Test(arguments: refusals.indices) func refusesWhatIsNoCIB(_ index: Int) {
-        let error = #expect(throws: ConfigurationError.self) { try PacemakerCIB(text: Self.refusals[index].text, file: "cib.xml") }
+        let error = #expect(throws: ConfigurationError.self) {
+            try PacemakerCIB(text: Self.refusals[index].text, file: "cib.xml")
+        }
         #expect(error?.problem.contains(Self.refusals[index].problem) == true)
     }
 
@@ -140,7 +164,9 @@ import Testing
         }
         let (live, disk) = (try read(file, status: 0), try read(file, status: 102))
         #expect(live?.origin == .live && live?.nodes.count == 3)
-        #expect(disk?.origin == .disk(reason: "`cibadmin --query` failed with exit status 102") && disk?.nodes.count == 2)
+        #expect(
+            disk?.origin == .disk(reason: "`cibadmin --query` failed with exit status 102") && disk?.nodes.count == 2
+        )
         #expect(try read("\(folder.path)/none", status: 102) == nil)
     }
 
@@ -153,7 +179,9 @@ import Testing
     )
     func readsDurations(_ text: String, _ seconds: Int?) { #expect(CIBValue.seconds(text) == seconds) }
 
-    @Test(arguments: ["(a{999}){999}", "(a*)\\1", "((((((((a+)+)+)+)+)+)+)+)", "("]) func compilesNoCostlyPattern(_ text: String) {
+    @Test(arguments: ["(a{999}){999}", "(a*)\\1", "((((((((a+)+)+)+)+)+)+)+)", "("]) func compilesNoCostlyPattern(
+        _ text: String
+    ) {
         #expect(NamePattern(text) == nil)
     }
 }

@@ -18,12 +18,16 @@ import Testing
         try PacemakerTools(root: root) { (command, input) throws(ClusterTool.Failure) in
             if command.contains("--version") { return .init(status: 0, output: "Pacemaker \(version)\nWritten by") }
             if command[0] == "crm_simulate" { return simulate(command, input) }
-            let agents = ["stonith": "fence_ipmilan\n", "ocf:heartbeat": "Dummy\nIPaddr2\n", "systemd": "nginx\ngetty@\n"][command[2]]
-            return agents.map { .init(status: 0, output: $0) } ?? .init(status: 1, errors: "No agents found for standard")
+            let agents = [
+                "stonith": "fence_ipmilan\n", "ocf:heartbeat": "Dummy\nIPaddr2\n", "systemd": "nginx\ngetty@\n",
+            ][command[2]]
+            return agents.map { .init(status: 0, output: $0) }
+                ?? .init(status: 1, errors: "No agents found for standard")
         }
     }
 
-    static func plan(_ actions: [String], _ cib: String, graph: String = "<transition_graph/>") -> PacemakerTools.Result {
+    static func plan(_ actions: [String], _ cib: String, graph: String = "<transition_graph/>") -> PacemakerTools.Result
+    {
         let summary = actions.map { "  * \($0)\n" }.joined()
         return .init(
             status: 0,
@@ -33,8 +37,12 @@ import Testing
         )
     }
 
-    private func findings(_ cluster: Cluster = Cluster(), old: PacemakerTools? = nil, new: PacemakerTools) throws -> [Finding] {
-        try cluster.findings(try PacemakerTarget(version: nil, running: PacemakerVersion("2.1.5"), old: old, new: new, host: nil))
+    private func findings(_ cluster: Cluster = Cluster(), old: PacemakerTools? = nil, new: PacemakerTools) throws
+        -> [Finding]
+    {
+        try cluster.findings(
+            try PacemakerTarget(version: nil, running: PacemakerVersion("2.1.5"), old: old, new: new, host: nil)
+        )
     }
 
     @Test func notesThatNothingWasCompared() throws {
@@ -51,14 +59,19 @@ import Testing
                 [
                     "Demote db:1 (   Promoted -> Unpromoted node1 )", "Stop a:0 ( node1 )", "Stop a:1 ( node1 )",
                     "Move web ( node1 -> node2 )",
-                    "Fence (reboot) node3 'node is unclean'", "Start b ( node1 )", "Stop c ( node2 )  due to unrunnable d (blocked)",
+                    "Fence (reboot) node3 'node is unclean'", "Start b ( node1 )",
+                    "Stop c ( node2 )  due to unrunnable d (blocked)",
                 ],
                 $1
             )
         }
         let found = try #require(try findings(old: old, new: new).first { $0.subject == "scheduler" })
         #expect(found.severity == .critical)
-        #expect(found.details == ["Stop a:1 ( node1 )", "Move web ( node1 -> node2 )", "Fence (reboot) node3 'node is unclean'"])
+        #expect(
+            found.details == [
+                "Stop a:1 ( node1 )", "Move web ( node1 -> node2 )", "Fence (reboot) node3 'node is unclean'",
+            ]
+        )
     }
 
     @Test func acceptsAMoveOfWhatTheOldSchedulerStops() throws {
@@ -84,42 +97,62 @@ import Testing
         let stops = ["web", "far"].map {
             "<action_set><rsc_op operation='stop' on_node='node1'><primitive id='\($0)'/></rsc_op></action_set>"
         }
-        let graph = "<g>\(stops.joined())<inputs><trigger><rsc_op operation='stop' on_node='node2'/></trigger></inputs></g>"
+        let graph =
+            "<g>\(stops.joined())<inputs><trigger><rsc_op operation='stop' on_node='node2'/></trigger></inputs></g>"
         let new = try Self.tools("3.0.0") { Self.plan(["Move web ( node1 -> node2 )"], $1, graph: graph) }
         #expect(
-            try findings(new: new).first { $0.subject == "scheduler" }?.details == ["Move web ( node1 -> node2 )", "Stop far ( node1 )"]
+            try findings(new: new).first { $0.subject == "scheduler" }?.details == [
+                "Move web ( node1 -> node2 )", "Stop far ( node1 )",
+            ]
         )
     }
 
     @Test func startsAllNodesOfACIBWithoutStatus() throws {
         let old = try Self.tools("2.1.5") { options, cib in
-            options.contains("--node-up=node2") ? Self.plan(["Start web ( node1 )"], cib + "<!-- running -->") : Self.plan([], cib)
+            options.contains("--node-up=node2")
+                ? Self.plan(["Start web ( node1 )"], cib + "<!-- running -->") : Self.plan([], cib)
         }
         let new = try Self.tools("3.0.0") {
             Self.plan($1.hasSuffix("running -->") ? ["Restart web ( node1 )"] : ["Fence (reboot) node1"], $1)
         }
         #expect(
-            try findings(Cluster(status: ""), old: old, new: new).first { $0.subject == "scheduler" }?.details == ["Restart web ( node1 )"]
+            try findings(Cluster(status: ""), old: old, new: new).first { $0.subject == "scheduler" }?.details == [
+                "Restart web ( node1 )"
+            ]
         )
         #expect(try findings(Cluster(status: ""), new: new).worst("scheduler") == .notice)
     }
 
     @Test func comparesWithAClusterAtRestWithoutOldTools() throws {
         #expect(try findings(new: Self.tools("3.0.0")).worst("scheduler") == .passed)
-        #expect(try findings(new: Self.tools("3.0.0") { Self.plan(["Move web ( node1 -> node2 )"], $1) }).problems == ["scheduler"])
-        #expect(try findings(new: Self.tools("3.0.0") { Self.plan(["Reload web ( node1 )"], $1) }).worst("scheduler") == .notice)
+        #expect(
+            try findings(new: Self.tools("3.0.0") { Self.plan(["Move web ( node1 -> node2 )"], $1) }).problems == [
+                "scheduler"
+            ]
+        )
+        #expect(
+            try findings(new: Self.tools("3.0.0") { Self.plan(["Reload web ( node1 )"], $1) }).worst("scheduler")
+                == .notice
+        )
     }
 
     @Test func listsDroppedResources() throws {
         let new = try Self.tools("3.0.0") { Self.plan([], $1.replacing(primitive("web"), with: "")) }
-        #expect(try findings(new: new).first { $0.subject == "scheduler" }?.details == ["Drop web (ocf:heartbeat:Dummy)"])
+        #expect(
+            try findings(new: new).first { $0.subject == "scheduler" }?.details == ["Drop web (ocf:heartbeat:Dummy)"]
+        )
     }
 
     @Test func tellsARejectedCIBFromABrokenTool() throws {
-        let errors = "<nvpair name='passwd' value='secret'/>\nline 3: Relax-NG validity error : Invalid attribute bogus\n"
-        let rejecting = try Self.tools("3.0.0") { $1.contains("web") ? .init(status: 78, errors: errors) : Self.plan([], $1) }
+        let errors =
+            "<nvpair name='passwd' value='secret'/>\nline 3: Relax-NG validity error : Invalid attribute bogus\n"
+        let rejecting = try Self.tools("3.0.0") {
+            $1.contains("web") ? .init(status: 78, errors: errors) : Self.plan([], $1)
+        }
         let text = try findings(new: rejecting).text("scheduler")
-        #expect(text.contains("rejects the CIB") && text.contains("Invalid attribute bogus") && !text.contains("secret"))
+        #expect(
+            text.contains("rejects the CIB") && text.contains("Invalid attribute bogus") && !text.contains("secret")
+        )
         for result in [PacemakerTools.Result(status: 1), PacemakerTools.Result(status: 0, output: "nothing")] {
             let broken = try findings(new: Self.tools("3.0.0") { _, _ in result })
             #expect(broken.worst("scheduler") == .critical && broken.text("scheduler").contains("gave no result"))
@@ -132,9 +165,18 @@ import Testing
         let (root, host) = (try Self.tools("3.0.0"), try Self.tools("3.0.0", root: nil))
         #expect(try findings(Cluster(resources: units + bundle), new: host).worst("agents") == .passed)
         #expect(try findings(Cluster(resources: units), new: root).worst("agents") == .notice)
-        let cluster = Cluster(resources: primitive("ip", "ocf:heartbeat:IPaddr") + primitive("hana", "ocf:suse:SAPHana"))
-        #expect(try findings(cluster, new: root).text("agents").contains("missing in /new: ocf:heartbeat:IPaddr and ocf:suse:SAPHana"))
-        #expect(try findings(cluster, new: root).worst("agents") == .warning && findings(cluster, new: host).worst("agents") == .critical)
+        let cluster = Cluster(
+            resources: primitive("ip", "ocf:heartbeat:IPaddr") + primitive("hana", "ocf:suse:SAPHana")
+        )
+        #expect(
+            try findings(cluster, new: root).text("agents").contains(
+                "missing in /new: ocf:heartbeat:IPaddr and ocf:suse:SAPHana"
+            )
+        )
+        #expect(
+            try findings(cluster, new: root).worst("agents") == .warning
+                && findings(cluster, new: host).worst("agents") == .critical
+        )
     }
 
     @Test(arguments: [("node1", Finding.Severity.passed), ("node2", .critical), ("unknown", .critical)])
@@ -182,10 +224,14 @@ import Testing
     @Test(arguments: 0..<20 as Range<UInt64>) func aTransitionHasNothingBeyondItself(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let words = ["Stop", "Start", "*", "(", ")", "(blocked)", "due", "'", "db:1", ":", "\t", "Master", "é"]
-        let lines = (0..<30).map { _ in (0..<Int.random(in: 0...6, using: &random)).map { _ in words.randomElement(using: &random)! } }
-            .map { $0.joined(separator: " ") }
+        let lines = (0..<30).map { _ in
+            (0..<Int.random(in: 0...6, using: &random)).map { _ in words.randomElement(using: &random)! }
+        }
+        .map { $0.joined(separator: " ") }
         let one = try #require(Transition(output: Self.plan(lines, "").output, graph: "<g/>"))
-        let other = try #require(Transition(output: Self.plan(lines.shuffled(using: &random), "").output, graph: "<g/>"))
+        let other = try #require(
+            Transition(output: Self.plan(lines.shuffled(using: &random), "").output, graph: "<g/>")
+        )
         #expect(!one.actions.isEmpty && one.actions(beyond: other).isEmpty && one.actions.count <= lines.count)
     }
 }

@@ -87,14 +87,22 @@ import TotemWire
         let old = Self.old.replacing("version: 2", with: "version: 2\ncluster_name: shop\nkeyfile: \(key)")
         let copy = try completed(Self.two, old: old)
         let new = try CorosyncConversion(copy, file: "copy.conf").text
-        let settings = try RelaySettings(old: try folder.write("old.conf", copy), new: try folder.write("new.conf", new))
+        let settings = try RelaySettings(
+            old: try folder.write("old.conf", copy),
+            new: try folder.write("new.conf", new)
+        )
         #expect(settings.token == .milliseconds(1000))
         #expect(settings.nodes.map(\.name) == ["alpha", "beta", "gamma"])
-        #expect(settings.oldNetworks.map(\.port) == [5405, 5407] && settings.nodes.allSatisfy { $0.links == $0.addresses })
+        #expect(
+            settings.oldNetworks.map(\.port) == [5405, 5407] && settings.nodes.allSatisfy { $0.links == $0.addresses }
+        )
     }
 
     static let refusals: [(members: String, old: String, place: String, part: String)] = [
-        (two.replacing("2.status (str) = joined", with: "2.status (str) = left"), old, "members.txt:8", "node 2 (10.83.0.2) has left"),
+        (
+            two.replacing("2.status (str) = joined", with: "2.status (str) = left"), old, "members.txt:8",
+            "node 2 (10.83.0.2) has left"
+        ),
         (two.replacing("members.2.", with: "members.3."), old, "cib.xml:2", "node 2 (beta)"),
         (two, old + "\nquorum {\nvotes: 2\n}", "old.conf:19", "corosync-quorumtool"),
         (two, old + "\nnodelist {\nnode {\nring0_addr: 10.83.0.1\n}\n}", "old.conf:19", "--members"),
@@ -102,7 +110,9 @@ import TotemWire
         (two.replacing("ip(10.83.0.2) r(1) ip(10.84.0.2)", with: "ip()"), old, "members.txt:8", "no address"),
     ]
 
-    @Test(arguments: refusals) func guessesNothing(_ refusal: (members: String, old: String, place: String, part: String)) throws {
+    @Test(arguments: refusals) func guessesNothing(
+        _ refusal: (members: String, old: String, place: String, part: String)
+    ) throws {
         let error = #expect(throws: ConfigurationError.self) { try completed(refusal.members, old: refusal.old) }
         let reasons = error?.all ?? []
         #expect(reasons.count == 1 && reasons.first?.description.contains(refusal.part) == true, "\(reasons)")

@@ -31,13 +31,20 @@ import TotemWire
     @Test(arguments: ["", "secauth: off", "crypto_cipher: none\ncrypto_hash: none"])
     func encryptionIsSwitchedOnHoweverItWasOff(_ totem: String) throws {
         let text = file(totem: totem, nodes: ["ring0_addr: 10.0.0.1\nnodeid: 1"])
-        #expect(try read(text).protection == nil && read(ConfigurationEdit.encrypting(text, try read(text))).protection != nil)
+        #expect(
+            try read(text).protection == nil
+                && read(ConfigurationEdit.encrypting(text, try read(text))).protection != nil
+        )
     }
 
     @Test func linksAreAddedAndDeletedAndNodesKeepTheirNames() throws {
         let text = file(totem: "", nodes: ["ring0_addr: a\nnodeid: 1", "ring0_addr: b\nnodeid: 2"])
         let wanted: ConfigurationEdit.Addresses = [1: ("10.1.0.1", "a"), 2: ("10.1.0.2", "b")]
-        #expect(ConfigurationEdit.links(of: try read(ConfigurationEdit.relinking([1: wanted, 0: nil], in: text, try read(text)))) == [1])
+        #expect(
+            ConfigurationEdit.links(
+                of: try read(ConfigurationEdit.relinking([1: wanted, 0: nil], in: text, try read(text)))
+            ) == [1]
+        )
         let moved = try read(ConfigurationEdit.relinking([0: wanted], in: text, try read(text)))
         #expect(moved.nodes.map(\.name) == ["a", "b"] && moved.nodes.map(\.addresses) == [["10.1.0.1"], ["10.1.0.2"]])
     }

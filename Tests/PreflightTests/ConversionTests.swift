@@ -15,7 +15,11 @@ import TotemWire
         return try CorosyncConf(tolerating: conversion.text, file: "new.conf", generation: .corosync3)
     }
 
-    private func notes(_ text: String, _ kind: CorosyncConversion.Topic, to transport: CorosyncConversion.Transport = .knet) throws
+    private func notes(
+        _ text: String,
+        _ kind: CorosyncConversion.Topic,
+        to transport: CorosyncConversion.Transport = .knet
+    ) throws
         -> [Finding]
     {
         try CorosyncConversion(text, file: "old.conf", to: transport).notes.filter { $0.subject == kind.rawValue }
@@ -28,7 +32,8 @@ import TotemWire
         )
         let conversion = try CorosyncConversion(text, file: "old.conf")
         for kept in [
-            "# The cluster of the example.", "    # Only here.", "            host: q", "        name: node2", "cluster_name: example",
+            "# The cluster of the example.", "    # Only here.", "            host: q", "        name: node2",
+            "cluster_name: example",
         ] {
             #expect(conversion.text.contains("\(kept)\n"), "\(kept)")
         }
@@ -38,11 +43,15 @@ import TotemWire
 
     /// The effective timeout stays the same, whichever defaults made it, and also when a node is added to both files.
     @Test(arguments: [
-        ("", 2, 1000), ("", 4, 2300), ("token: 5000", 2, 5000), ("token: 5000", 3, 5650), ("token: 5000\ntoken_coefficient: 100", 5, 5300),
+        ("", 2, 1000), ("", 4, 2300), ("token: 5000", 2, 5000), ("token: 5000", 3, 5650),
+        ("token: 5000\ntoken_coefficient: 100", 5, 5300),
         ("token: 5000\ntoken_coefficient: 0", 3, 5000), ("token: 0", 2, 1000), ("token: 5000\ntoken: 0", 2, 1000),
     ])
     func keepsTheTokenTimeout(_ lines: String, _ nodes: Int, _ token: Int64) throws {
-        let old = OldConfiguration.text(totem: "transport: udpu\nconfig_version: 7\n\(lines)", nodes: OldConfiguration.nodes(nodes))
+        let old = OldConfiguration.text(
+            totem: "transport: udpu\nconfig_version: 7\n\(lines)",
+            nodes: OldConfiguration.nodes(nodes)
+        )
         let new = try CorosyncConversion(old, file: "old.conf").text
         #expect(try CorosyncConf(text: new, file: "new.conf").timers.token == .milliseconds(token))
         for node in ["", "node {\nnodeid: 99\nring0_addr: 127.0.0.99\n}\n"] {
@@ -57,16 +66,22 @@ import TotemWire
     }
 
     @Test func keepsConsensusWhereItWasGiven() throws {
-        #expect(try converted(OldConfiguration.text(totem: "transport: udpu\nconsensus: 9000"))["totem.consensus"]?.value == "9000")
+        #expect(
+            try converted(OldConfiguration.text(totem: "transport: udpu\nconsensus: 9000"))["totem.consensus"]?.value
+                == "9000"
+        )
         #expect(try converted(OldConfiguration.text())["totem.consensus"] == nil)
     }
 
     /// The link and the relay above it have ports that corosync 2 does not use, all within the usual range.
-    @Test(arguments: [(5405, 5406), (5404, 5406), (5406, 5410), (5407, 5410), (5408, 5410), (5410, 5406), (694, 5406)]) func findsAFreePort(
+    @Test(arguments: [(5405, 5406), (5404, 5406), (5406, 5410), (5407, 5410), (5408, 5410), (5410, 5406), (694, 5406)])
+    func findsAFreePort(
         _ old: Int,
         _ new: UInt16
     ) throws {
-        let text = OldConfiguration.text(totem: "transport: udpu\ninterface {\nringnumber: 0\nbindnetaddr: 127.0.0.0\nmcastport: \(old)\n}")
+        let text = OldConfiguration.text(
+            totem: "transport: udpu\ninterface {\nringnumber: 0\nbindnetaddr: 127.0.0.0\nmcastport: \(old)\n}"
+        )
         let port = try converted(text).port
         #expect(port == new && ![old - 1, old].contains(Int(port)) && ![old - 1, old].contains(Int(port) + 1))
         #expect(try converted(text).interfaces[0]?.contains { $0.value("bindnetaddr") != nil } == false)
@@ -75,28 +90,35 @@ import TotemWire
     @Test func encryptsKnetWithTheKeyThatIsThere() throws {
         // Encryption is on by default in corosync 2.
         for (lines, hasKey) in [
-            ("", true), ("secauth: off", false), ("crypto_cipher: none\ncrypto_hash: none", false), ("secauth: on", true),
+            ("", true), ("secauth: off", false), ("crypto_cipher: none\ncrypto_hash: none", false),
+            ("secauth: on", true),
         ] {
             let text = OldConfiguration.text(totem: "transport: udpu\n\(lines)")
             let new = try converted(text)
             #expect(
-                new["totem.crypto_cipher"]?.value == "aes256" && new["totem.crypto_hash"]?.value == "sha256" && new["totem.secauth"] == nil
+                new["totem.crypto_cipher"]?.value == "aes256" && new["totem.crypto_hash"]?.value == "sha256"
+                    && new["totem.secauth"] == nil
             )
             #expect(try notes(text, .toDo).contains { $0.summary.contains("corosync-keygen") } != hasKey, "\(lines)")
         }
-        let chosen = try converted(OldConfiguration.text(totem: "transport: udpu\ncrypto_cipher: aes128\ncrypto_hash: sha1"))
+        let chosen = try converted(
+            OldConfiguration.text(totem: "transport: udpu\ncrypto_cipher: aes128\ncrypto_hash: sha1")
+        )
         #expect(chosen["totem.crypto_cipher"]?.value == "aes128" && chosen["totem.crypto_hash"]?.value == "sha256")
     }
 
     @Test func keepsUdpuWhenAskedTo() throws {
         let text = OldConfiguration.text(totem: "transport: udpu\nsecauth: on")
         let new = try converted(text, to: .udpu)
-        #expect(new["totem.transport"]?.value == "udpu" && new["totem.secauth"] == nil && new["totem.crypto_cipher"] == nil)
+        #expect(
+            new["totem.transport"]?.value == "udpu" && new["totem.secauth"] == nil && new["totem.crypto_cipher"] == nil
+        )
         #expect(new["totem.netmtu"]?.value == "1260")
         #expect(try notes(text, .toDo, to: .udpu).contains { $0.summary.contains("without encryption") })
     }
 
-    /// dlm_controld chooses SCTP or TCP by this key in cmap, even with one ring, and nodes that choose differently cannot share locks.
+    /// dlm_controld chooses SCTP or TCP by this key in cmap, even with one ring, and nodes that choose differently
+    /// cannot share locks.
     @Test(arguments: ["passive", "active", "none"], [CorosyncConversion.Transport.knet, .udpu])
     func keepsTheRRPMode(_ mode: String, _ transport: CorosyncConversion.Transport) throws {
         let text = OldConfiguration.text(totem: "secauth: off\ntransport: udpu\nrrp_mode: \(mode)")
@@ -164,7 +186,10 @@ import TotemWire
 
     static let refusals: [(text: String, line: Int?, part: String)] = [
         (OldConfiguration.text(totem: "transport: udp", nodes: []), nil, "--members"),
-        (OldConfiguration.text(totem: "transport: UDPU"), 5, "(values are case-sensitive), so running nodes use multicast"),
+        (
+            OldConfiguration.text(totem: "transport: UDPU"), 5,
+            "(values are case-sensitive), so running nodes use multicast"
+        ),
         (
             OldConfiguration.text(totem: "transport: udpu # unicast"), 5,
             "(a comment needs a line of its own), so running nodes use multicast"
@@ -172,10 +197,14 @@ import TotemWire
         (OldConfiguration.text(totem: "Transport: udpu"), 5, "Transport: udpu (keys are case-sensitive)"),
         ("Totem {\n}", 1, "lower case"),
         (OldConfiguration.text(totem: "transport: knet"), 5, "only in corosync 3"),
-        (OldConfiguration.text(totem: "transport: udpu\nrrp_mode: passive\ninterface {\nringnumber: 1\n}"), 13, "ring1_addr"),
+        (
+            OldConfiguration.text(totem: "transport: udpu\nrrp_mode: passive\ninterface {\nringnumber: 1\n}"), 13,
+            "ring1_addr"
+        ),
         (OldConfiguration.text(totem: "transport: udpu\ninterface {\nringnumber: 1\n}"), 12, "ring1_addr"),
         (
-            OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a\nring1_addr: b", "nodeid: 2\nring0_addr: c"]), 15, "ring1_addr"
+            OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a\nring1_addr: b", "nodeid: 2\nring0_addr: c"]), 15,
+            "ring1_addr"
         ),
         (OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: 10.0.0.1\nring1_addr: 10.1.0.1"]), 10, "no name"),
         (OldConfiguration.text(nodes: ["ring0_addr: fd00::1"]), 11, "no nodeid"),
@@ -192,11 +221,15 @@ import TotemWire
         (String(repeating: "a {\n", count: 1000), 128, "nested too deeply"),
     ]
 
-    @Test(arguments: refusals) func saysWhatCannotBeUpgraded(_ refusal: (text: String, line: Int?, part: String)) throws {
+    @Test(arguments: refusals) func saysWhatCannotBeUpgraded(_ refusal: (text: String, line: Int?, part: String)) throws
+    {
         let error = #expect(throws: ConfigurationError.self) { try CorosyncConversion(refusal.text, file: "old.conf") }
         let reasons = error?.all ?? []
         #expect(reasons.count == 1, "\(reasons)")
-        #expect(reasons.first?.place.line == refusal.line && reasons.first?.description.contains(refusal.part) == true, "\(reasons)")
+        #expect(
+            reasons.first?.place.line == refusal.line && reasons.first?.description.contains(refusal.part) == true,
+            "\(reasons)"
+        )
     }
 
     @Test func tellsAllReasonsAtOnce() throws {

@@ -12,7 +12,9 @@ import TotemWire
 /// `convert` keeps what a file means, or refuses it with advice that can be followed.
 @Suite struct MeaningTests {
     private let workspace: Workspace
-    private static let twoRings = (1...3).map { "nodeid: \($0)\nname: node\($0)\nring0_addr: 192.0.2.\($0)\nring1_addr: 198.51.100.\($0)" }
+    private static let twoRings = (1...3).map {
+        "nodeid: \($0)\nname: node\($0)\nring0_addr: 192.0.2.\($0)\nring1_addr: 198.51.100.\($0)"
+    }
 
     init() throws { workspace = try Workspace() }
 
@@ -26,12 +28,19 @@ import TotemWire
     )
     func keepsTheAddressFamilyOfEitherRing(_ version: (line: String, value: String), _ ring: Int) throws {
         let numbers = version.value == "ipv6" ? "fd00::" : "192.0.2."
-        let nodes = (1...3).map { "nodeid: \($0)\nname: n\($0)\nring\(ring)_addr: n\($0)\nring\(1 - ring)_addr: \(numbers)\($0)" }
-        let plan = try workspace.plan(workspace.old("rrp_mode: passive\n\(version.line)", nodes: nodes), isRehearsal: true)
+        let nodes = (1...3).map {
+            "nodeid: \($0)\nname: n\($0)\nring\(ring)_addr: n\($0)\nring\(1 - ring)_addr: \(numbers)\($0)"
+        }
+        let plan = try workspace.plan(
+            workspace.old("rrp_mode: passive\n\(version.line)", nodes: nodes),
+            isRehearsal: true
+        )
         #expect(plan.new["totem.ip_version"]?.value == version.value && plan.complaints == [])
     }
 
-    @Test(arguments: [("active", "", KnetLinkMode.active), ("passive", "", .passive), ("passive", "link_mode: active", .passive)])
+    @Test(arguments: [
+        ("active", "", KnetLinkMode.active), ("passive", "", .passive), ("passive", "link_mode: active", .passive),
+    ])
     func keepsHowTwoRingsAreUsed(_ mode: String, _ line: String, _ expected: KnetLinkMode) throws {
         let old = workspace.old("rrp_mode: \(mode)\n\(line)\nrrp_problem_count_threshold: 5", nodes: Self.twoRings)
         let plan = try workspace.plan(old)
@@ -42,9 +51,13 @@ import TotemWire
 
     @Test func anInlineKeyFailsTheCheckWithoutPraiseForAKeyFile() throws {
         let old = OldConfiguration.text(totem: "transport: udpu\nkey: opensesame")
-        let report = try workspace.plan(old, new: try CorosyncConversion(workspace.old(), file: "old.conf").text).check()
+        let report = try workspace.plan(old, new: try CorosyncConversion(workspace.old(), file: "old.conf").text)
+            .check()
         #expect(report.results.filter { $0.summary.contains("secret key") }.map(\.subject) == ["old ring"])
-        #expect(report.hasFailed && !report.results.contains { ["keys", "relay"].contains($0.subject) }, "\(report.text)")
+        #expect(
+            report.hasFailed && !report.results.contains { ["keys", "relay"].contains($0.subject) },
+            "\(report.text)"
+        )
     }
 
     /// Pacemaker 1.1 prefers a host name in `ring0_addr` to `name`; later versions do not.
@@ -56,16 +69,25 @@ import TotemWire
             #expect(!plan.check().results.contains { $0.subject == "names" && $0.severity == .critical })
         }
         // Without the CIB, the right name is unknown.
-        #expect(try CorosyncConversion(old, file: "old.conf").report.contains("if the cluster runs Pacemaker 1.1, convert with --cib"))
+        #expect(
+            try CorosyncConversion(old, file: "old.conf").report.contains(
+                "if the cluster runs Pacemaker 1.1, convert with --cib"
+            )
+        )
         let new = try CorosyncConversion(old, file: "old.conf", cib: try Workspace.cib("node1-a", "node2-a")).text
-        #expect(try workspace.plan(old, new: new, isRehearsal: true).complaints.map(\.severity) == [.warning, .warning])
+        #expect(
+            try workspace.plan(old, new: new, isRehearsal: true).complaints.map(\.severity) == [.warning, .warning]
+        )
         // Leaving `name` out is more likely a mistake.
         #expect(try workspace.plan(old, new: new.replacing("name: node1-a", with: ""), isRehearsal: true).relay == nil)
     }
 
     @Test func largeIDsAreKeptWithUdpuAndNeverRenumbered() throws {
         let old = workspace.old(nodes: (1...3).map { "ring0_addr: 192.0.2.\($0)\nname: node\($0)" })
-        #expect(refusal(old)?.remedy.contains("convert with --udpu") == true && refusal(old)?.problem.contains("3221225985") == true)
+        #expect(
+            refusal(old)?.remedy.contains("convert with --udpu") == true
+                && refusal(old)?.problem.contains("3221225985") == true
+        )
         let plan = try workspace.plan(old, new: try CorosyncConversion(old, file: "old.conf", to: .udpu).text)
         #expect(plan.relay?.nodes.map(\.id) == [3_221_225_985, 3_221_225_986, 3_221_225_987] && plan.complaints == [])
     }
@@ -76,7 +98,10 @@ import TotemWire
         let old = clean.replacing(address, with: address + comment)
         #expect(refusal(old)?.all.map { $0.problem.hasSuffix("(a comment needs a line of its own)") } == [true])
         let complaints = try workspace.plan(old, new: try CorosyncConversion(clean, file: "old.conf").text).complaints
-        #expect(complaints.first?.subject == "old ring" && !complaints.contains { $0.summary.contains("resolver") }, "\(complaints)")
+        #expect(
+            complaints.first?.subject == "old ring" && !complaints.contains { $0.summary.contains("resolver") },
+            "\(complaints)"
+        )
     }
 
     @Test(arguments: ["node1", "NODE1"]) func refusesTwoNodesWithOneName(_ name: String) throws {
@@ -98,17 +123,29 @@ import TotemWire
     }
 
     @Test func refusesAKeyOutsideItsSection() {
-        #expect(refusal(workspace.old() + "totem.secauth: off\n")?.problem.hasPrefix("totem.secauth is outside its section") == true)
+        #expect(
+            refusal(workspace.old() + "totem.secauth: off\n")?.problem.hasPrefix("totem.secauth is outside its section")
+                == true
+        )
     }
 
     @Test func warnsOfWhatWouldStopTheRelay() throws {
-        let conversion = try CorosyncConversion(workspace.old(quorum: "two_node: 1\ndevice {\nmodel: net\n}"), file: "old.conf")
-        #expect(conversion.notes.count { $0.severity == .warning && $0.summary.contains("a quorum device and two_node") } == 1)
+        let conversion = try CorosyncConversion(
+            workspace.old(quorum: "two_node: 1\ndevice {\nmodel: net\n}"),
+            file: "old.conf"
+        )
+        #expect(
+            conversion.notes.count { $0.severity == .warning && $0.summary.contains("a quorum device and two_node") }
+                == 1
+        )
         #expect(try !CorosyncConversion(workspace.old(), file: "old.conf").report.contains("will not start"))
         let plan = try workspace.plan(
             workspace.old(nodes: OldConfiguration.nodes(2), quorum: "two_node: 1\ndevice {\nmodel: net\nvotes: 1\n}")
         )
-        #expect(plan.check().results.count { $0.summary.hasPrefix("corosync does not start") } == 1 && !plan.ringFailures.isEmpty)
+        #expect(
+            plan.check().results.count { $0.summary.hasPrefix("corosync does not start") } == 1
+                && !plan.ringFailures.isEmpty
+        )
     }
 
     /// Whatever healthy file is converted, both versions run with the same values, and `check` has no complaint.
@@ -117,19 +154,29 @@ import TotemWire
         func pick(_ options: String...) -> String { options.randomElement(using: &random) ?? "" }
         let rings = pick("", "", "rrp_mode: passive", "rrp_mode: active")
         let totem = [
-            rings, pick("", "token: 0", "token: 5000", "token: 30000"), pick("", "token_coefficient: 0", "token_coefficient: 125"),
-            pick("", "consensus: 60000"), pick("", "join: 60"), pick("", "max_messages: 20"), pick("", "config_version: 12"),
+            rings, pick("", "token: 0", "token: 5000", "token: 30000"),
+            pick("", "token_coefficient: 0", "token_coefficient: 125"),
+            pick("", "consensus: 60000"), pick("", "join: 60"), pick("", "max_messages: 20"),
+            pick("", "config_version: 12"),
             pick("", "token_retransmits_before_loss_const: 10"), pick("", "netmtu: 9000"), pick("", "threads: 0"),
-            pick("", "secauth: off", "crypto_cipher: aes128\ncrypto_hash: sha512"), pick("", "interface {\nmcastport: 5407\nttl: 1\n}"),
+            pick("", "secauth: off", "crypto_cipher: aes128\ncrypto_hash: sha512"),
+            pick("", "interface {\nmcastport: 5407\nttl: 1\n}"),
         ]
         let nodes = (1...Int.random(in: 2...9, using: &random)).map { id in
             "nodeid: \(id * 7)\nname: n\(id)\nring0_addr: 192.0.2.\(id)\n\(pick("", "quorum_votes: 2"))\n"
                 + (rings.isEmpty ? "" : "ring1_addr: 198.51.100.\(id)")
         }
-        let text = workspace.old(totem.shuffled(using: &random).joined(separator: "\n"), nodes: nodes, quorum: pick("", "wait_for_all: 1"))
+        let text = workspace.old(
+            totem.shuffled(using: &random).joined(separator: "\n"),
+            nodes: nodes,
+            quorum: pick("", "wait_for_all: 1")
+        )
         let plan = try workspace.plan(text)
         #expect(plan.relay != nil && plan.complaints == [], "\(text)")
         #expect(plan.new.timers == plan.old.timers && plan.new.quorumOptions == plan.old.quorumOptions)
-        #expect(plan.new.nodes.map(\.addresses) == plan.old.nodes.map(\.addresses) && plan.new.expectedVotes == plan.old.expectedVotes)
+        #expect(
+            plan.new.nodes.map(\.addresses) == plan.old.nodes.map(\.addresses)
+                && plan.new.expectedVotes == plan.old.expectedVotes
+        )
     }
 }

@@ -19,7 +19,8 @@ struct NetworkFindingsTests {
         let nodes = [1, 2, 3].map(node)
         var findings = NetworkFindings(own: nodes[0], others: Array(nodes.dropFirst()))
         findings.holders = [
-            nodes[0].address: [], nodes[1].address: [HardwareAddress(number: 2)], nodes[2].address: [HardwareAddress(number: 3)],
+            nodes[0].address: [], nodes[1].address: [HardwareAddress(number: 2)],
+            nodes[2].address: [HardwareAddress(number: 3)],
         ]
         for node in nodes.dropFirst() {
             for port in [5406, 5407] as [UInt16] { findings.ports[Endpoint(node.address, port)] = .closed }
@@ -31,11 +32,15 @@ struct NetworkFindingsTests {
     }()
 
     private func verdicts(_ findings: NetworkFindings) -> [String: Finding.Severity] {
-        Dictionary(findings.results.map { ($0.subject, $0.severity) }) { first, second in first == .passed ? second : first }
+        Dictionary(findings.results.map { ($0.subject, $0.severity) }) { first, second in
+            first == .passed ? second : first
+        }
     }
 
     @Test func soundNetwork() {
-        #expect(verdicts(sound) == ["addresses": .passed, "firewall": .passed, "large packets": .passed, "clocks": .passed])
+        #expect(
+            verdicts(sound) == ["addresses": .passed, "firewall": .passed, "large packets": .passed, "clocks": .passed]
+        )
     }
 
     @Test func anotherHostHasTheOwnAddress() throws {
@@ -65,7 +70,11 @@ struct NetworkFindingsTests {
         findings.holders?[findings.others[1].address] = []
         for port in [5406, 5407] as [UInt16] { findings.ports[Endpoint(findings.others[1].address, port)] = .noHost }
         findings.largest[Endpoint(findings.others[1].address, 5407)] = .noHost
-        #expect(verdicts(findings) == ["addresses": .warning, "firewall": .passed, "large packets": .passed, "clocks": .passed])
+        #expect(
+            verdicts(findings) == [
+                "addresses": .warning, "firewall": .passed, "large packets": .passed, "clocks": .passed,
+            ]
+        )
     }
 
     @Test func aFirewallThatRefuses() throws {
@@ -108,7 +117,10 @@ struct NetworkFindingsTests {
         #expect(ClockSurvey.difference(time, from: own) == difference)
     }
 
-    @Test(arguments: [(nil, .warning), (.corosync2, .passed), (.knet, .critical)] as [(DetectedProtocol?, Finding.Severity)])
+    @Test(
+        arguments: [(nil, .warning), (.corosync2, .passed), (.knet, .critical)]
+            as [(DetectedProtocol?, Finding.Severity)]
+    )
     func whatOldNodesSpeak(_ speech: DetectedProtocol?, _ verdict: Finding.Severity) {
         var findings = sound
         findings.understood = [.corosync2]

@@ -14,9 +14,11 @@ import TotemWire
         </nodes></configuration></cib>
         """
 
-    private func nodes(_ nodes: [String], cib: Bool = true, to transport: CorosyncConversion.Transport = .knet) throws -> (
-        names: [String?], ids: [String?], toDo: String
-    ) {
+    private func nodes(_ nodes: [String], cib: Bool = true, to transport: CorosyncConversion.Transport = .knet) throws
+        -> (
+            names: [String?], ids: [String?], toDo: String
+        )
+    {
         let conversion = try CorosyncConversion(
             OldConfiguration.text(nodes: nodes),
             file: "old.conf",
@@ -31,7 +33,9 @@ import TotemWire
     }
 
     @Test func takesNamesFromPacemaker() throws {
-        let (names, _, toDo) = try nodes(["nodeid: 2\nring0_addr: 10.0.0.2", "nodeid: 1\nring0_addr: 10.0.0.1\nname: mine"])
+        let (names, _, toDo) = try nodes([
+            "nodeid: 2\nring0_addr: 10.0.0.2", "nodeid: 1\nring0_addr: 10.0.0.1\nname: mine",
+        ])
         #expect(names == ["beta", "mine"] && !toDo.contains("uname"))
     }
 
@@ -40,7 +44,10 @@ import TotemWire
     }
 
     @Test func guessesNoName() throws {
-        let (names, _, toDo) = try nodes(["nodeid: 3\nring0_addr: 10.0.0.3", "nodeid: 4\nring0_addr: delta"], cib: false)
+        let (names, _, toDo) = try nodes(
+            ["nodeid: 3\nring0_addr: 10.0.0.3", "nodeid: 4\nring0_addr: delta"],
+            cib: false
+        )
         #expect(names == [nil, nil])
         // delta is a name to Pacemaker, too.
         #expect(toDo.contains("node 3 has no name") && !toDo.contains("node 4"))

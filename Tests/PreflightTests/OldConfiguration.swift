@@ -1,8 +1,11 @@
 /// Small files that corosync 2 accepts.
 enum OldConfiguration {
     /// `totem` holds the lines of section totem that differ; `nodes` those of each node.
-    static func text(totem: String = "secauth: off\ntransport: udpu", nodes: [String] = nodes(2), quorum: String = "two_node: 1") -> String
-    {
+    static func text(
+        totem: String = "secauth: off\ntransport: udpu",
+        nodes: [String] = nodes(2),
+        quorum: String = "two_node: 1"
+    ) -> String {
         """
         # The cluster of the example.
         totem {

@@ -6,11 +6,18 @@ import TotemWire
 
 /// The `netmtu` that `convert` writes.
 @Suite struct PacketSizeTests {
-    private func netmtu(_ totem: String, isIPv6: Bool = false, rings: Int = 1, to transport: CorosyncConversion.Transport = .knet) throws
+    private func netmtu(
+        _ totem: String,
+        isIPv6: Bool = false,
+        rings: Int = 1,
+        to transport: CorosyncConversion.Transport = .knet
+    ) throws
         -> Int
     {
         let nodes: [String] = (1...2).map { node in
-            let addresses: [String] = (0..<rings).map { "ring\($0)_addr: " + (isIPv6 ? "fd0\($0)::\(node)" : "10.\($0).0.\(node)") }
+            let addresses: [String] = (0..<rings).map {
+                "ring\($0)_addr: " + (isIPv6 ? "fd0\($0)::\(node)" : "10.\($0).0.\(node)")
+            }
             return "nodeid: \(node)\nname: n\(node)\n" + addresses.joined(separator: "\n")
         }
         let text = OldConfiguration.text(totem: "transport: udpu\n\(totem)", nodes: nodes)
@@ -18,8 +25,9 @@ import TotemWire
         return try CorosyncConf(text: new, file: "new.conf").networkMTU
     }
 
-    /// corosync 2 has room for 1270 bytes without encryption and 1202 with the default (docs/protocol/totem.md#packet-sizes). corosync 3
-    /// subtracts two headers of 45 bytes, and 32 bytes remain for what `sync` messages grow.
+    /// corosync 2 has room for 1270 bytes without encryption and 1202 with the default
+    /// (docs/protocol/totem.md#packet-sizes). corosync 3 subtracts two headers of 45 bytes, and 32 bytes remain for
+    /// what `sync` messages grow.
     @Test(arguments: [CorosyncConversion.Transport.knet, .udpu])
     func leavesTheRoomThatOldNodesHave(_ transport: CorosyncConversion.Transport) throws {
         let plain = try netmtu("secauth: off", to: transport)

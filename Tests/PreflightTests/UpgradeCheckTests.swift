@@ -24,7 +24,11 @@ import Testing
         let folder = try TemporaryFolder()
         let key = try folder.write("authkey", String(repeating: "k", count: 128))
         try FileManager.default.setAttributes([.posixPermissions: keyMode], ofItemAtPath: key)
-        let text = OldConfiguration.text(totem: "transport: udpu\nkeyfile: \(key)\nconfig_version: 4", nodes: nodes, quorum: "")
+        let text = OldConfiguration.text(
+            totem: "transport: udpu\nkeyfile: \(key)\nconfig_version: 4",
+            nodes: nodes,
+            quorum: ""
+        )
         let converted = try CorosyncConversion(text, file: "old.conf", to: transport).text
         let plan = try PreflightInput(
             old: try folder.write("old.conf", old(text)),
@@ -65,21 +69,29 @@ import Testing
 
     /// Faults in the new file, each with the check that reports it.
     static let faults: [(old: String, new: String, subject: String)] = [
-        ("name: node2", "name: node2.example.com", "nodes"), ("nodeid: 3", "nodeid: 4", "nodes"), ("127.0.0.2", "127.0.0.9", "nodes"),
+        ("name: node2", "name: node2.example.com", "nodes"), ("nodeid: 3", "nodeid: 4", "nodes"),
+        ("127.0.0.2", "127.0.0.9", "nodes"),
         ("nodeid: 3", "nodeid: 3\nquorum_votes: 2", "nodes"), ("token: 1000", "token: 1650", "token"),
-        ("token: 1000", "token: 1000\ntoken_coefficient: 0", "token"), ("config_version: 4", "config_version: 3", "config_version"),
-        ("netmtu: 1260", "netmtu: 9800", "netmtu"), ("netmtu: 1260", "", "netmtu"), ("mcastport: 5406", "mcastport: 5404", "ports"),
+        ("token: 1000", "token: 1000\ntoken_coefficient: 0", "token"),
+        ("config_version: 4", "config_version: 3", "config_version"),
+        ("netmtu: 1260", "netmtu: 9800", "netmtu"), ("netmtu: 1260", "", "netmtu"),
+        ("mcastport: 5406", "mcastport: 5404", "ports"),
         ("transport: knet", "transport: udp", "new ring"), ("nodeid: 3", "nodeid: 70000", "new ring"),
         ("linknumber: 0", "linknumber: 1", "ports"), ("token: 1000", "token: 1000\nconsensus: 5000", "consensus"),
         ("authkey", "nokey", "keys"),
     ]
 
-    @Test(arguments: faults) func findsWhatWouldStopTheUpgrade(_ fault: (old: String, new: String, subject: String)) throws {
+    @Test(arguments: faults) func findsWhatWouldStopTheUpgrade(_ fault: (old: String, new: String, subject: String))
+        throws
+    {
         let report = try plan(new: { text in
             #expect(text.contains(fault.old), "\(text)")
             return text.replacing(fault.old, with: fault.new)
         })
-        #expect(report.results.contains { $0.severity == .critical && $0.subject == fault.subject && $0.remedy != nil }, "\(report.text)")
+        #expect(
+            report.results.contains { $0.severity == .critical && $0.subject == fault.subject && $0.remedy != nil },
+            "\(report.text)"
+        )
         #expect(report.hasFailed)
     }
 
@@ -91,7 +103,9 @@ import Testing
     }
 
     /// The verdicts on `subject` with the DLM in the CIB, without it, and without a CIB.
-    private func verdicts(_ subject: String, old: (String) -> String = { $0 }, new: (String) -> String = { $0 }) throws -> [String] {
+    private func verdicts(_ subject: String, old: (String) -> String = { $0 }, new: (String) -> String = { $0 }) throws
+        -> [String]
+    {
         let cibs: [String?] = [Self.cib().replacing("<resources>", with: "<resources>\(Self.dlm)"), Self.cib(), nil]
         var found: [String] = []
         for cib in cibs {
@@ -124,7 +138,9 @@ import Testing
     @Test func wantsTheSameAddressesForTheDLM() throws {
         func addLink(_ text: String) -> String {
             var text = text
-            for node in 1...3 { text = text.replacing("name: node\(node)", with: "name: node\(node)\nring1_addr: 127.1.0.\(node)") }
+            for node in 1...3 {
+                text = text.replacing("name: node\(node)", with: "name: node\(node)\nring1_addr: 127.1.0.\(node)")
+            }
             return text
         }
         #expect(try verdicts("links", new: addLink) == ["fail", "none", "warn"])
@@ -140,12 +156,16 @@ import Testing
     }
 
     static let quorumOptions: [(old: String, new: String, verdict: String)] = [
-        ("two_node: 1", "", "fail"), ("", "wait_for_all: 1", "fail"), ("two_node: 1", "two_node: 1\nwait_for_all: 0", "fail"),
-        ("two_node: 1", "two_node: 1\nwait_for_all: 1", "ok"), ("two_node: 0", "", "ok"), ("device {\nmodel: net\n}", "", "fail"),
+        ("two_node: 1", "", "fail"), ("", "wait_for_all: 1", "fail"),
+        ("two_node: 1", "two_node: 1\nwait_for_all: 0", "fail"),
+        ("two_node: 1", "two_node: 1\nwait_for_all: 1", "ok"), ("two_node: 0", "", "ok"),
+        ("device {\nmodel: net\n}", "", "fail"),
         ("", "last_man_standing_window: 20000", "warn"),
     ]
 
-    @Test(arguments: quorumOptions) func comparesTheQuorumOptionsInForce(_ options: (old: String, new: String, verdict: String)) throws {
+    @Test(arguments: quorumOptions) func comparesTheQuorumOptionsInForce(
+        _ options: (old: String, new: String, verdict: String)
+    ) throws {
         let report = try plan(old: adding(options.old, to: "quorum"), new: adding(options.new, to: "quorum"))
         let found: [String] = report.results.filter { $0.subject == "quorum" }.map { $0.verdict }
         #expect(found == [options.verdict], "\(report.text)")
@@ -160,7 +180,9 @@ import Testing
     }
 
     @Test func warnsOfKnetWithoutKey() throws {
-        let report = try plan(new: { $0.replacing("crypto_cipher: aes256", with: "").replacing("crypto_hash: sha256", with: "") })
+        let report = try plan(new: {
+            $0.replacing("crypto_cipher: aes256", with: "").replacing("crypto_hash: sha256", with: "")
+        })
         #expect(report.results.contains { $0.subject == "keys" && $0.severity == .warning }, "\(report.text)")
     }
 
@@ -172,7 +194,10 @@ import Testing
 
     @Test func wantsTheKeyForItsOwnerAlone() throws {
         let report = try plan(keyMode: 0o444)
-        #expect(report.results.filter { $0.severity == .critical }.map(\.subject) == ["keys"] && report.text.contains("0444"))
+        #expect(
+            report.results.filter { $0.severity == .critical }.map(\.subject) == ["keys"]
+                && report.text.contains("0444")
+        )
     }
 
     /// The checks themselves are tested in PacemakerPreflightTests.
@@ -183,15 +208,25 @@ import Testing
         #expect(try result("pacemaker", nil)?.severity == .warning)
         #expect(try result("names", Self.cib(name: "one"))?.severity == .critical)
         #expect(try result("two nodes: delay", Self.cib())?.severity == .passed)
-        #expect(try result("two nodes: delay", Self.cib(), first: "node1")?.remedy?.contains("pcmk_delay_base=5s on f2") == true)
-        #expect(try result("two nodes: guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true)
+        #expect(
+            try result("two nodes: delay", Self.cib(), first: "node1")?.remedy?.contains("pcmk_delay_base=5s on f2")
+                == true
+        )
+        #expect(
+            try result("two nodes: guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true
+        )
         #expect(try result("two nodes: order", Self.cib())?.summary.hasPrefix("node2, then node1.") == true)
     }
 
-    @Test(arguments: [("lowest", .passed), ("highest", .warning), ("2", .warning), ("1", .passed)] as [(String, Finding.Severity)])
+    @Test(
+        arguments: [("lowest", .passed), ("highest", .warning), ("2", .warning), ("1", .passed)]
+            as [(String, Finding.Severity)]
+    )
     func looksAtTheTieBreaker(_ tieBreaker: String, _ verdict: Finding.Severity) throws {
         let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: q\ntie_breaker: \(tieBreaker)\n}\n}\n"
-        let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "provider: corosync_votequorum\n\(device)") }
+        let add: (String) -> String = {
+            $0.replacing("provider: corosync_votequorum\n", with: "provider: corosync_votequorum\n\(device)")
+        }
         let report = try plan(old: add, new: add, nodes: OldConfiguration.nodes(2))
         #expect(report.results.first { $0.subject == "two nodes: tie-breaker" }?.severity == verdict, "\(report.text)")
         #expect(report.results.first { $0.subject == "quorum device" }?.severity == .notice, "\(report.text)")
@@ -199,7 +234,9 @@ import Testing
 
     @Test func pacemakerNeedsAQuorumProvider() throws {
         let remove: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "") }
-        #expect(try plan(old: remove, new: remove).results.filter { $0.severity == .critical }.map(\.subject) == ["quorum"])
+        #expect(
+            try plan(old: remove, new: remove).results.filter { $0.severity == .critical }.map(\.subject) == ["quorum"]
+        )
         #expect(try !plan(old: remove, new: remove, cib: nil).hasFailed)
     }
 
@@ -212,7 +249,9 @@ import Testing
         let report = try plan(new: { $0.replacing("token: 1000", with: "token: 30") })
         let document = try JSONSerialization.jsonObject(with: Data(try report.json().utf8)) as? [String: Any]
         let checks = document?["checks"] as? [[String: Any]]
-        #expect(document?["ready"] as? Bool == false && checks?.count == report.results.count { $0.severity != .notice })
+        #expect(
+            document?["ready"] as? Bool == false && checks?.count == report.results.count { $0.severity != .notice }
+        )
         let token = checks?.first { $0["subject"] as? String == "token" }
         #expect(token?["verdict"] as? String == "fail" && token?["line"] is Int && token?["remedy"] is String)
     }

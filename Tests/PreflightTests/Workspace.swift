@@ -25,7 +25,9 @@ struct Workspace {
     }
 
     /// `new` is by default what `convert` makes of `old`.
-    func plan(_ old: String, new: String? = nil, cib: PacemakerCIB? = nil, isRehearsal: Bool = false) throws -> PreflightInput {
+    func plan(_ old: String, new: String? = nil, cib: PacemakerCIB? = nil, isRehearsal: Bool = false) throws
+        -> PreflightInput
+    {
         try PreflightInput(
             old: try directory.write("old.conf", old),
             new: try directory.write("new.conf", try new ?? CorosyncConversion(old, file: "old.conf", cib: cib).text),
@@ -38,7 +40,10 @@ struct Workspace {
     /// A CIB whose nodes have the ids 1, 2, ... and these names.
     static func cib(_ names: String...) throws -> PacemakerCIB {
         let nodes = names.enumerated().map { "<node id=\"\($0 + 1)\" uname=\"\($1)\"/>" }.joined()
-        return try PacemakerCIB(text: "<cib><configuration><nodes>\(nodes)</nodes></configuration></cib>", file: "cib.xml")
+        return try PacemakerCIB(
+            text: "<cib><configuration><nodes>\(nodes)</nodes></configuration></cib>",
+            file: "cib.xml"
+        )
     }
 }
 

@@ -9,7 +9,8 @@ import StatusAPI
 import TestSupport
 import Testing
 
-/// The bridge takes and gives back addresses on a real Ethernet link: two hosts, a node on one, the bridge on the other.
+/// The bridge takes and gives back addresses on a real Ethernet link: two hosts, a node on one, the bridge on the
+/// other.
 @Suite(Lanes(2), .needsLaboratory) struct AddressManagementTests {
     /// Two hosts on one network, without addresses.
     struct Link {
@@ -59,8 +60,12 @@ import Testing
             </cluster>
             """
         )
-        let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: \(totem(100 + $0))\n}\n" }.joined()
-        try folder.write("corosync.conf", "totem {\nversion: 2\ntransport: udpu\ntoken: 1000\n}\nnodelist {\n\(nodes)}\n")
+        let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: \(totem(100 + $0))\n}\n" }
+            .joined()
+        try folder.write(
+            "corosync.conf",
+            "totem {\nversion: 2\ntransport: udpu\ntoken: 1000\n}\nnodelist {\n\(nodes)}\n"
+        )
         let bridgeFile = try folder.write(
             "bridge.yaml",
             """
@@ -113,11 +118,15 @@ import Testing
         #expect(try !link.bridge.ip("addr", "show", "eth0").contains(totem(102)))
 
         try link.host.ip("addr", "del", totem(101) + prefix, "dev", "eth0")
-        try Self.wait("the proxy is there") { (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.phase == .member }
+        try Self.wait("the proxy is there") {
+            (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.phase == .member
+        }
         #expect(try link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
         // A restart of the network takes away what it does not know.
         try link.bridge.ip("addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
-        try Self.wait("the loss is told") { (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == true }
+        try Self.wait("the loss is told") {
+            (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == true
+        }
         try Self.wait("the address is back") { try link.bridge.ip("addr", "show", "eth0").contains(totem(101)) }
         try Self.wait("nothing is wrong with it") {
             (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == false
@@ -145,9 +154,16 @@ import Testing
         // The legacy members live beside the second bridge; who they are does not matter to it.
         for node in 1...2 { try link.host.ip("addr", "add", "10.88.0.\(node)/24", "dev", "eth0") }
         let elements = (1...2).map { "<clusternode name=\"node\($0)\" nodeid=\"\($0)\"/>" }.joined()
-        try folder.write("cluster.conf", "<cluster name=\"test\" config_version=\"1\"><clusternodes>\(elements)</clusternodes></cluster>")
-        let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.88.0.\(100 + $0)\n}\n" }.joined()
-        try folder.write("corosync.conf", "totem {\nversion: 2\ntransport: udpu\ntoken: 1000\n}\nnodelist {\n\(nodes)}\n")
+        try folder.write(
+            "cluster.conf",
+            "<cluster name=\"test\" config_version=\"1\"><clusternodes>\(elements)</clusternodes></cluster>"
+        )
+        let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.88.0.\(100 + $0)\n}\n" }
+            .joined()
+        try folder.write(
+            "corosync.conf",
+            "totem {\nversion: 2\ntransport: udpu\ntoken: 1000\n}\nnodelist {\n\(nodes)}\n"
+        )
         func start(_ name: String, _ host: Testbed.Host, _ arguments: [String]) throws -> ChildProcess {
             try ChildProcess(
                 "/usr/bin/env",
@@ -190,18 +206,27 @@ import Testing
             )
             return try start("node\(node)", link.host, ["node", "--config", file])
         }
-        func log(_ name: String) -> String { (try? String(contentsOfFile: "\(folder.path)/\(name).log", encoding: .utf8)) ?? "" }
+        func log(_ name: String) -> String {
+            (try? String(contentsOfFile: "\(folder.path)/\(name).log", encoding: .utf8)) ?? ""
+        }
         let first = try bridge("first", link.bridge)
         try Self.wait("both proxies are members") {
-            (try? StatusClient.ask("\(folder.path)/first.sock"))?.totem.proxies.filter { $0.phase == .member }.count == 2
+            (try? StatusClient.ask("\(folder.path)/first.sock"))?.totem.proxies.filter { $0.phase == .member }.count
+                == 2
         }
         // On the same host it does not get as far as to take an address.
         let neighbour = try bridge("neighbour", link.bridge)
         try Self.wait("the neighbour has ended") { neighbour.exitStatus() != nil }
-        #expect(neighbour.exitStatus() == 2 && log("neighbour").contains("Another bridge runs here"), "\(log("neighbour"))")
+        #expect(
+            neighbour.exitStatus() == 2 && log("neighbour").contains("Another bridge runs here"),
+            "\(log("neighbour"))"
+        )
         let second = try bridge("second", link.host)
         try Self.wait("the second has ended") { second.exitStatus() != nil }
-        #expect(second.exitStatus() == 1 && log("second").contains("another bridge serves this cluster"), "\(log("second"))")
+        #expect(
+            second.exitStatus() == 1 && log("second").contains("another bridge serves this cluster"),
+            "\(log("second"))"
+        )
         // The first has noticed nothing.
         #expect(first.exitStatus() == nil)
         #expect(try StatusClient.ask("\(folder.path)/first.sock").totem.proxies.map(\.phase) == [.member, .member])

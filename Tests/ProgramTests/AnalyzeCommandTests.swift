@@ -42,7 +42,9 @@ import Testing
         let process = Process()
         let output = Pipe()
         process.executableURL = URL(fileURLWithPath: "/bin/bash")
-        process.arguments = ["-c", "analyze() { \"$0\" analyze --log-year 2026 \"$@\"; }; \(script)", BuiltProgram.path]
+        process.arguments = [
+            "-c", "analyze() { \"$0\" analyze --log-year 2026 \"$@\"; }; \(script)", BuiltProgram.path,
+        ]
         process.currentDirectoryURL = URL(fileURLWithPath: "\(DecodeArgumentTests.folder)/outages")
         process.standardInput = FileHandle.nullDevice
         process.standardOutput = output
@@ -79,7 +81,8 @@ import Testing
 
     @Test(arguments: [
         ("cable-then-fenced.tar.gz", 2), ("two-zones.tar.gz", 2), ("unplugged/logs", 3),
-        ("unplugged/node1.pcap.gz --key unplugged/authkey", 3), ("unplugged/node1.pcap.gz unplugged/logs --key unplugged/authkey", 3),
+        ("unplugged/node1.pcap.gz --key unplugged/authkey", 3),
+        ("unplugged/node1.pcap.gz unplugged/logs --key unplugged/authkey", 3),
     ])
     func aRebootAfterAFenceIsItsConsequence(_ arguments: String, _ node: Int) throws {
         // In `unplugged`, corosync really paused while it started.
@@ -100,7 +103,10 @@ import Testing
     @Test func aServiceThatStartsNowhereIsCritical() throws {
         let finding = try Self.onlyAlarm("starts-nowhere.tar.gz")
         #expect(finding.severity == "critical" && finding.candidates == ["resource-failed"])
-        #expect(finding.steps("operation-failed").map(\.nodes) == [[2], [3], [1]] && finding.steps("resource-down").count == 1)
+        #expect(
+            finding.steps("operation-failed").map(\.nodes) == [[2], [3], [1]]
+                && finding.steps("resource-down").count == 1
+        )
     }
 
     @Test func anEarlierPauseHidesNoLoss() throws {
@@ -122,7 +128,10 @@ import Testing
 
     @Test func twoLossesBlameNoBystander() throws {
         let alarms = try Self.report("analyze two-losses/logs --config two-losses/corosync.conf").alarms
-        #expect(Set(alarms.filter { $0.severity == "critical" }.flatMap(\.nodes)) == [4, 5], "\(alarms.map(\.summary))")
+        #expect(
+            Set(alarms.filter { $0.severity == "critical" }.flatMap(\.nodes)) == [4, 5],
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test(arguments: ["wireguard", "reloaded-token"]) func healthyRingsRaiseNoAlarm(_ name: String) throws {
@@ -136,7 +145,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "tar xzOf failed-stop.tar.gz | analyze -", "analyze <(tar xzOf failed-stop.tar.gz)", "analyze - < failed-stop.tar.gz",
+        "tar xzOf failed-stop.tar.gz | analyze -", "analyze <(tar xzOf failed-stop.tar.gz)",
+        "analyze - < failed-stop.tar.gz",
     ])
     func logsComeThroughPipes(_ script: String) throws {
         #expect(try Self.report(script).alarms.map(\.candidates) == [["stop-failed"]])
@@ -144,11 +154,16 @@ import Testing
 
     @Test func aPipeWithACaptureLosesNoPacket() throws {
         let direct = try Self.run("analyze wireguard/node1.pcap.gz | head -1").output
-        #expect(try Self.run("zcat wireguard/node1.pcap.gz | analyze - | head -1").output == direct && direct.contains("packets"))
+        #expect(
+            try Self.run("zcat wireguard/node1.pcap.gz | analyze - | head -1").output == direct
+                && direct.contains("packets")
+        )
     }
 
     @Test func theListOfLinesIsInOrderAndCanBeNarrowed() throws {
-        func lines(_ options: String) throws -> [Report.Line] { try Self.report("analyze failed-stop.tar.gz \(options)").timeline }
+        func lines(_ options: String) throws -> [Report.Line] {
+            try Self.report("analyze failed-stop.tar.gz \(options)").timeline
+        }
         let all = try lines("")
         #expect(all.map(\.time) == all.map(\.time).sorted() && Set(all.map(\.node)) == ["alder", "birch", "cedar"])
         #expect(try lines("--node 2").count == all.count { $0.node == "birch" })

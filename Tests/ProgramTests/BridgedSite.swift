@@ -140,7 +140,8 @@ final class BridgedSite {
         process.standardOutput = output
         try process.run()
         defer { process.waitUntilExit() }
-        return try JSONSerialization.jsonObject(with: output.fileHandleForReading.readDataToEndOfFile()) as? [String: Any] ?? [:]
+        return try JSONSerialization.jsonObject(with: output.fileHandleForReading.readDataToEndOfFile())
+            as? [String: Any] ?? [:]
     }
 
     var log: String { (try? String(contentsOfFile: "\(folder.path)/bridge.log", encoding: .utf8)) ?? "" }
@@ -148,7 +149,9 @@ final class BridgedSite {
     /// Waits until every node has `line` among what it has said.
     func wait(_ what: String, _ ids: some Sequence<Int>, until condition: ([String]) -> Bool) throws {
         for id in ids {
-            do { try nodes[id]?.wait(what, until: condition) } catch { throw Failure(description: "\(error)\n\(log.suffix(6000))") }
+            do { try nodes[id]?.wait(what, until: condition) } catch {
+                throw Failure(description: "\(error)\n\(log.suffix(6000))")
+            }
         }
     }
 

@@ -27,7 +27,9 @@ import TotemWire
         )
     }
 
-    private func configuration(_ id: Int, of count: Int = 3, _ generation: TotemGeneration, _ site: LoopbackSite) -> String {
+    private func configuration(_ id: Int, of count: Int = 3, _ generation: TotemGeneration, _ site: LoopbackSite)
+        -> String
+    {
         let nodes = (1...count).map { "  - { id: \($0), name: node\($0), address: \(site.address($0)) }\n" }.joined()
         return """
             protocol: corosync
@@ -40,12 +42,16 @@ import TotemWire
             """
     }
 
-    private func start(_ generation: TotemGeneration, _ site: LoopbackSite, in folder: TemporaryFolder) throws -> [NodeUnderTest] {
+    private func start(_ generation: TotemGeneration, _ site: LoopbackSite, in folder: TemporaryFolder) throws
+        -> [NodeUnderTest]
+    {
         try writeClusterConf(generation, site, in: folder)
         return try (1...3).map { id in
             let node = try NodeUnderTest("node\(id)", configuration: configuration(id, generation, site), in: folder)
             // The first cman takes in one node at a time.
-            if generation == .totem2005 { try node.wait("members") { $0.filter { $0.hasPrefix("member-up") }.count >= id } }
+            if generation == .totem2005 {
+                try node.wait("members") { $0.filter { $0.hasPrefix("member-up") }.count >= id }
+            }
             return node
         }
     }
@@ -56,14 +62,18 @@ import TotemWire
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()
         var nodes = try start(generation, site, in: folder)
-        for node in nodes { try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") } }
+        for node in nodes {
+            try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") }
+        }
         nodes[1].client.send("measure busy 100000000 1000")
         try writeClusterConf(generation, site, nodes: 4, version: 4, in: folder)
         for id in 1...3 { _ = try folder.write("node\(id).yaml", configuration(id, of: 4, generation, site)) }
         nodes[0].client.send("reread")
         for node in nodes { try node.wait("the new file") { $0.contains("configuration version=4 nodes=1,2,3,4") } }
         nodes.append(try NodeUnderTest("node4", configuration: configuration(4, of: 4, generation, site), in: folder))
-        for node in nodes { try node.wait("four votes") { $0.contains { $0.hasPrefix("quorum quorate=yes needed=3 votes=4 ") } } }
+        for node in nodes {
+            try node.wait("four votes") { $0.contains { $0.hasPrefix("quorum quorate=yes needed=3 votes=4 ") } }
+        }
     }
 
     @Test(arguments: [TotemGeneration.totem2005, .openais080, .corosync1])
@@ -71,7 +81,9 @@ import TotemWire
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()
         let nodes = try start(generation, site, in: folder)
-        for node in nodes { try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") } }
+        for node in nodes {
+            try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") }
+        }
 
         for (index, node) in nodes.enumerated() {
             node.client.send("listen 11")
@@ -83,10 +95,14 @@ import TotemWire
         }
         for (index, node) in nodes.enumerated() { node.client.send("burst 20 11 all from\(index + 1)") }
         nodes[2].client.send("send 11 1 only for you")
-        for node in nodes { try node.wait("60 messages") { $0.count { $0.hasPrefix("message ") && $0.contains("to=0") } == 60 } }
+        for node in nodes {
+            try node.wait("60 messages") { $0.count { $0.hasPrefix("message ") && $0.contains("to=0") } == 60 }
+        }
         let broadcasts = nodes.map { $0.messages.filter { $0.contains("to=0") } }
         #expect(broadcasts[0] == broadcasts[1] && broadcasts[1] == broadcasts[2])
-        try nodes[0].wait("a message for itself") { $0.contains { $0.contains("from=3 port=11 to=1") && $0.contains("only for you") } }
+        try nodes[0].wait("a message for itself") {
+            $0.contains { $0.contains("from=3 port=11 to=1") && $0.contains("only for you") }
+        }
         #expect(!nodes[1].messages.contains { $0.contains("to=1") })
 
         // Who has sent from its port has opened it.
@@ -104,7 +120,9 @@ import TotemWire
         for node in nodes { try node.wait("the barrier") { $0.contains("barrier name=start result=completed") } }
 
         nodes[2].client.send("leave")
-        for node in nodes[..<2] { try node.wait("node 3 gone") { $0.contains { $0.hasPrefix("member-down id=3 name=node3") } } }
+        for node in nodes[..<2] {
+            try node.wait("node 3 gone") { $0.contains { $0.hasPrefix("member-down id=3 name=node3") } }
+        }
         nodes[0].client.send("kill 2")
         try nodes[1].wait("its end") { $0.contains("killed by=1") && $0.contains("left reason=killed") }
         try nodes[0].wait("node 2 gone") { $0.contains { $0.hasPrefix("member-down id=2 name=node2") } }

@@ -29,7 +29,11 @@ import Testing
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()
         let nodes = try (1...3).map {
-            try NodeUnderTest("node\($0)", configuration: Self.configuration($0, site, transport: transport), in: folder)
+            try NodeUnderTest(
+                "node\($0)",
+                configuration: Self.configuration($0, site, transport: transport),
+                in: folder
+            )
         }
         for node in nodes {
             try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") }
@@ -58,9 +62,13 @@ import Testing
 
         // What is measured is counted instead of reported, and the others hear it all the same.
         nodes[0].client.send("measure clvmd 200 70000")
-        try nodes[0].wait("a throughput") { $0.contains { $0.hasPrefix("measured group=clvmd count=200 size=70000 nanoseconds=") } }
+        try nodes[0].wait("a throughput") {
+            $0.contains { $0.hasPrefix("measured group=clvmd count=200 size=70000 nanoseconds=") }
+        }
         nodes[0].client.send("echo clvmd 20 100")
-        try nodes[0].wait("round trips") { $0.contains { $0.hasPrefix("echoed group=clvmd count=20 size=100 minimum=") } }
+        try nodes[0].wait("round trips") {
+            $0.contains { $0.hasPrefix("echoed group=clvmd count=20 size=100 minimum=") }
+        }
         try nodes[1].wait("the messages") {
             $0.count { $0.contains("length=70000") } == 200 && $0.count { $0.contains("length=100 ") } == 20
         }
@@ -80,7 +88,9 @@ import Testing
         let nodes = try (1...3).map {
             try NodeUnderTest("node\($0)", configuration: Self.configuration($0, site, transport: "udpu"), in: folder)
         }
-        for node in nodes { try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") } }
+        for node in nodes {
+            try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") }
+        }
         nodes[0].client.send("kill 3")
         try nodes[2].wait("the end") { $0.contains("killed by=1") && $0.contains("left reason=killed") }
         for node in nodes[..<2] { try node.wait("node3 gone") { $0.contains { $0.hasPrefix("member-down id=3 ") } } }

@@ -15,8 +15,10 @@ import Testing
         let key = "\(folder.path)/key"
         try Data((0..<128).map { UInt8($0 ^ 0x5A) }).write(to: URL(fileURLWithPath: key))
         #expect(chmod(key, 0o400) == 0)
-        let list = (1...3).map { "  - { id: \($0), name: node\($0), addresses: [\(site.address($0)), \(site.address(100 + $0))] }\n" }
-            .joined()
+        let list = (1...3).map {
+            "  - { id: \($0), name: node\($0), addresses: [\(site.address($0)), \(site.address(100 + $0))] }\n"
+        }
+        .joined()
         let nodes = try (1...3).map { id in
             let text = """
                 protocol: corosync
@@ -33,12 +35,16 @@ import Testing
             return try NodeUnderTest("node\(id)", configuration: text, in: folder)
         }
         for node in nodes { node.client.send("join g") }
-        for node in nodes { try node.wait("all in the group") { $0.contains { $0.hasPrefix("group ") && $0.contains("nodes=1,2,3") } } }
+        for node in nodes {
+            try node.wait("all in the group") { $0.contains { $0.hasPrefix("group ") && $0.contains("nodes=1,2,3") } }
+        }
         for (index, node) in nodes.enumerated() { node.client.send("load g 30 2000 from\(index + 1)") }
         for node in nodes { try node.wait("90 messages") { $0.count { $0.hasPrefix("message ") } >= 90 } }
         #expect(nodes[0].messages == nodes[1].messages && nodes[1].messages == nodes[2].messages)
         for node in nodes {
-            for link in 0...1 { try node.wait("link \(link)") { $0.contains { $0.hasSuffix("number=\(link) up=yes") } } }
+            for link in 0...1 {
+                try node.wait("link \(link)") { $0.contains { $0.hasSuffix("number=\(link) up=yes") } }
+            }
             node.client.send("status")
             try node.wait("its status") { $0.contains { $0.hasPrefix("status ") && $0.contains("unconfirmed=0") } }
         }

@@ -27,7 +27,9 @@ import Testing
     @Test func threeMembersFormAClusterAndTalk() throws {
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()
-        let nodes = try (1...3).map { try NodeUnderTest("node\($0)", configuration: Self.configuration($0, site), in: folder) }
+        let nodes = try (1...3).map {
+            try NodeUnderTest("node\($0)", configuration: Self.configuration($0, site), in: folder)
+        }
         for node in nodes {
             try node.wait("three votes") { $0.contains("quorum quorate=yes needed=2 votes=3 expected=3") }
             node.client.send("listen 11")

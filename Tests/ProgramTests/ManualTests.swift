@@ -32,7 +32,9 @@ import Testing
 
     init() throws {
         folder = try TemporaryFolder()
-        let configuration = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/reference/configuration.md")
+        let configuration = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(
+            path: "../../docs/reference/configuration.md"
+        )
         let result = try run([BuiltProgram.path, "manual", folder.path, "--configuration", configuration.path])
         try #require(result.status == 0, "\(result.output)")
     }
@@ -50,7 +52,9 @@ import Testing
         return (text, process.terminationStatus)
     }
 
-    private func page(_ name: String) throws -> String { try String(contentsOfFile: "\(folder.path)/man/\(name)", encoding: .utf8) }
+    private func page(_ name: String) throws -> String {
+        try String(contentsOfFile: "\(folder.path)/man/\(name)", encoding: .utf8)
+    }
 
     @Test func everyCommandHasAPageWithItsOptions() throws {
         let description = try run([BuiltProgram.path, "--experimental-dump-help"]).output
@@ -89,14 +93,18 @@ import Testing
 
     @Test func configurationFilesHaveTheirKeys() throws {
         let bridge = try page("man5/bridge.yaml.5")
-        for key in ["manageAddresses", "totem.corosyncConf", "deadNode"] { #expect(bridge.contains(key), "bridge.yaml(5) lacks \(key)") }
+        for key in ["manageAddresses", "totem.corosyncConf", "deadNode"] {
+            #expect(bridge.contains(key), "bridge.yaml(5) lacks \(key)")
+        }
         #expect(try page("man5/node.yaml.5").contains("linkMode"))
     }
 
     /// mandoc complains of whatever a reader would stumble over.
     @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/mandoc"), "mandoc is not installed"))
     func mandocIsContent() throws {
-        let files = try FileManager.default.subpathsOfDirectory(atPath: "\(folder.path)/man").filter { $0.contains("/") }
+        let files = try FileManager.default.subpathsOfDirectory(atPath: "\(folder.path)/man").filter {
+            $0.contains("/")
+        }
         let result = try run(["mandoc", "-Tlint", "-W", "warning"] + files.map { "\(folder.path)/man/\($0)" })
         #expect(result.output.isEmpty && result.status == 0, "\(result.output)")
     }
@@ -110,8 +118,13 @@ import Testing
             """,
             "\(folder.path)/bash-completion/completions/ringbridge",
         ])
-        #expect(bash.output.split(separator: " ").map { $0.filter { !$0.isWhitespace } } == ["status"], "\(bash.output)")
-        for (shell, file) in [("zsh", "zsh/site-functions/_ringbridge"), ("fish", "fish/vendor_completions.d/ringbridge.fish")] {
+        #expect(
+            bash.output.split(separator: " ").map { $0.filter { !$0.isWhitespace } } == ["status"],
+            "\(bash.output)"
+        )
+        for (shell, file) in [
+            ("zsh", "zsh/site-functions/_ringbridge"), ("fish", "fish/vendor_completions.d/ringbridge.fish"),
+        ] {
             #expect(try String(contentsOfFile: "\(folder.path)/\(file)", encoding: .utf8).contains("set-cib-aside"))
             guard FileManager.default.isExecutableFile(atPath: "/usr/bin/\(shell)") else { continue }
             let checked = try run([shell, "-n", "\(folder.path)/\(file)"])

@@ -12,7 +12,8 @@ final class NodeUnderTest {
     /// Its files are there as long as it is.
     private let folder: TemporaryFolder
 
-    /// Starts it with further `options` and variables of its environment (`NAME=value`), in the network of `host` if one is given.
+    /// Starts it with further `options` and variables of its environment (`NAME=value`), in the network of `host` if
+    /// one is given.
     init(
         _ name: String,
         configuration: String,
@@ -24,7 +25,8 @@ final class NodeUnderTest {
         self.name = name
         self.folder = folder
         let path = try folder.write("\(name).yaml", configuration)
-        let command = environment + (host?.enterNetwork ?? []) + [BuiltProgram.path, "node", "--config", path] + options
+        let command =
+            environment + (host?.enterNetwork ?? []) + [BuiltProgram.path, "node", "--config", path] + options
         client = try NodeClient(executable: "/usr/bin/env", arguments: command, log: "\(folder.path)/\(name).log")
     }
 
@@ -38,7 +40,9 @@ final class NodeUnderTest {
             if condition(client.lines) { return }
             usleep(5000)
         }
-        throw Timeout(description: "\(name) never said: \(what). It said: \(client.lines.suffix(30).joined(separator: " | "))")
+        throw Timeout(
+            description: "\(name) never said: \(what). It said: \(client.lines.suffix(30).joined(separator: " | "))"
+        )
     }
 
     struct Timeout: Error, CustomStringConvertible {

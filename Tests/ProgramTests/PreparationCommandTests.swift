@@ -37,18 +37,25 @@ import Testing
         process.standardOutput = output
         process.standardError = errors
         try process.run()
-        let texts = [output, errors].map { String(decoding: $0.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self) }
+        let texts = [output, errors].map {
+            String(decoding: $0.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        }
         process.waitUntilExit()
         return (texts[0], texts[1], process.terminationStatus)
     }
 
     @Test func convertsAndChecks() throws {
         let printed = try run(["convert", "old.conf", "--cib", "cib.xml"])
-        #expect(printed.status == 0 && printed.output.contains("transport: knet\n") && printed.errors.contains("To do:\n"))
+        #expect(
+            printed.status == 0 && printed.output.contains("transport: knet\n") && printed.errors.contains("To do:\n")
+        )
         #expect(try run(["convert", "old.conf", "--udpu", "--cib", "cib.xml", "--output", "new.conf"]).status == 0)
         let checked = try run(["check", "--old", "old.conf", "--new", "new.conf", "--cib", "cib.xml"])
         // The cluster has no quorum provider and no fence device.
-        #expect(checked.status == 1 && checked.output.contains("\nDo not begin: 2 of "), "\(checked.output)\(checked.errors)")
+        #expect(
+            checked.status == 1 && checked.output.contains("\nDo not begin: 2 of "),
+            "\(checked.output)\(checked.errors)"
+        )
     }
 
     @Test func keepsAFileThatIsThere() throws {
@@ -56,12 +63,15 @@ import Testing
         let refused = try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"])
         #expect(
             refused.status == 2
-                && refused.errors == "ringbridge: new.conf: already exists; choose another name, or overwrite it with --force\n"
+                && refused.errors
+                    == "ringbridge: new.conf: already exists; choose another name, or overwrite it with --force\n"
         )
         #expect(try String(contentsOfFile: "\(folder.path)/new.conf", encoding: .utf8) == "mine")
         #expect(try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf", "--force"]).status == 0)
         #expect(
-            try FileManager.default.contentsOfDirectory(atPath: folder.path).sorted() == ["authkey", "cib.xml", "new.conf", "old.conf"]
+            try FileManager.default.contentsOfDirectory(atPath: folder.path).sorted() == [
+                "authkey", "cib.xml", "new.conf", "old.conf",
+            ]
         )
     }
 
@@ -81,9 +91,14 @@ import Testing
             "members.txt",
             "runtime.totem.pg.mrp.srp.members.1.ip (str) = r(0) ip(10.0.0.1) \nruntime.totem.pg.mrp.srp.members.1.status (str) = joined\n"
         )
-        let result = try run(["convert", "secret.conf", "--cib", "cib.xml", "--members", "members.txt", "--old-copy", "copy.conf"])
+        let result = try run([
+            "convert", "secret.conf", "--cib", "cib.xml", "--members", "members.txt", "--old-copy", "copy.conf",
+        ])
         #expect(result.status == 2 && result.output.isEmpty)
-        #expect(result.errors.contains("secret.conf:4: holds a secret key") && !result.errors.contains("opensesame"), "\(result.errors)")
+        #expect(
+            result.errors.contains("secret.conf:4: holds a secret key") && !result.errors.contains("opensesame"),
+            "\(result.errors)"
+        )
         #expect(!FileManager.default.fileExists(atPath: "\(folder.path)/copy.conf"))
     }
 
@@ -93,7 +108,10 @@ import Testing
         let files = ["rehearse", "--old", "old.conf", "--new", "new.conf", "--cib", "cib.xml", "--seeds", "0"]
         // corosync.conf without votequorum: nobody counts votes.
         let result = try run(files + ["--html", "page.html"])
-        #expect(result.status == 0 && result.output.contains("\nRehearsal passed: 3 steps"), "\(result.output)\(result.errors)")
+        #expect(
+            result.status == 0 && result.output.contains("\nRehearsal passed: 3 steps"),
+            "\(result.output)\(result.errors)"
+        )
         #expect(try String(contentsOfFile: "\(folder.path)/page.html", encoding: .utf8).hasPrefix("<!DOCTYPE html>"))
         let refused = try run(files + ["--html", "old.conf"])
         #expect(refused.status == 2 && refused.errors.contains("is not an HTML page"))
@@ -101,9 +119,14 @@ import Testing
     }
 
     @Test func saysWhatItCannotUse() throws {
-        for arguments in [["convert", "nothing.conf"], ["convert", "cib.xml"], ["check", "--old", "old.conf", "--new", "cib.xml"]] {
+        for arguments in [
+            ["convert", "nothing.conf"], ["convert", "cib.xml"], ["check", "--old", "old.conf", "--new", "cib.xml"],
+        ] {
             let result = try run(arguments)
-            #expect(result.status == 2 && result.output.isEmpty && result.errors.hasPrefix("ringbridge: "), "\(arguments)")
+            #expect(
+                result.status == 2 && result.output.isEmpty && result.errors.hasPrefix("ringbridge: "),
+                "\(arguments)"
+            )
         }
     }
 
@@ -124,7 +147,9 @@ import Testing
             "cluster.conf",
             #"<cluster name="a" config_version="1">\#(more)<clusternodes>\#(members)</clusternodes></cluster>"#
         )
-        let list = nodes.map { "node {\nnodeid: \($0)\nname: n\($0)\nquorum_votes: \($1)\nring0_addr: 127.0.2.\($0)\n}\n" }.joined()
+        let list = nodes.map {
+            "node {\nnodeid: \($0)\nname: n\($0)\nquorum_votes: \($1)\nring0_addr: 127.0.2.\($0)\n}\n"
+        }.joined()
         try folder.write(
             "ring.conf",
             "totem {\nversion: 2\ntransport: udpu\n}\nnodelist {\n\(list)}\nquorum {\nprovider: corosync_votequorum\n}\n"

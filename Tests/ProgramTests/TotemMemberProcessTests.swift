@@ -46,7 +46,13 @@ import WireFormat
 
     private static let key = SecurityKey(name: "key", bytes: (0..<128).map { UInt8($0 ^ 0x5A) })
 
-    private func configuration(_ ring: Ring, _ id: Int, _ site: LoopbackSite, _ folder: TemporaryFolder, timers: String = "token: 2000")
+    private func configuration(
+        _ ring: Ring,
+        _ id: Int,
+        _ site: LoopbackSite,
+        _ folder: TemporaryFolder,
+        timers: String = "token: 2000"
+    )
         -> String
     {
         let nodes = (1...3).map { number in
@@ -85,7 +91,9 @@ import WireFormat
         guard ring.dialect != .totem2005 else {
             // What ran on it had no groups.
             for node in nodes {
-                try node.wait("a ring of three") { $0.contains { $0.hasPrefix("ring ") && Self.count(in: $0, "members=") == 3 } }
+                try node.wait("a ring of three") {
+                    $0.contains { $0.hasPrefix("ring ") && Self.count(in: $0, "members=") == 3 }
+                }
             }
             for node in nodes { node.client.send("quit") }
             for node in nodes { try node.wait("its end") { $0.contains("state state=left") } }
@@ -93,7 +101,9 @@ import WireFormat
         }
         for node in nodes { node.client.send("join g") }
         for node in nodes {
-            try node.wait("all in the group") { $0.contains { $0.hasPrefix("group ") && Self.count(in: $0, "nodes=") == 3 } }
+            try node.wait("all in the group") {
+                $0.contains { $0.hasPrefix("group ") && Self.count(in: $0, "nodes=") == 3 }
+            }
         }
         for (index, node) in nodes.enumerated() { node.client.send("burst 50 g all from\(index + 1)") }
         for node in nodes { try node.wait("150 messages") { $0.count { $0.hasPrefix("message ") } >= 150 } }
@@ -101,7 +111,9 @@ import WireFormat
         #expect(nodes[1].messages == nodes[2].messages)
         for node in nodes {
             node.client.send("status")
-            try node.wait("its status") { $0.contains { $0.hasPrefix("status ") && $0.contains("unconfirmed=0") && !$0.contains("yes:") } }
+            try node.wait("its status") {
+                $0.contains { $0.hasPrefix("status ") && $0.contains("unconfirmed=0") && !$0.contains("yes:") }
+            }
         }
         for node in nodes { node.client.send("quit") }
         for node in nodes { try node.wait("its end") { $0.contains("state state=left") } }
@@ -112,8 +124,8 @@ import WireFormat
         line.split(separator: " ").first { $0.hasPrefix(key) }.map { $0.split(separator: ",").count } ?? 0
     }
 
-    /// Everything that a member sent is a packet of its dialect, in the envelope and by the key of its configuration, and there is no
-    /// byte that none of its fields has.
+    /// Everything that a member sent is a packet of its dialect, in the envelope and by the key of its configuration,
+    /// and there is no byte that none of its fields has.
     private func check(_ ring: Ring, _ path: String) throws {
         let datagrams = try CaptureFile.datagrams(atPath: path)
         #expect(datagrams.count > 8)
@@ -160,8 +172,8 @@ import WireFormat
         Ring(dialect: .openais080, transport: "broadcast", mode: .active),
     ]
 
-    /// The second network is cut while messages are sent: nobody leaves, every message arrives, every member finds the fault, and the
-    /// network is used again when it works, in openais when somebody says so.
+    /// The second network is cut while messages are sent: nobody leaves, every message arrives, every member finds the
+    /// fault, and the network is used again when it works, in openais when somebody says so.
     @Test(.needsLaboratory, arguments: failingRings)
     func theLossOfOneNetworkIsSurvived(_ ring: Ring) throws {
         let testbed = try Testbed()
@@ -173,19 +185,29 @@ import WireFormat
         let nodes = try (1...3).map {
             try NodeUnderTest(
                 "node\($0)",
-                // The token waits for its copy at every hop: briefly, so that the fault is found soon, and a rotation is far from the timeout.
-                configuration: configuration(ring, $0, site, folder, timers: "token: 4000, tokenRetransmit: 200, hold: 150"),
+                // The token waits for its copy at every hop: briefly, so that the fault is found soon, and a rotation
+                // is far from the timeout.
+                configuration: configuration(
+                    ring,
+                    $0,
+                    site,
+                    folder,
+                    timers: "token: 4000, tokenRetransmit: 200, hold: 150"
+                ),
                 in: folder,
                 on: host
             )
         }
         for node in nodes { node.client.send("join g") }
         for node in nodes {
-            try node.wait("all in the group") { $0.contains { $0.hasPrefix("group ") && Self.count(in: $0, "nodes=") == 3 } }
+            try node.wait("all in the group") {
+                $0.contains { $0.hasPrefix("group ") && Self.count(in: $0, "nodes=") == 3 }
+            }
         }
         let rings = nodes.map { node in node.client.lines.count { $0.hasPrefix("ring ") } }
         let second =
-            ring.transport == "broadcast" ? "udp dport \(site.totemPort + 2)" : "ip daddr \(site.address(101))-\(site.address(103))"
+            ring.transport == "broadcast"
+            ? "udp dport \(site.totemPort + 2)" : "ip daddr \(site.address(101))-\(site.address(103))"
         try host.nft("table inet cut { chain input { type filter hook input priority 0; \(second) drop; }; }")
         for (index, node) in nodes.enumerated() { node.client.send("burst 100 g all from\(index + 1)") }
         for node in nodes { try node.wait("300 messages") { $0.count { $0.hasPrefix("message ") } >= 300 } }
@@ -209,9 +231,15 @@ import WireFormat
         #expect(chmod(stranger, 0o600) == 0)
         try Data(repeating: 7, count: 128).write(to: URL(fileURLWithPath: stranger))
         let nodes = try (1...3).map {
-            try NodeUnderTest("node\($0)", configuration: configuration(ring, $0, site, folders[$0 - 1]), in: folders[$0 - 1])
+            try NodeUnderTest(
+                "node\($0)",
+                configuration: configuration(ring, $0, site, folders[$0 - 1]),
+                in: folders[$0 - 1]
+            )
         }
-        for node in nodes[..<2] { try node.wait("a ring of two") { $0.contains { $0.hasPrefix("ring ") && $0.hasSuffix(" members=1,2") } } }
+        for node in nodes[..<2] {
+            try node.wait("a ring of two") { $0.contains { $0.hasPrefix("ring ") && $0.hasSuffix(" members=1,2") } }
+        }
         try nodes[2].wait("itself") { $0.contains { $0.hasPrefix("ring ") && $0.hasSuffix(" members=3") } }
         // What the others say comes when it comes: it is asked for until it has.
         var asked = 0
@@ -223,6 +251,10 @@ import WireFormat
             }
             return answers.last.map { !$0.contains("unconfirmed=0") } ?? false
         }
-        #expect(!nodes[0].client.lines.contains { $0.hasPrefix("ring ") && $0.contains("3") && $0.contains("members=1,2,3") })
+        #expect(
+            !nodes[0].client.lines.contains {
+                $0.hasPrefix("ring ") && $0.contains("3") && $0.contains("members=1,2,3")
+            }
+        )
     }
 }

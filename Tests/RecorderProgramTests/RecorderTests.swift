@@ -57,11 +57,14 @@ import Testing
 
             """
         let expression = try RecorderSettings.filter(for: text, file: "corosync.conf").expression
-        for part in ["udp portrange 65533-65535", "udp portrange 5404-5421", "tcp port 7000", "arp"] { #expect(expression.contains(part)) }
+        for part in ["udp portrange 65533-65535", "udp portrange 5404-5421", "tcp port 7000", "arp"] {
+            #expect(expression.contains(part))
+        }
         #expect(!expression.contains("21064"))
     }
 
-    /// Runs a recorder second by second, with one packet each, and returns the seconds in its file and when it was closed.
+    /// Runs a recorder second by second, with one packet each, and returns the seconds in its file and when it was
+    /// closed.
     private func record(changes: Set<Int>, sizeLimit: Int = .max) throws -> (seconds: [Int64], closed: Int?) {
         let (folder, logger) = (try TemporaryFolder(), Logger(label: "test"))
         let flight = FlightRecorder(directory: folder.path, name: "node1", logger: logger)
@@ -70,7 +73,9 @@ import Testing
         for second in 0..<20 {
             let now = Instant(nanoseconds: Int64(second) * 1_000_000_000)
             [UInt8](repeating: 0, count: 1000).withUnsafeBytes {
-                flight.add(CapturedPacket(frame: 0, time: Int64(second), linkType: .ethernet, originalLength: 1000, bytes: $0))
+                flight.add(
+                    CapturedPacket(frame: 0, time: Int64(second), linkType: .ethernet, originalLength: 1000, bytes: $0)
+                )
             }
             if changes.contains(second) { incidents.noteChange(at: now) }
             let wasOpen = incidents.nextDeadline != nil

@@ -8,7 +8,9 @@ import UpgradeModel
 
 /// Rehearses an upgrade from cman, with the files of `ringbridge bridge`.
 @Suite struct BridgeRehearsalTests {
-    private func rehearsal(votesOfFirst: Int = 1, nodes count: Int = 3, cman: String = "<cman/>") throws -> UpgradeRehearsal {
+    private func rehearsal(votesOfFirst: Int = 1, nodes count: Int = 3, cman: String = "<cman/>") throws
+        -> UpgradeRehearsal
+    {
         let folder = try TemporaryFolder()
         let nodes = 1...count
         let votes = { (node: Int) in node == 1 ? votesOfFirst : 1 }
@@ -62,7 +64,8 @@ import UpgradeModel
         let report = try rehearsal(votesOfFirst: 3).run(seeds: [], command: "ringbridge rehearse") { _, _ in }
         let finding = try #require(report.findings.first)
         #expect(
-            finding.finding.severity == .critical && finding.node == "node1" && finding.cause.contains("node1 has 3 of all 5"),
+            finding.finding.severity == .critical && finding.node == "node1"
+                && finding.cause.contains("node1 has 3 of all 5"),
             "\(report.text)"
         )
     }

@@ -18,7 +18,10 @@ import UpgradeModel
         // Every fault at every step, and during the rollback.
         for step in 0..<3 {
             for fault in InjectedFault.allCases {
-                #expect(report.outcomes.contains { $0.step == step && !$0.isRollback && $0.fault == fault }, "\(step) \(fault)")
+                #expect(
+                    report.outcomes.contains { $0.step == step && !$0.isRollback && $0.fault == fault },
+                    "\(step) \(fault)"
+                )
             }
         }
         #expect(report.outcomes.contains { $0.isRollback && $0.fault == .partition })
@@ -46,7 +49,9 @@ import UpgradeModel
     @Test func twoNodeInAClusterOfThree() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.finding.summary.contains("split brain") && finding.cause.contains("two_node is set with 3 nodes"))
+        #expect(
+            finding.finding.summary.contains("split brain") && finding.cause.contains("two_node is set with 3 nodes")
+        )
         #expect(finding.cause.contains("new.conf:"))
     }
 
@@ -58,17 +63,27 @@ import UpgradeModel
     }
 
     @Test func aPairThatFencesEachOther() throws {
-        let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
+        let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1")
+            .report()
         #expect(report.hasPassed, "\(report.text)")
-        #expect(report.findings.contains { $0.finding.severity == .warning && $0.finding.sentence.contains("pcmk_delay_base") })
+        #expect(
+            report.findings.contains {
+                $0.finding.severity == .warning && $0.finding.sentence.contains("pcmk_delay_base")
+            }
+        )
     }
 
     /// A timeout that suits only a quiet network.
     @Test func aTokenTimeoutTooShortForTheNetwork() throws {
-        let file = RingFile(totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0")
+        let file = RingFile(
+            totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0"
+        )
         let report = try file.report()
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.cause.contains("after 215 ms") && finding.finding.sentence.contains("token: 1000"), "\(report.text)")
+        #expect(
+            finding.cause.contains("after 215 ms") && finding.finding.sentence.contains("token: 1000"),
+            "\(report.text)"
+        )
         #expect(finding.repetition == "--seed 1")
     }
 
@@ -90,9 +105,15 @@ import UpgradeModel
     }
 
     /// The run does not simulate a quorum device, so the verdict must come from the plan.
-    @Test(arguments: [("3", true), ("7", false)]) func aStepWithoutQuorumIsCriticalWithADevice(_ expected: String, _ holds: Bool) throws {
+    @Test(arguments: [("3", true), ("7", false)]) func aStepWithoutQuorumIsCriticalWithADevice(
+        _ expected: String,
+        _ holds: Bool
+    ) throws {
         let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.0.0.9\n}\n}"
-        let file = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\nexpected_votes: \(expected)\n\(device)")
+        let file = RingFile(
+            nodes: RingFile.nodes(2),
+            quorum: "provider: corosync_votequorum\nexpected_votes: \(expected)\n\(device)"
+        )
         let report = try file.report(seeds: [])
         #expect(report.hasPassed == holds && report.text.contains("NO QUORUM") != holds, "\(report.text)")
     }

@@ -15,7 +15,9 @@ struct RingFile {
 
     /// Nodes 1 to `count`, the first of which may have more than one vote.
     static func nodes(_ count: Int, votesOfFirst: Int = 1) -> [String] {
-        (1...count).map { "ring0_addr: 10.0.0.\(10 + $0)\nnodeid: \($0)\nname: node\($0)\nquorum_votes: \($0 == 1 ? votesOfFirst : 1)" }
+        (1...count).map {
+            "ring0_addr: 10.0.0.\(10 + $0)\nnodeid: \($0)\nname: node\($0)\nquorum_votes: \($0 == 1 ? votesOfFirst : 1)"
+        }
     }
 
     private var text: String {
@@ -34,11 +36,15 @@ struct RingFile {
         """
     }
 
-    /// The rehearsal with this file for the old nodes, and for the upgraded ones what `convert` makes of it, or of `source`.
+    /// The rehearsal with this file for the old nodes, and for the upgraded ones what `convert` makes of it, or of
+    /// `source`.
     func rehearsal(newFrom source: RingFile? = nil) throws -> UpgradeRehearsal {
         let folder = try TemporaryFolder()
         let old = try folder.write("old.conf", text)
-        let new = try folder.write("new.conf", try CorosyncConversion((source ?? self).text, file: "old.conf", to: .knet).text)
+        let new = try folder.write(
+            "new.conf",
+            try CorosyncConversion((source ?? self).text, file: "old.conf", to: .knet).text
+        )
         return try UpgradeRehearsal(old: old, new: new, pacemaker: nil)
     }
 

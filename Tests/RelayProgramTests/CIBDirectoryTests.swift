@@ -11,7 +11,9 @@ import Testing
 @Suite struct CIBDirectoryTests {
     /// What `corosync-cpgtool -d '|'` prints when Pacemaker runs on `nodes`.
     private static func listing(_ nodes: [Int], groups: [String] = ["attrd", "cib", "crmd"]) -> PacemakerGroups {
-        PacemakerGroups("GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined())
+        PacemakerGroups(
+            "GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined()
+        )
     }
 
     @Test func theCIBStaysUnlessPacemakerIsKnownToRunOnAnOldNode() throws {
@@ -26,8 +28,12 @@ import Testing
             throw ClusterTool.Failure("it hangs")
         }
         #expect("\(unknown)".contains("it is unknown whether"))
-        for groups in [Self.listing([]), Self.listing([1]), Self.listing([22]), Self.listing([2], groups: ["cib", "dlm"])] {
-            #expect("\(try folder.setAside(socket: socket, timeout: 0) { groups })".contains("does not run on any old node"))
+        for groups in [
+            Self.listing([]), Self.listing([1]), Self.listing([22]), Self.listing([2], groups: ["cib", "dlm"]),
+        ] {
+            #expect(
+                "\(try folder.setAside(socket: socket, timeout: 0) { groups })".contains("does not run on any old node")
+            )
         }
         #expect(FileManager.default.fileExists(atPath: file))
         _ = try folder.setAside(socket: socket, timeout: 0) { Self.listing([2]) }
@@ -37,10 +43,16 @@ import Testing
     @Test(.enabled(if: geteuid() == 0), arguments: ["link", "link/inner", "roots"])
     func noLinkOfAnotherUserIsFollowed(_ path: String) throws {
         let temporary = try TemporaryFolder()
-        try FileManager.default.createDirectory(atPath: temporary.path + "/victim/inner", withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(
+            atPath: temporary.path + "/victim/inner",
+            withIntermediateDirectories: true
+        )
         let file = try temporary.write("victim/inner/shadow", "secret")
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/link", withDestinationPath: "victim")
-        try FileManager.default.createSymbolicLink(atPath: temporary.path + "/roots", withDestinationPath: temporary.path + "/link")
+        try FileManager.default.createSymbolicLink(
+            atPath: temporary.path + "/roots",
+            withDestinationPath: temporary.path + "/link"
+        )
         try #require(lchown(temporary.path + "/link", 65_534, 65_534) == 0)
         #expect(throws: SystemCallError.self) { try CIBDirectory(path: "\(temporary.path)/\(path)").moveAway() }
         #expect(FileManager.default.fileExists(atPath: file))
@@ -51,7 +63,11 @@ import Testing
         try FileManager.default.createDirectory(atPath: volume, withIntermediateDirectories: false)
         defer { try? FileManager.default.removeItem(atPath: volume) }
         let content = Data(repeating: 7, count: 200_000)
-        _ = FileManager.default.createFile(atPath: volume + "/cib.xml", contents: content, attributes: [.posixPermissions: 0o640])
+        _ = FileManager.default.createFile(
+            atPath: volume + "/cib.xml",
+            contents: content,
+            attributes: [.posixPermissions: 0o640]
+        )
         try FileManager.default.createSymbolicLink(atPath: temporary.path + "/cib", withDestinationPath: volume)
         let copy = try #require(try CIBDirectory(path: temporary.path + "/cib").moveAway()) + "/cib.xml"
         #expect(FileManager.default.contents(atPath: copy) == content)
@@ -89,12 +105,17 @@ import Testing
         }
         #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path + "/volume").isEmpty)
         #expect(try FileManager.default.destinationOfSymbolicLink(atPath: temporary.path + "/cib") == "volume")
-        #expect(try targets.map { try String(contentsOfFile: $0 + "/cib-1.raw", encoding: .utf8) } == ["first", "second"])
+        #expect(
+            try targets.map { try String(contentsOfFile: $0 + "/cib-1.raw", encoding: .utf8) } == ["first", "second"]
+        )
     }
 
     @Test func withoutARelayNothingHappens() throws {
         let temporary = try TemporaryFolder()
         try temporary.write("cib.xml", "<cib/>")
-        #expect(try CIBDirectory(path: temporary.path).setAside(socket: temporary.path + "/nobody.sock", timeout: 0) == .kept)
+        #expect(
+            try CIBDirectory(path: temporary.path).setAside(socket: temporary.path + "/nobody.sock", timeout: 0)
+                == .kept
+        )
     }
 }

@@ -8,7 +8,9 @@ import UpgradeModel
 
 /// When the programs above corosync may start, and when a node may be rolled back.
 @Suite struct RingWaitTests {
-    private func judge(_ corosync: Observed<CorosyncState>, hearsOthers: Bool, after seconds: Int64) -> RingWait.Outcome? {
+    private func judge(_ corosync: Observed<CorosyncState>, hearsOthers: Bool, after seconds: Int64) -> RingWait
+        .Outcome?
+    {
         // The relay still remembers the token of a corosync that has been restarted.
         var status = RelayStatus.sample("uoo")
         (status.hasToken, status.hearsOthers) = (true, hearsOthers)
@@ -29,7 +31,8 @@ import UpgradeModel
         stalled.quorum?.total = 1
         #expect(judge(.running(stalled), hearsOthers: true, after: 44) == nil)
         #expect(
-            judge(.running(stalled), hearsOthers: true, after: 45) == .alone(reason: "corosync has not received the other members' votes")
+            judge(.running(stalled), hearsOthers: true, after: 45)
+                == .alone(reason: "corosync has not received the other members' votes")
         )
     }
 

@@ -13,33 +13,55 @@ import Testing
     }
 
     @Test func corosyncDoesNotStartWhileTheLatchIsSet() throws {
-        #expect(try values(of: "AssertPathExists", in: "Unit", of: "corosync-ringbridge.conf") == ["!/run/ringbridge/fence-required"])
+        #expect(
+            try values(of: "AssertPathExists", in: "Unit", of: "corosync-ringbridge.conf") == [
+                "!/run/ringbridge/fence-required"
+            ]
+        )
     }
 
     @Test func theGuardCanStartARelayThatOutlivesIt() throws {
         let (relay, guardian) = ("ringbridge-relay.service", "ringbridge-guard.service")
-        for key in ["CapabilityBoundingSet", "StateDirectory", "RuntimeDirectory", "RestrictAddressFamilies", "SystemCallFilter"] {
+        for key in [
+            "CapabilityBoundingSet", "StateDirectory", "RuntimeDirectory", "RestrictAddressFamilies",
+            "SystemCallFilter",
+        ] {
             #expect(
-                Set(try values(of: key, in: "Service", of: relay)).isSubset(of: try values(of: key, in: "Service", of: guardian)),
+                Set(try values(of: key, in: "Service", of: relay)).isSubset(
+                    of: try values(of: key, in: "Service", of: guardian)
+                ),
                 "\(key)"
             )
         }
         #expect(try values(of: "KillMode", in: "Service", of: guardian) == ["process"])
     }
 
-    @Test(arguments: ["pacemaker-ringbridge.conf", "dlm-ringbridge.conf"]) func lockspacesWaitForTheRing(_ dropIn: String) throws {
-        #expect(try values(of: "ExecStartPre", in: "Service", of: dropIn).prefix(2) == ["/usr/bin/ringbridge", "wait-for-ring"])
+    @Test(arguments: ["pacemaker-ringbridge.conf", "dlm-ringbridge.conf"]) func lockspacesWaitForTheRing(
+        _ dropIn: String
+    ) throws {
+        #expect(
+            try values(of: "ExecStartPre", in: "Service", of: dropIn).prefix(2) == [
+                "/usr/bin/ringbridge", "wait-for-ring",
+            ]
+        )
     }
 
-    /// Older systemd versions do not list `clone3` and `epoll_pwait2`. glibc and the event loop fall back only on ENOSYS.
+    /// Older systemd versions do not list `clone3` and `epoll_pwait2`. glibc and the event loop fall back only on
+    /// ENOSYS.
     @Test func filteredSystemCallsLookUnimplemented() throws {
-        let units = try FileManager.default.contentsOfDirectory(atPath: Self.directory.path).filter { $0.hasSuffix(".service") }
+        let units = try FileManager.default.contentsOfDirectory(atPath: Self.directory.path).filter {
+            $0.hasSuffix(".service")
+        }
         try #require(!units.isEmpty)
-        for unit in units { #expect(try values(of: "SystemCallErrorNumber", in: "Service", of: unit) == ["ENOSYS"], "\(unit)") }
+        for unit in units {
+            #expect(try values(of: "SystemCallErrorNumber", in: "Service", of: unit) == ["ENOSYS"], "\(unit)")
+        }
     }
 
     @Test(arguments: ["ringbridge-relay.service", "ringbridge-bridge@.service", "ringbridge-gateway@.service"])
     func servicesThatNeedAnAddressWaitForTheNetwork(_ unit: String) throws {
-        for key in ["Wants", "After"] { #expect(try values(of: key, in: "Unit", of: unit).contains("network-online.target"), "\(key)") }
+        for key in ["Wants", "After"] {
+            #expect(try values(of: key, in: "Unit", of: unit).contains("network-online.target"), "\(key)")
+        }
     }
 }

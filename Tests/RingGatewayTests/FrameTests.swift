@@ -9,9 +9,19 @@ import VirtualNetworking
     private static let ring = RingSummary(node: 4, members: [1, 4])
 
     private func frame(_ random: inout RandomSource) -> GatewayFrame {
-        let (large, small) = (random.chance(0.5) ? random.next() : UInt64(random.below(4)), UInt32(truncatingIfNeeded: random.next()))
+        let (large, small) = (
+            random.chance(0.5) ? random.next() : UInt64(random.below(4)), UInt32(truncatingIfNeeded: random.next())
+        )
         switch random.below(7) {
-        case 0: return .hello(.init(incarnation: large, window: small, ring: "é\0", groups: random.choice([["a"], [], ["a", "b\0"]])))
+        case 0:
+            return .hello(
+                .init(
+                    incarnation: large,
+                    window: small,
+                    ring: "é\0",
+                    groups: random.choice([["a"], [], ["a", "b\0"]])
+                )
+            )
         case 1:
             let payload = (0..<random.below(60)).map { _ in UInt8(random.below(256)) }
             return .record(
@@ -22,7 +32,10 @@ import VirtualNetworking
         case 3: return .acknowledgement(sequence: large)
         case 4:
             let quorum = RingSummary.Quorum(isQuorate: random.chance(0.5), total: small, expected: 3, needed: 2)
-            return .ping(stamp: large, RingSummary(node: small, members: [1, small], quorum: random.chance(0.5) ? quorum : nil))
+            return .ping(
+                stamp: large,
+                RingSummary(node: small, members: [1, small], quorum: random.chance(0.5) ? quorum : nil)
+            )
         case 5: return .goodbye
         default: return .pong(stamp: large)
         }
@@ -94,7 +107,8 @@ import VirtualNetworking
         let streams = [
             [.hello(.init(incarnation: 2, window: 1, ring: "near", groups: ["a"]))],
             [message(1)], [hello(2), hello(2)], [hello(2, groups: ["b"])], [hello(2), message(1), message(3)],
-            [hello(2), .acknowledgement(sequence: 1)], [hello(2), .pong(stamp: .max)], [hello(2)] + (1...11).map(message),
+            [hello(2), .acknowledgement(sequence: 1)], [hello(2), .pong(stamp: .max)],
+            [hello(2)] + (1...11).map(message),
         ]
         for stream in streams {
             var channel = channel()

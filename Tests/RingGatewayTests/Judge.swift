@@ -46,14 +46,19 @@ final class Judge {
         let sender = applications[Int(message[0])]
         let clock = (0..<Self.mostApplications).map { Int(message[1 + 2 * $0]) << 8 | Int(message[2 + 2 * $0]) }
         let number = clock[sender.index]
-        func violate(_ text: String) { violations.append("\(receiver.index) receives \(sender.index)/\(number) \(text)") }
+        func violate(_ text: String) {
+            violations.append("\(receiver.index) receives \(sender.index)/\(number) \(text)")
+        }
         if sender.ring != receiver.ring { crossings += 1 }
-        if message.dropFirst(1 + 2 * Self.mostApplications).contains(where: { $0 != number & 255 }) { violate("changed") }
+        if message.dropFirst(1 + 2 * Self.mostApplications).contains(where: { $0 != number & 255 }) {
+            violate("changed")
+        }
         if !receiver.received[sender.index].insert(number).inserted { violate("twice") }
         if checksOrder, number <= receiver.clock[sender.index] { violate("after a message that depends on it") }
         for cause in applications where clock[cause.index] > receiver.clock[cause.index] {
             let skipped = cause === sender ? number - 1 : clock[cause.index]
-            if checksOrder, sender.ring != receiver.ring, cause.ring != receiver.ring, skipped > receiver.clock[cause.index],
+            if checksOrder, sender.ring != receiver.ring, cause.ring != receiver.ring,
+                skipped > receiver.clock[cause.index],
                 cause.sendTimes[skipped - 1] > max(receiver.lastAnnouncement, receiver.joinedAt)
             {
                 violate("without \(cause.index)/\(skipped), and without an announced gap")
@@ -62,16 +67,23 @@ final class Judge {
         }
     }
 
-    /// After all has settled, each missing message was announced to both sides. Since `losslessSince`, there was no loss and no announcement.
+    /// After all has settled, each missing message was announced to both sides. Since `losslessSince`, there was no
+    /// loss and no announcement.
     func finish(losslessSince: Instant) {
         let alive = applications.filter(\.isAlive)
         for receiver in alive {
-            if receiver.lastAnnouncement > losslessSince { violations.append("\(receiver.index) is told of a gap without a cause") }
+            if receiver.lastAnnouncement > losslessSince {
+                violations.append("\(receiver.index) is told of a gap without a cause")
+            }
             for sender in alive where sender.ring != receiver.ring {
                 for (number, time) in zip(1..., sender.sendTimes) where time > receiver.joinedAt {
                     guard !receiver.received[sender.index].contains(number) else { continue }
-                    guard time >= losslessSince || time > min(receiver.lastAnnouncement, sender.lastAnnouncement) else { continue }
-                    violations.append("\(receiver.index) never receives \(sender.index)/\(number), and not both were told")
+                    guard time >= losslessSince || time > min(receiver.lastAnnouncement, sender.lastAnnouncement) else {
+                        continue
+                    }
+                    violations.append(
+                        "\(receiver.index) never receives \(sender.index)/\(number), and not both were told"
+                    )
                 }
             }
         }

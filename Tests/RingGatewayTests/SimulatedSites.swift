@@ -25,7 +25,9 @@ final class RingHost: SimulatedHost {
 
     var isGateway: Bool { node > SimulatedSites.daemonsOfRing }
 
-    func endpoint(_ node: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4D_0000 | UInt32(ring) << 8 | node), 5405) }
+    func endpoint(_ node: UInt32) -> Endpoint {
+        Endpoint(IPAddress(ipv4: 0x0A4D_0000 | UInt32(ring) << 8 | node), 5405)
+    }
 
     func start() {
         var settings = ProcessorConfiguration(nodeID: node, nodes: SimulatedSites.nodes)
@@ -34,7 +36,8 @@ final class RingHost: SimulatedHost {
         settings.totem.storedRingSequence = storedRing
         for node in SimulatedSites.nodes { settings.totem.addresses[node] = [endpoint(node).address] }
         let (generation, now) = (sites.generations[ring], sites.network.now)
-        settings.quorum = generation < .corosync1 ? nil : .init(votes: isGateway ? 0 : 1, expectedVotes: SimulatedSites.daemonsOfRing)
+        settings.quorum =
+            generation < .corosync1 ? nil : .init(votes: isGateway ? 0 : 1, expectedVotes: SimulatedSites.daemonsOfRing)
         if sites.isTwoNode {
             settings.quorum?.expectedVotes = 2
             settings.quorum?.options.twoNode = true
@@ -69,12 +72,20 @@ final class RingHost: SimulatedHost {
     }
 
     func send(to group: String, padding: Int) {
-        guard let application, application.isAlive, application.joined.count == SimulatedSites.groups.count else { return }
+        guard let application, application.isAlive, application.joined.count == SimulatedSites.groups.count else {
+            return
+        }
         guard !sites.network.isPaused(number) else { return }
         let payload = sites.judge.nextMessage(of: application, padding: padding, at: sites.network.now)
         payload.withUnsafeBytes {
             do {
-                try daemon?.send($0, group: group, from: UInt32(application.index + 1), at: sites.network.now, into: &effects)
+                try daemon?.send(
+                    $0,
+                    group: group,
+                    from: UInt32(application.index + 1),
+                    at: sites.network.now,
+                    into: &effects
+                )
             } catch {
                 sites.judge.violations.append("the ring refuses a message: \(error)")
             }
@@ -99,7 +110,13 @@ final class RingHost: SimulatedHost {
 
     var nextDeadline: Instant? { isGateway ? gateway?.nextDeadline : daemon?.nextDeadline }
 
-    func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to: Endpoint, viaGroup: Bool, on network: VirtualNetwork) {
+    func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        to: Endpoint,
+        viaGroup: Bool,
+        on network: VirtualNetwork
+    ) {
         daemon?.receive(datagram, from: source, arrival: Arrival(), at: network.now, into: &effects)
         gateway?.receive(datagram, from: source, arrival: Arrival(), at: network.now, into: &effects)
         carryOut()
@@ -116,17 +133,25 @@ final class RingHost: SimulatedHost {
         for effect in effects.effects {
             switch effect {
             case .transmit(let range, let destination):
-                let targets = if case .node(let target) = destination { [target] } else { SimulatedSites.nodes.filter { $0 != node } }
+                let targets =
+                    if case .node(let target) = destination { [target] } else {
+                        SimulatedSites.nodes.filter { $0 != node }
+                    }
                 effects.withBytes(range) { bytes in
-                    for target in targets { sites.network.transmit(bytes, from: endpoint(node), host: number, to: endpoint(target)) }
+                    for target in targets {
+                        sites.network.transmit(bytes, from: endpoint(node), host: number, to: endpoint(target))
+                    }
                 }
             case .event(.storeRingSequence(let sequence)): storedRing = sequence
             case .event(.membership): ringChanges += 1
-            case .event(.message(_, _, let payload)): if let application { sites.judge.deliver(effects.bytes(payload), to: application) }
+            case .event(.message(_, _, let payload)):
+                if let application { sites.judge.deliver(effects.bytes(payload), to: application) }
             case .event(.group(let change)):
                 guard let application else { break }
                 let process = CPGProcess(node: node, pid: UInt32(application.index + 1))
-                if change.members.contains(process), application.joined.insert(change.group).inserted { application.joinedAt = now }
+                if change.members.contains(process), application.joined.insert(change.group).inserted {
+                    application.joinedAt = now
+                }
                 // After a merge, openais applies a stale downlist even to its own node. The application is notified,
                 // and is no longer a member.
                 if change.left.contains(where: { $0.process == process }) { application.isAlive = false }
@@ -175,8 +200,15 @@ final class SimulatedLink {
         for end in 0...1 where runs[end] && isOpen[end] {
             do {
                 if !isCut, let first = flight[end].first, first.due <= now {
-                    let count = min(first.bytes.count, sites.random.chance(0.2) ? 1 + sites.random.below(50) : bytesPerStep)
-                    if count == first.bytes.count { flight[end].removeFirst() } else { flight[end][0].bytes.removeFirst(count) }
+                    let count = min(
+                        first.bytes.count,
+                        sites.random.chance(0.2) ? 1 + sites.random.below(50) : bytesPerStep
+                    )
+                    if count == first.bytes.count {
+                        flight[end].removeFirst()
+                    } else {
+                        flight[end][0].bytes.removeFirst(count)
+                    }
                     try ends[end].gateway?.channel.receive(Array(first.bytes[..<count]), at: now)
                     ends[end].work()
                 }
@@ -260,7 +292,9 @@ final class SimulatedSites {
         }
         heal()
         pass(.seconds(15))
-        guard family != .rival else { return judge.violations + (carrying.contains(2) ? ["two gateways stay in one ring"] : []) }
+        guard family != .rival else {
+            return judge.violations + (carrying.contains(2) ? ["two gateways stay in one ring"] : [])
+        }
         let end = network.now
         for host in daemons { host.send(to: Self.groups[0], padding: 0) }
         pass(.seconds(2))
@@ -275,7 +309,9 @@ final class SimulatedSites {
         let end = network.now + time
         while network.now < end {
             network.run(until: network.now + .milliseconds(10)) { _ in }
-            if sending, random.chance(0.25) { random.choice(daemons).send(to: random.choice(Self.groups), padding: random.below(300)) }
+            if sending, random.chance(0.25) {
+                random.choice(daemons).send(to: random.choice(Self.groups), padding: random.below(300))
+            }
             for link in links { link.step(in: self) }
             for host in hosts where host.isGateway {
                 let bytes = max(host.gateway?.channel.queuedBytes ?? 0, host.gateway?.channel.waitingBytes ?? 0)

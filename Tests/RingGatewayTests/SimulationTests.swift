@@ -6,7 +6,9 @@ import TotemWire
 import VirtualNetworking
 
 @Suite struct GatewaySimulationTests {
-    private static func number(_ name: String) -> UInt64? { ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) } }
+    private static func number(_ name: String) -> UInt64? {
+        ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) }
+    }
 
     @Test(arguments: SimulatedSites.Family.allCases) func promisesHold(_ family: SimulatedSites.Family) {
         let (first, count) = (Self.number("SIMULATION_FIRST_SEED") ?? 1, Self.number("SIMULATION_SEEDS") ?? 40)
@@ -60,14 +62,22 @@ import VirtualNetworking
         #expect(sites.judge.violations == [])
     }
 
-    @Test(arguments: [([0, 1, 2], nil), ([0, 0], "twice"), ([1, 0], "depends on it"), ([0, 2], "announced gap")] as [([Int], String?)])
+    @Test(
+        arguments: [([0, 1, 2], nil), ([0, 0], "twice"), ([1, 0], "depends on it"), ([0, 2], "announced gap")]
+            as [([Int], String?)]
+    )
     func theJudgeFindsFaults(order: [Int], fault: String?) {
         let judge = Judge()
-        let (one, other, far) = (judge.addApplication(ring: 0), judge.addApplication(ring: 0), judge.addApplication(ring: 1))
+        let (one, other, far) = (
+            judge.addApplication(ring: 0), judge.addApplication(ring: 0), judge.addApplication(ring: 1)
+        )
         let time = Instant(nanoseconds: 1)
         let cause = judge.nextMessage(of: one, padding: 1, at: time)
         judge.deliver(cause, to: other)
-        let messages = [cause, judge.nextMessage(of: other, padding: 1, at: time), judge.nextMessage(of: other, padding: 1, at: time)]
+        let messages = [
+            cause, judge.nextMessage(of: other, padding: 1, at: time),
+            judge.nextMessage(of: other, padding: 1, at: time),
+        ]
         for index in order { judge.deliver(messages[index], to: far) }
         #expect(fault.map { text in judge.violations.contains { $0.contains(text) } } ?? judge.violations.isEmpty)
     }

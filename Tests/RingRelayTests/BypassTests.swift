@@ -24,7 +24,9 @@ import VirtualNetworking
         relays.upgrade(1)
         relays.run(for: .seconds(1))
         #expect(relays.phases == [.committed, .committed, .committed])
-        for node: UInt32 in 1...3 { #expect(relays.intercepts(node) == false && relays.findings(node) == PeerFindings()) }
+        for node: UInt32 in 1...3 {
+            #expect(relays.intercepts(node) == false && relays.findings(node) == PeerFindings())
+        }
     }
 
     @Test(arguments: routes) func oneBlockedPathHoldsAllAndIsNamedAtBothEnds(_ route: BlockedPath) {
@@ -151,7 +153,11 @@ import VirtualNetworking
         for _ in 0..<25 {
             relays.blocked = Set([lasting] + Self.routes.filter { _ in random.chance(0.05) })
             let node = UInt32(1 + random.below(3))
-            if random.chance(0.15) { relays.engines[node] = nil } else { relays.start(node, inheritsDaemon: random.chance(0.5)) }
+            if random.chance(0.15) {
+                relays.engines[node] = nil
+            } else {
+                relays.start(node, inheritsDaemon: random.chance(0.5))
+            }
             relays.replay(relays.sent.filter { $0.route != lasting && random.chance(0.01) })
             relays.run(for: .milliseconds(Int64(50 + random.below(1500))))
             #expect(relays.phases.allSatisfy { $0 == .open })

@@ -6,7 +6,9 @@ import WireFormat
 /// totempg fragments messages wherever a packet is full, including those of group `sync`, whose length differs between
 /// the dialects.
 @Suite struct CutMessageTests {
-    private static let nodes = (1...4).map { RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A53_0000 + UInt32($0))) }
+    private static let nodes = (1...4).map {
+        RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A53_0000 + UInt32($0)))
+    }
     private static let ring = RingID(representative: 1, sequence: 77)
     private static let sender: UInt32 = 4
 
@@ -20,7 +22,9 @@ import WireFormat
     }
 
     /// An mcast of corosync 3 with a packet of totempg.
-    private static func packet(_ number: Int32, _ pieces: [[UInt8]], fragmented: UInt8 = 0, continuation: UInt8 = 0) throws -> [UInt8] {
+    private static func packet(_ number: Int32, _ pieces: [[UInt8]], fragmented: UInt8 = 0, continuation: UInt8 = 0)
+        throws -> [UInt8]
+    {
         var mcast = Mcast<Corosync3>()
         mcast.header.type = TotemMessageKind.mcast.rawValue
         mcast.header.encapsulated = Mcast<Corosync3>.notEncapsulated
@@ -33,7 +37,9 @@ import WireFormat
         return try mcast.bytes(payload: packet.bytes(payload: pieces.flatMap { $0 }))
     }
 
-    private static func messages<Dialect: TotemDialect>(in packets: [[UInt8]], _ dialect: Dialect.Type) throws -> [[UInt8]] {
+    private static func messages<Dialect: TotemDialect>(in packets: [[UInt8]], _ dialect: Dialect.Type) throws
+        -> [[UInt8]]
+    {
         var messages: [[UInt8]] = [[]]
         for datagram in packets {
             try datagram.withUnsafeBytes { bytes in
@@ -65,10 +71,17 @@ import WireFormat
                 let old = try packets.map { try #require(try $0.withUnsafeBytes { try both.downgrade($0) }) }
                 let whole = try Self.messages(in: old, Corosync2.self)
                 #expect(whole.count == 4 && whole[2].count == message.count + 16, "cut at \(cut)")
-                #expect(whole[2][16..<20].elementsEqual(withUnsafeBytes(of: UInt32(message.count + 8).littleEndian) { Array($0) }))
+                #expect(
+                    whole[2][16..<20].elementsEqual(
+                        withUnsafeBytes(of: UInt32(message.count + 8).littleEndian) { Array($0) }
+                    )
+                )
                 // In any order, as nodes ask for them.
                 for index in [2, 1, 0] {
-                    #expect(try old[index].withUnsafeBytes { try both.upgrade($0) } == packets[index], "packet \(index), cut at \(cut)")
+                    #expect(
+                        try old[index].withUnsafeBytes { try both.upgrade($0) } == packets[index],
+                        "packet \(index), cut at \(cut)"
+                    )
                 }
             }
         }
@@ -102,7 +115,8 @@ import WireFormat
         for cut in 1..<message.count {
             var both = BothWays(nodes: Self.nodes)
             let packets = [
-                try Self.packet(0, [Array(message[..<cut])], fragmented: 3), try Self.packet(1, [Array(message[cut...])], continuation: 3),
+                try Self.packet(0, [Array(message[..<cut])], fragmented: 3),
+                try Self.packet(1, [Array(message[cut...])], continuation: 3),
             ]
             let old = try packets.map { try #require(try $0.withUnsafeBytes { try both.downgrade($0) }) }
             #expect(try Self.messages(in: old, Corosync2.self) == [message], "cut at \(cut)")

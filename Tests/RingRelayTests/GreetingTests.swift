@@ -8,7 +8,9 @@ import WireFormat
 
 /// When relays trust each other's greetings, and that a sender without the key cannot deceive them.
 @Suite struct GreetingTests {
-    @Test(arguments: [0, 1, 60] as [Int64]) func replayedGreetingsDoNotReviveANodeThatWasRolledBack(_ seconds: Int64) throws {
+    @Test(arguments: [0, 1, 60] as [Int64]) func replayedGreetingsDoNotReviveANodeThatWasRolledBack(_ seconds: Int64)
+        throws
+    {
         var relays = Relays()
         relays.upgrade(3, 2)
         let recording = relays.sent.filter { $0.route.from == 2 }
@@ -107,13 +109,19 @@ import WireFormat
         relays.upgrade(3, 2)
         let probe = try #require(relays.sent.first { $0.route.path == .direct(link: 0) })
         let packet = try probe.bytes.withUnsafeBytes { try TotemPacket<Corosync3>(reading: $0) }
-        guard case .holdCancel(let message) = packet.message else { throw WireError(.invalidValue(0), field: "type", offset: 3) }
-        #expect(message.ring == RingID(representative: 0, sequence: 0) && packet.trailing.start == Greeter.udpuPrefixLength)
+        guard case .holdCancel(let message) = packet.message else {
+            throw WireError(.invalidValue(0), field: "type", offset: 3)
+        }
+        #expect(
+            message.ring == RingID(representative: 0, sequence: 0) && packet.trailing.start == Greeter.udpuPrefixLength
+        )
     }
 
     @Test func theExtensionHasItsDocumentedBytes() throws {
         var tail = GreetingExtension()
-        (tail.path, tail.heard, tail.isRecorded, tail.completion) = (3, 0x0107, true, RelayCompletion(round: 5, phase: .committed))
+        (tail.path, tail.heard, tail.isRecorded, tail.completion) = (
+            3, 0x0107, true, RelayCompletion(round: 5, phase: .committed)
+        )
         (tail.stamp, tail.echo) = (.init(incarnation: 0xA1, time: 0xA2), .init(incarnation: 0xB1, time: 0xB2))
         let numbers: [UInt8] = [0xA1, 0xA2, 0xB1, 0xB2].flatMap { [$0, 0, 0, 0, 0, 0, 0, 0] }
         #expect(try Self.bytes(of: tail) == [3, 7, 1, 5, 0, 0, 0, 2, 1] + numbers)

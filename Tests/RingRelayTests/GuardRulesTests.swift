@@ -23,7 +23,9 @@ import Testing
             while now < end {
                 now = max(now, rules.nextLook)
                 if beats, now - sighting.beat >= timeouts.beatPeriod - timeouts.lookPeriod { sighting.beat = now }
-                if let action = rules.look(sighting, at: now, hasDaemon: { [hasDaemon] in hasDaemon }) { actions.append((action, now)) }
+                if let action = rules.look(sighting, at: now, hasDaemon: { [hasDaemon] in hasDaemon }) {
+                    actions.append((action, now))
+                }
             }
         }
 
@@ -54,10 +56,15 @@ import Testing
             host.sighting.relay = relay
             host.run(for: .milliseconds(token), beats: true)
         }
-        #expect(host.failure == nil && host.actions.count { if case .killRelay = $0.action { true } else { false } } == 23)
+        #expect(
+            host.failure == nil && host.actions.count { if case .killRelay = $0.action { true } else { false } } == 23
+        )
     }
 
-    @Test(arguments: tokens, [7, 30, 1000] as [Int64]) func aPauseOfTheWholeMachineIsNoSilence(_ token: Int64, _ tenths: Int64) {
+    @Test(arguments: tokens, [7, 30, 1000] as [Int64]) func aPauseOfTheWholeMachineIsNoSilence(
+        _ token: Int64,
+        _ tenths: Int64
+    ) {
         var host = Host(token: token)
         host.now = host.now + .milliseconds(token * tenths / 10)
         // The guard is continued first.

@@ -36,7 +36,9 @@ import WireFormat
         // Uninitialised memory in `target_nodeid`: over knet, node 3 would drop a packet that is addressed to node 2.
         var addressed = fromOld
         addressed[9] = 2
-        addressed.withUnsafeBytes { relay.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects) }
+        addressed.withUnsafeBytes {
+            relay.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects)
+        }
         #expect(Self.sent(effects, to: .daemon(inNameOf: 1)) == [fromOld])
         #expect(relay.standings == [1: .old, 2: .silent])
         effects.removeAll()
@@ -52,13 +54,17 @@ import WireFormat
         var (first, second) = (Self.relay(of: 2), Self.relay(of: 3))
         var effects = RelayEffects()
         let packet = try Self.join(of: 1, as: Corosync3.self)
-        packet.withUnsafeBytes { first.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects) }
+        packet.withUnsafeBytes {
+            first.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects)
+        }
         effects.removeAll()
         first.start(at: Self.now, into: &effects)
         let greeting = try #require(Self.sent(effects, to: .relay(3, .relayPort)).first)
         effects.removeAll()
         // A greeting of 3a82cd2, which is trusted without an echo.
-        greeting.prefix(17).withUnsafeBytes { second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects) }
+        greeting.prefix(17).withUnsafeBytes {
+            second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects)
+        }
         effects.removeAll()
         packet.withUnsafeBytes { second.receiveFromDaemon($0, to: 1, at: Self.now, into: &effects) }
         #expect(Self.sent(effects, to: .old(1)) == [packet])

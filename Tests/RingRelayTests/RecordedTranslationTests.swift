@@ -105,14 +105,22 @@ import WireFormat
     /// Expects every field to be the same but for the names of processors and rings, which must mean the same.
     private func expectEqual(_ old: TotemPacket<Corosync2>, _ new: TotemPacket<Corosync3>) {
         #expect(new.byteOrder == old.byteOrder)
-        #expect(new.message.header.type == old.message.header.type && new.message.header.encapsulated == old.message.header.encapsulated)
+        #expect(
+            new.message.header.type == old.message.header.type
+                && new.message.header.encapsulated == old.message.header.encapsulated
+        )
         #expect(new.message.header.nodeID == old.message.header.nodeID)
         switch (old.message, new.message) {
         case (.token(let old), .token(let new)):
             #expect(new.sequence == old.sequence && new.tokenSequence == old.tokenSequence)
-            #expect(new.allReceivedUpTo == old.allReceivedUpTo && new.allReceivedUpToAddress == old.allReceivedUpToAddress)
+            #expect(
+                new.allReceivedUpTo == old.allReceivedUpTo && new.allReceivedUpToAddress == old.allReceivedUpToAddress
+            )
             #expect(isSame(old.ring, new.ring))
-            #expect(new.backlog == old.backlog && new.flowControlCount == old.flowControlCount && new.retransmitFlag == old.retransmitFlag)
+            #expect(
+                new.backlog == old.backlog && new.flowControlCount == old.flowControlCount
+                    && new.retransmitFlag == old.retransmitFlag
+            )
             #expect(new.retransmitList.count == old.retransmitList.count)
             for (old, new) in zip(old.retransmitList, new.retransmitList) {
                 #expect(isSame(old.ring, new.ring) && new.sequence == old.sequence)
@@ -126,10 +134,18 @@ import WireFormat
         case (.join(let old), .join(let new)):
             if !old.isLeave { #expect(new.systemFrom.nodeID == old.systemFrom.nodeID) }
             #expect(new.ringSequence == old.ringSequence)
-            #expect(new.processors.map(\.nodeID) == old.processors.map(\.nodeID) && new.failed.map(\.nodeID) == old.failed.map(\.nodeID))
+            #expect(
+                new.processors.map(\.nodeID) == old.processors.map(\.nodeID)
+                    && new.failed.map(\.nodeID) == old.failed.map(\.nodeID)
+            )
         case (.commitToken(let old), .commitToken(let new)):
-            #expect(new.tokenSequence == old.tokenSequence && isSame(old.ring, new.ring) && new.memberIndex == old.memberIndex)
-            #expect(new.addresses.map(\.nodeID) == old.addresses.map(\.nodeID) && new.entries.count == old.entries.count)
+            #expect(
+                new.tokenSequence == old.tokenSequence && isSame(old.ring, new.ring)
+                    && new.memberIndex == old.memberIndex
+            )
+            #expect(
+                new.addresses.map(\.nodeID) == old.addresses.map(\.nodeID) && new.entries.count == old.entries.count
+            )
             for (old, new) in zip(old.entries, new.entries) {
                 #expect(isSame(old.ring, new.ring) && new.allReceivedUpTo == old.allReceivedUpTo)
                 #expect(new.highDelivered == old.highDelivered && new.receivedFlag == old.receivedFlag)
@@ -164,12 +180,15 @@ struct BothWays {
     }
 }
 
-/// Found by fuzzing: corosync 2 stops at an assertion when it compares addresses without a family (needle-2.4, exec/totemip.c, totemip_compare).
+/// Found by fuzzing: corosync 2 stops at an assertion when it compares addresses without a family (needle-2.4,
+/// exec/totemip.c, totemip_compare).
 @Suite struct RingWithoutRepresentativeTests {
     @Test func isRefused() throws {
         var both = BothWays(nodes: [RelayNode(id: 1, address: IPAddress(ipv4: 0x0A4D_0201))])
         var cancel = HoldCancel<Corosync3>()
         cancel.header.type = TotemMessageKind.holdCancel.rawValue
-        #expect(throws: TranslationError.unknownNode(0)) { try cancel.bytes().withUnsafeBytes { try both.downgrade($0) } }
+        #expect(throws: TranslationError.unknownNode(0)) {
+            try cancel.bytes().withUnsafeBytes { try both.downgrade($0) }
+        }
     }
 }

@@ -70,7 +70,9 @@ import WireFormat
         relays.start(1)
         let stranger = IPAddress(ipv4: 0x0A53_00FF)
         relays.call(1) { engine, now, effects in
-            for bytes: [UInt8] in [[], [0x52, 0x42], [0x52, 0x42, 9, 9, 1, 2, 3], Array(repeating: 0xFF, count: 2000)] {
+            for bytes: [UInt8] in [
+                [], [0x52, 0x42], [0x52, 0x42, 9, 9, 1, 2, 3], Array(repeating: 0xFF, count: 2000),
+            ] {
                 bytes.withUnsafeBytes {
                     engine.receiveFromRelay($0, from: stranger, at: now, into: &effects)
                     engine.receiveFromRelay($0, from: Self.nodes[1].address, at: now, into: &effects)

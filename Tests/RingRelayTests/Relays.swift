@@ -61,7 +61,10 @@ struct Relays {
                 events[node, default: []].append(event)
                 if case .completion(let completion) = event { records[node] = completion }
             case .transmit(let range, .relay(let target, let path)):
-                let datagram = Datagram(route: BlockedPath(from: node, to: target, path: path), bytes: effects.bytes(range))
+                let datagram = Datagram(
+                    route: BlockedPath(from: node, to: target, path: path),
+                    bytes: effects.bytes(range)
+                )
                 sent.append(datagram)
                 if !blocked.contains(datagram.route) { queue.append(datagram) }
             case .transmit: break
@@ -77,7 +80,13 @@ struct Relays {
                 if case .direct(let link) = route.path {
                     engine.receiveProbe($0, from: route.from, link: link, at: now, into: &effects)
                 } else {
-                    engine.receiveFromRelay($0, from: Self.nodes[Int(route.from) - 1].address, on: route.path, at: now, into: &effects)
+                    engine.receiveFromRelay(
+                        $0,
+                        from: Self.nodes[Int(route.from) - 1].address,
+                        on: route.path,
+                        at: now,
+                        into: &effects
+                    )
                 }
             }
         }
@@ -104,7 +113,8 @@ struct Relays {
     }
 
     /// Delivers to `node` a corosync 2 hold cancel from the address of `other`, with `sender` in its header.
-    mutating func hearOld(_ node: UInt32, from other: UInt32, naming sender: UInt32? = nil, port: UInt16 = 5405) throws {
+    mutating func hearOld(_ node: UInt32, from other: UInt32, naming sender: UInt32? = nil, port: UInt16 = 5405) throws
+    {
         var message = HoldCancel<Corosync2>()
         message.header.type = TotemMessageKind.holdCancel.rawValue
         message.header.setSender(sender ?? other)

@@ -12,12 +12,16 @@ import TotemWire
 
     private mutating func form(_ sequence: UInt64) {
         var commit = CommitToken<Corosync3>()
-        (commit.ring, commit.addresses) = (RingID(representative: 1, sequence: sequence), [2, 1].map { Corosync3.Address($0) })
+        (commit.ring, commit.addresses) = (
+            RingID(representative: 1, sequence: sequence), [2, 1].map { Corosync3.Address($0) }
+        )
         watch.note(commit)
     }
 
     /// Lets a token pass every 100 ms; `numbers` gives its sequence number and the one up to which all have received.
-    private mutating func rotate(_ count: UInt32, ring: UInt64, _ numbers: (UInt32) -> (UInt32, UInt32)) -> RingWatch.State {
+    private mutating func rotate(_ count: UInt32, ring: UInt64, _ numbers: (UInt32) -> (UInt32, UInt32))
+        -> RingWatch.State
+    {
         for step in 0..<count {
             now = now + .milliseconds(100)
             var token = OrfToken<Corosync3>()

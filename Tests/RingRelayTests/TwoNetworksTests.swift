@@ -7,7 +7,9 @@ import WireFormat
 
 /// Old nodes with two redundant rings.
 @Suite struct TwoNetworksTests {
-    private static let nodes = (1...3).map { RelayNode(id: $0, addresses: [IPAddress("10.0.0.\($0)")!, IPAddress("10.1.0.\($0)")!]) }
+    private static let nodes = (1...3).map {
+        RelayNode(id: $0, addresses: [IPAddress("10.0.0.\($0)")!, IPAddress("10.1.0.\($0)")!])
+    }
     private static let now = Instant.zero + .seconds(1)
 
     private var relay = RelayEngine(RelayConfiguration(node: 3, nodes: nodes, relayPort: 5408))
@@ -18,13 +20,20 @@ import WireFormat
         effects.removeAll()
         datagram.withUnsafeBytes {
             if let network {
-                relay.receiveOld($0, from: Endpoint(Self.nodes[0].addresses[network], 5405), at: Self.now, into: &effects)
+                relay.receiveOld(
+                    $0,
+                    from: Endpoint(Self.nodes[0].addresses[network], 5405),
+                    at: Self.now,
+                    into: &effects
+                )
             } else {
                 relay.receiveFromDaemon($0, to: 1, at: Self.now, into: &effects)
             }
         }
         relay.finishTurn(at: Self.now, into: &effects)
-        return effects.effects.compactMap { if case .transmit(let range, let target) = $0 { (target, effects.bytes(range)) } else { nil } }
+        return effects.effects.compactMap {
+            if case .transmit(let range, let target) = $0 { (target, effects.bytes(range)) } else { nil }
+        }
     }
 
     private static func token<Dialect: TotemDialect>(_ ring: Dialect.Ring, as dialect: Dialect.Type) throws -> [UInt8] {

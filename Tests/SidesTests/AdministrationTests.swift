@@ -21,7 +21,10 @@ import Testing
         lab.kill(2, fromTotem: 4)
         #expect(lab.run(atMost: .seconds(30)) { $0.legacy[2]?.ended == true }, "\(lab.description)")
         lab.crash(2)
-        #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 4]) || $0.totemMembers(4) == [1, 4] }, "\(lab.description)")
+        #expect(
+            lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 4]) || $0.totemMembers(4) == [1, 4] },
+            "\(lab.description)"
+        )
     }
 
     /// Members that have lost contact with a proxy expel it, which must not kill the node that it represents.
@@ -76,7 +79,10 @@ import Testing
 
     @Test func rawPortsCarryPayloadsAsTheyAre() {
         let lab = Lab(nodes: [1, 2, 3, 4])
-        lab.configuration.ports = PortMap(entries: [Lab.port: .init(group: "clvmd", mapping: .raw)], mapsOtherPorts: false)
+        lab.configuration.ports = PortMap(
+            entries: [Lab.port: .init(group: "clvmd", mapping: .raw)],
+            mapsOtherPorts: false
+        )
         lab.startBridge()
         for id in [1, 2] as [UInt32] { lab.startLegacy(id) }
         lab.run(for: .seconds(60))

@@ -16,7 +16,9 @@ import WireFormat
         #expect(map.port(for: "clvmd") == 11)
         #expect(map.port(for: "cman.12") == 12)
         // Each port has exactly one group name.
-        for group in ["cman.11", "cman.2", "cman.012", "cman.256", "cman.", "cman.+5", "sm", ""] { #expect(map.port(for: group) == nil) }
+        for group in ["cman.11", "cman.2", "cman.012", "cman.256", "cman.", "cman.+5", "sm", ""] {
+            #expect(map.port(for: group) == nil)
+        }
         #expect(map.ports == Set(3...255))
     }
 
@@ -43,7 +45,9 @@ import WireFormat
 
     @Test func everyProxyAcknowledgesWhenTheBridgeDoes() throws {
         var received = ReceivedMessages(restoring: [:])
-        guard case .new(let receipt?) = received.receive(message(7, held: 1), by: 3, at: .zero) else { return #expect(Bool(false)) }
+        guard case .new(let receipt?) = received.receive(message(7, held: 1), by: 3, at: .zero) else {
+            return #expect(Bool(false))
+        }
         #expect(received.receive(message(7, held: 2), by: 4, at: .zero) == .copy)
         #expect(received.release(receipt).map(\.proxy) == [3, 4])
         #expect(received.release(receipt).isEmpty)

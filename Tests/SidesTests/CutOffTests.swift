@@ -20,10 +20,16 @@ import WireFormat
             lab.cutLegacy(true)
             lab.run(for: .milliseconds(Int64(tenths * 100)))
             lab.cutLegacy(false)
-            #expect(lab.run(atMost: .seconds(180)) { $0.agree(on: $0.nodes) }, "\(profile) after \(tenths)/10 s: \(lab.description)")
+            #expect(
+                lab.run(atMost: .seconds(180)) { $0.agree(on: $0.nodes) },
+                "\(profile) after \(tenths)/10 s: \(lab.description)"
+            )
             for (id, program) in lab.legacy {
                 #expect(!program.ended, "\(profile), \(tenths)/10 s: native \(id) has left; \(lab.description)")
-                #expect(!program.lost.contains { $0 <= 3 }, "\(profile), \(tenths)/10 s: native \(id) lost \(program.lost)")
+                #expect(
+                    !program.lost.contains { $0 <= 3 },
+                    "\(profile), \(tenths)/10 s: native \(id) lost \(program.lost)"
+                )
             }
         }
     }
@@ -50,7 +56,10 @@ import WireFormat
         // The ring needs time to detect a death, and a daemon checks its timers only when an event wakes it
         // (docs/protocol/cman-membership.md#b2). A busy kernel always has a broadcast in flight when any member's LEAVE
         // arrives, and waits 4 s for it.
-        #expect(longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)), "\(longest) without a message")
+        #expect(
+            longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)),
+            "\(longest) without a message"
+        )
     }
 
     /// A quorate cluster on the same network does not keep proxies from one that has no quorum without them.

@@ -28,7 +28,10 @@ import Testing
         // Rollback.
         lab.leaveTotem(2)
         #expect(lab.run(atMost: .seconds(20)) { $0.agree(on: [1, 3, 4]) }, "\(lab.description)")
-        #expect(lab.run(atMost: .seconds(2)) { !$0.held.legacy.contains(2) }, "the address is free before the host needs it")
+        #expect(
+            lab.run(atMost: .seconds(2)) { !$0.held.legacy.contains(2) },
+            "the address is free before the host needs it"
+        )
         lab.startLegacy(2)
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
         #expect(lab.addressClashes.isEmpty)
@@ -103,7 +106,8 @@ import Testing
     /// Proxies are the lowest ids on either side, and three of them on one.
     @Test(
         arguments: [
-            ([1, 5], [2, 3, 4]), ([3, 4], [1, 2]), ([2, 3, 4], [1, 5]), ([4, 5], [1, 2, 3]), ([1], [2, 3, 4]), ([1, 2, 3], [4]),
+            ([1, 5], [2, 3, 4]), ([3, 4], [1, 2]), ([2, 3, 4], [1, 5]), ([4, 5], [1, 2, 3]), ([1], [2, 3, 4]),
+            ([1, 2, 3], [4]),
         ] as [([UInt32], [UInt32])]
     )
     func proxiesMayBeAnyone(legacy: [UInt32], totem: [UInt32]) {
@@ -175,7 +179,10 @@ import Testing
         for receiver in [1, 2, 3, 4] as [UInt32] {
             for source in [1, 2, 3, 4] as [UInt32] where source != receiver {
                 let got = lab.received(by: receiver, from: source).map(\.number)
-                #expect(zip(got, got.dropFirst()).allSatisfy { $0 < $1 }, "\(receiver) from \(source), in order and once")
+                #expect(
+                    zip(got, got.dropFirst()).allSatisfy { $0 < $1 },
+                    "\(receiver) from \(source), in order and once"
+                )
             }
         }
     }
@@ -185,6 +192,9 @@ import Testing
         lab.stopBridge()
         #expect(lab.run(atMost: .seconds(10)) { $0.bridge?.isStopped == true }, "\(lab.description)")
         #expect(lab.held == PerSide(both: []))
-        #expect(lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1, 2] && $0.totemMembers(3) == [3, 4] }, "\(lab.description)")
+        #expect(
+            lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1, 2] && $0.totemMembers(3) == [3, 4] },
+            "\(lab.description)"
+        )
     }
 }

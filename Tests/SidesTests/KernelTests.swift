@@ -60,7 +60,9 @@ import WireFormat
             lab.leaveLegacy(2)
             lab.run(for: .seconds(60))
             lab.startLegacy(2)
-            #expect(lab.run(atMost: .seconds(30)) { $0.legacyMembers(2) == Self.natives && $0.node(2)?.state == .member })
+            #expect(
+                lab.run(atMost: .seconds(30)) { $0.legacyMembers(2) == Self.natives && $0.node(2)?.state == .member }
+            )
         }
         lab.run(for: .seconds(5))
         expectRecovery(lab)
@@ -86,11 +88,15 @@ import WireFormat
         if isKilled { lab.kill(3, fromTotem: 4) } else { lab.leaveLegacy(3) }
         lab.run(for: .seconds(60))
         #expect(!lab.proxyMessages.contains { if case .nodeDown = $0.packet.body { true } else { false } })
-        #expect([1, 2].allSatisfy { lab.legacyMembers($0) == [1, 2] && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            [1, 2].allSatisfy { lab.legacyMembers($0) == [1, 2] && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         #expect(!isKilled || lab.legacy[3]?.ended == true)
     }
 
-    /// Silence would take more than 21 s to show, and a failure of the bridge in that time can cost a healthy kernel (`KernelBugTests`).
+    /// Silence would take more than 21 s to show, and a failure of the bridge in that time can cost a healthy kernel
+    /// (`KernelBugTests`).
     @Test func aRestartedMemberIsDroppedByAKernelWhenItAsksToJoin() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(3)
@@ -102,7 +108,9 @@ import WireFormat
     }
 
     /// Members do not check heartbeats during a transition, so another node must become its master.
-    @Test(arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(profile: CmanConfiguration.Profile) {
+    @Test(arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(
+        profile: CmanConfiguration.Profile
+    ) {
         let lab = KilledBridgeTests.joined(profile)
         lab.leaveLegacy(2)
         // Node 3 answers the proxy's ping, and nothing after it.
@@ -117,7 +125,9 @@ import WireFormat
     @Test func messagesForADeadNodeDoNotBlockTheQueue() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(1)
-        for number in 1...9 as ClosedRange<UInt32> { lab.sendFromTotem(4, to: number % 3 == 0 ? 1 : 0, numbers: number...number) }
+        for number in 1...9 as ClosedRange<UInt32> {
+            lab.sendFromTotem(4, to: number % 3 == 0 ? 1 : 0, numbers: number...number)
+        }
         lab.run(for: .seconds(60))
         #expect(lab.received(by: 2, from: 4).map(\.number) == [1, 2, 4, 5, 7, 8], "\(lab.description)")
     }
@@ -135,7 +145,9 @@ import WireFormat
     }
 
     /// HELLOs do not show this direction.
-    @Test(arguments: KilledBridgeTests.profiles) func proxiesDoNotJoinWhileAMemberDoesNotHearThem(profile: CmanConfiguration.Profile) {
+    @Test(arguments: KilledBridgeTests.profiles) func proxiesDoNotJoinWhileAMemberDoesNotHearThem(
+        profile: CmanConfiguration.Profile
+    ) {
         let lab = KilledBridgeTests.divided(profile)
         let generation = lab.node(1)?.generation
         lab.cutLegacy(true, [2], toBridge: false)
@@ -159,7 +171,8 @@ import WireFormat
         expectRecovery(lab)
     }
 
-    /// Starts the bridge, and returns the master of the first proxy's join during the second that a kernel's vote takes.
+    /// Starts the bridge, and returns the master of the first proxy's join during the second that a kernel's vote
+    /// takes.
     private func beginJoin(_ lab: Lab) throws -> UInt32 {
         lab.startBridge()
         try #require(lab.run(atMost: .seconds(30)) { lab in Self.natives.contains { lab.node($0)?.state == .master } })
@@ -169,9 +182,17 @@ import WireFormat
     @Test(arguments: [true, false]) func aLinkFailsWhileAProxyJoins(toBridge: Bool) throws {
         let lab = KilledBridgeTests.divided(.kernel)
         let master = try beginJoin(lab)
-        lab.cutLegacy(true, Array(Self.natives.filter { $0 != master }.prefix(1)), toBridge: toBridge, fromBridge: !toBridge)
+        lab.cutLegacy(
+            true,
+            Array(Self.natives.filter { $0 != master }.prefix(1)),
+            toBridge: toBridge,
+            fromBridge: !toBridge
+        )
         lab.run(for: .seconds(60))
-        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         lab.cutLegacy(false)
         expectRecovery(lab)
     }
@@ -201,7 +222,10 @@ import WireFormat
         _ = try beginJoin(lab)
         lab.stopBridge()
         lab.run(for: .seconds(5))
-        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         #expect(lab.bridge?.isStopped == true)
     }
 
@@ -213,7 +237,10 @@ import WireFormat
         lab.cutLegacy(true, [3], toBridge: toBridge, fromBridge: !toBridge)
         lab.startLegacy(3)
         lab.run(for: .seconds(90))
-        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         lab.cutLegacy(false)
         expectRecovery(lab)
     }
@@ -228,12 +255,16 @@ import WireFormat
         try lab.tell(1, .nominate(check), from: 3)
         lab.run(for: .seconds(60))
         #expect(!lab.proxyMessages.contains { if case .viewAck = $0.packet.body { $0.time >= start } else { false } })
-        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         lab.cutLegacy(false)
         expectRecovery(lab)
     }
 
-    /// Each copy of a LISTENREQ from a dropped proxy holds up a kernel's membership thread for seconds (capture 18, frames 190 to 203).
+    /// Each copy of a LISTENREQ from a dropped proxy holds up a kernel's membership thread for seconds (capture 18,
+    /// frames 190 to 203).
     @Test func probesDoNotHoldUpKernelsThatHaveDroppedTheProxies() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(1)
@@ -241,7 +272,10 @@ import WireFormat
         lab.cutLegacy(true, [2, 3], fromBridge: false)
         for id in [2, 3] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...1) }
         lab.run(for: .seconds(60))
-        #expect([2, 3].allSatisfy { lab.legacyMembers($0) == [2, 3] && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(
+            [2, 3].allSatisfy { lab.legacyMembers($0) == [2, 3] && lab.node($0)?.state == .member },
+            "\(lab.description)"
+        )
         #expect(lab.listenerRequests.count { $0 > lab.now - .seconds(60) } <= 2)
     }
 
@@ -270,7 +304,10 @@ import WireFormat
         #expect(lab.run(atMost: .seconds(90)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
         lab.cutLegacy(true)
         lab.sendFromLegacy(4, numbers: 1...1)
-        #expect(lab.run(atMost: .seconds(30)) { $0.legacyMembers(4) == [4] && $0.node(4)?.state == .member }, "\(lab.description)")
+        #expect(
+            lab.run(atMost: .seconds(30)) { $0.legacyMembers(4) == [4] && $0.node(4)?.state == .member },
+            "\(lab.description)"
+        )
         lab.cutLegacy(false)
         #expect(members(lab) == [1, 2, 3, 5])
         #expect(lab.run(atMost: lab.configuration.legacy.timers.deadNode) { members($0).isEmpty }, "\(lab.description)")
@@ -280,7 +317,11 @@ import WireFormat
     // MARK: Nothing that the bridge sends crashes a kernel
 
     private func send(_ size: Int, to target: UInt8 = 0, in lab: Lab) {
-        lab.sendGroup(4, "cman.20", [20, 20, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, target, 0, 0, 0] + [UInt8](repeating: 0, count: size))
+        lab.sendGroup(
+            4,
+            "cman.20",
+            [20, 20, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, target, 0, 0, 0] + [UInt8](repeating: 0, count: size)
+        )
     }
 
     /// Captures 12 and 12b.
@@ -294,7 +335,9 @@ import WireFormat
         for id in Self.natives { #expect(lab.received(by: id, from: 4).count == 3 && lab.legacy[id]?.ended == false) }
     }
 
-    @Test(arguments: [CmanConfiguration.Profile.daemon, .kernel]) func aSettingLetsThemThrough(profile: CmanConfiguration.Profile) {
+    @Test(arguments: [CmanConfiguration.Profile.daemon, .kernel]) func aSettingLetsThemThrough(
+        profile: CmanConfiguration.Profile
+    ) {
         let lab = KilledBridgeTests.divided(profile)
         lab.configuration.legacy.allowsUnsafeSizes = true
         lab.startBridge()
@@ -338,7 +381,9 @@ import WireFormat
         }
         start.reason = CmanTransitionReason.anotherRemoveNode.rawValue
         start.generation = try #require(lab.node(1)?.generation) + 1
-        for (id, sender) in [(1, 2), (2, 1), (3, 2)] as [(UInt32, UInt32)] { try lab.tell(id, .startTrans(start), from: sender) }
+        for (id, sender) in [(1, 2), (2, 1), (3, 2)] as [(UInt32, UInt32)] {
+            try lab.tell(id, .startTrans(start), from: sender)
+        }
         lab.run(for: .seconds(200))
         try #require(Self.natives.allSatisfy { lab.node($0)?.state == .transition }, "\(lab.description)")
         lab.startBridge()
@@ -351,19 +396,26 @@ import WireFormat
         let lab = Lab(nodes: [1, 2, 3, 4, 5])
         for id in [4, 5] as [UInt32] { lab.startTotem(id) }
         lab.startBridge()
-        let datagrams = try TestSupport.datagrams(of: "kernel/13-bridge-killed-deadlock.pcap").filter { (160..<849).contains($0.frame) }
+        let datagrams = try TestSupport.datagrams(of: "kernel/13-bridge-killed-deadlock.pcap").filter {
+            (160..<849).contains($0.frame)
+        }
         let (origin, first) = (lab.now, try #require(datagrams.first).time)
         for datagram in datagrams where datagram.destination.address.ipv4Number == 0x0A4F_01FF {
-            guard let node = datagram.source.address.ipv4Number.map({ $0 & 0xFF }), Self.natives.contains(node) else { continue }
+            guard let node = datagram.source.address.ipv4Number.map({ $0 & 0xFF }), Self.natives.contains(node) else {
+                continue
+            }
             lab.run(for: origin + Interval(nanoseconds: datagram.time - first) - lab.now)
             lab.tellBridge(datagram.payload, from: Lab.legacyAddress(node))
         }
-        let nominate = try #require(lab.proxyMessages.first { if case .nominate = $0.packet.body { true } else { false } })
+        let nominate = try #require(
+            lab.proxyMessages.first { if case .nominate = $0.packet.body { true } else { false } }
+        )
         // The deadlock begins 5 s after the first of these packets, and a client asks after 15 s.
         #expect((Interval.seconds(15)...(.seconds(30))).contains(nominate.time - origin))
     }
 
-    /// Capture 16. Each transition of two kernels takes a second, and the later proxies wait longer than the bridge allows for one.
+    /// Capture 16. Each transition of two kernels takes a second, and the later proxies wait longer than the bridge
+    /// allows for one.
     @Test(arguments: [3, 8]) func aCleanStopCostsOneTransitionForEachProxy(count: Int) {
         let lab = Lab(nodes: (1...UInt32(count + 2)).map { $0 })
         lab.startLegacy(1)
@@ -391,7 +443,8 @@ import WireFormat
         let lab = KilledBridgeTests.joined(.kernel)
         var count = 0
         for datagram in try TestSupport.datagrams(of: "kernel/11-bridge-groups-upgrade.pcap") {
-            guard var packet = datagram.payload.withUnsafeBytes({ try? CmanPacket(reading: $0) }), datagram.destination.port == 6809,
+            guard var packet = datagram.payload.withUnsafeBytes({ try? CmanPacket(reading: $0) }),
+                datagram.destination.port == 6809,
                 Self.natives.contains(UInt32(clamping: packet.header.sourceID))
             else { continue }
             switch packet.body {

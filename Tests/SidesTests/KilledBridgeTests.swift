@@ -39,13 +39,16 @@ import Testing
     /// A manual restart, which is too late to answer in time.
     private static let late = Interval.seconds(5)
 
-    /// Waits until the bridge is dead, starts another after `pause`, and expects all `nodes` together again. False when it did not die.
+    /// Waits until the bridge is dead, starts another after `pause`, and expects all `nodes` together again. False when
+    /// it did not die.
     private func expectRecovery(_ lab: Lab, of nodes: [UInt32], after pause: Interval, _ what: String) -> Bool {
         guard lab.run(atMost: .seconds(60), until: { $0.bridge == nil }) else { return false }
         lab.run(for: pause)
         lab.startBridge(seed: 99)
         #expect(lab.run(atMost: .seconds(180)) { $0.agree(on: nodes) }, "\(what): \(lab.description)")
-        for (id, program) in lab.legacy { #expect(!program.ended, "\(what): native \(id) has left; \(lab.description)") }
+        for (id, program) in lab.legacy {
+            #expect(!program.ended, "\(what): native \(id) has left; \(lab.description)")
+        }
         return true
     }
 
@@ -66,7 +69,9 @@ import Testing
             let lab = Self.divided(profile)
             lab.startBridge()
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else {
+                return
+            }
         }
     }
 
@@ -81,7 +86,9 @@ import Testing
             lab.run(for: .seconds(12))
             lab.startBridge()
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else {
+                return
+            }
         }
     }
 
@@ -109,7 +116,9 @@ import Testing
             let lab = Self.joined(profile)
             lab.leaveTotem(5)
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: [1, 2, 3, 4], after: Self.late, "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: [1, 2, 3, 4], after: Self.late, "\(profile) after \(datagrams)") else {
+                return
+            }
         }
     }
 
@@ -120,7 +129,9 @@ import Testing
             let lab = Self.joined(profile)
             if datagrams % 2 == 0 { lab.leaveLegacy(2) } else { lab.crash(2) }
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: [1, 3, 4, 5], after: Self.late, "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: [1, 3, 4, 5], after: Self.late, "\(profile) after \(datagrams)") else {
+                return
+            }
         }
     }
 }

@@ -84,7 +84,10 @@ final class Lab {
             case .endpoint(let endpoint, _): [endpoint]
             }
         }
-        totemCluster = EngineCluster(on: network, groups: isUDPU ? [] : [RingTransport.group]) { destination, processor, host in
+        totemCluster = EngineCluster(on: network, groups: isUDPU ? [] : [RingTransport.group]) {
+            destination,
+            processor,
+            host in
             let members = processor.members.map(program.node(onRing:))
             guard case .node(let ringID) = destination else {
                 return transport.targets(of: destination, from: nodes[host], members: members)
@@ -120,13 +123,16 @@ final class Lab {
         bridgeHost.observer = { [unowned self] event in
             switch event {
             case .alarm(let alarm): alarms.append(alarm)
-            case .refusedPacket(let side, let proxy, let reason): refusedPackets.append("\(now) \(side) \(proxy): \(reason)")
+            case .refusedPacket(let side, let proxy, let reason):
+                refusedPackets.append("\(now) \(side) \(proxy): \(reason)")
             default: break
             }
         }
         bridgeHost.sendObserver = { [unowned self] proxy, side in
             guard proxy != BridgeDestination.host else { return }
-            if !held[side].contains(proxy) { addressClashes.append("proxy \(proxy) sends on \(side) without its address") }
+            if !held[side].contains(proxy) {
+                addressClashes.append("proxy \(proxy) sends on \(side) without its address")
+            }
         }
         bridgeHost.legacyObserver = { [unowned self] datagram, destination in
             if recordsDatagrams { proxyDatagrams.append((now, CmanPacket(shapeOf: datagram).body, destination)) }
@@ -159,7 +165,9 @@ final class Lab {
     }
 
     /// Addresses that the bridge holds.
-    var held: PerSide<Set<UInt32>> { PerSide(legacy: bridgeHost.held[.legacy] ?? [], totem: bridgeHost.held[.totem] ?? []) }
+    var held: PerSide<Set<UInt32>> {
+        PerSide(legacy: bridgeHost.held[.legacy] ?? [], totem: bridgeHost.held[.totem] ?? [])
+    }
 
     func startBridge(seed: UInt64 = 7) { bridgeHost.start(seed: seed) }
 
@@ -242,7 +250,9 @@ final class Lab {
     /// Delivers `datagram` from `source` to the bridge, on the legacy group address.
     func tellBridge(_ datagram: [UInt8], from source: Endpoint) {
         bridgeHost.command { bridge, now, effects in
-            datagram.withUnsafeBytes { bridge.receive($0, from: source, arrival: .group(side: .legacy), at: now, into: &effects) }
+            datagram.withUnsafeBytes {
+                bridge.receive($0, from: source, arrival: .group(side: .legacy), at: now, into: &effects)
+            }
         }
     }
 
@@ -273,9 +283,18 @@ final class Lab {
         totemCluster.command(host(id), body)
     }
 
-    func startLegacy(_ id: UInt32, profile: CmanConfiguration.Profile = .kernel, version: UInt32 = 1, listening: Set<UInt8> = [Lab.port]) {
+    func startLegacy(
+        _ id: UInt32,
+        profile: CmanConfiguration.Profile = .kernel,
+        version: UInt32 = 1,
+        listening: Set<UInt8> = [Lab.port]
+    ) {
         if held.legacy.contains(id) { addressClashes.append("legacy \(id) at \(now)") }
-        var settings = CmanConfiguration(clusterName: Self.clusterName, nodeName: "node\(id)", addresses: [Self.legacyAddress(id)])
+        var settings = CmanConfiguration(
+            clusterName: Self.clusterName,
+            nodeName: "node\(id)",
+            addresses: [Self.legacyAddress(id)]
+        )
         settings.configVersion = version
         settings.wantedNodeID = id
         settings.expectedVotes = configuration.expectedVotes
@@ -283,7 +302,10 @@ final class Lab {
         settings.timers = configuration.legacy.timers
         settings.listeningPorts = listening
         legacy[id] = Program(inbox: legacy[id]?.inbox ?? [])
-        legacyCluster.start(CmanNode(configuration: settings, seed: UInt64(id) &* 977 &+ UInt64(now.nanoseconds)), on: host(id))
+        legacyCluster.start(
+            CmanNode(configuration: settings, seed: UInt64(id) &* 977 &+ UInt64(now.nanoseconds)),
+            on: host(id)
+        )
         command(legacy: id) { node, now, effects in node.join(at: now, into: &effects) }
     }
 
@@ -294,7 +316,9 @@ final class Lab {
         totem[id] = Program(inbox: totem[id]?.inbox ?? [])
         let seed = UInt64(id) &* 7919 &+ UInt64(now.nanoseconds)
         totemCluster.start(ClusterProcessor(of: program.generation, configuration: settings, seed: seed), on: host(id))
-        command(totem: id) { processor, now, effects in program.start(&processor, listens: joins, at: now, into: &effects) }
+        command(totem: id) { processor, now, effects in
+            program.start(&processor, listens: joins, at: now, into: &effects)
+        }
     }
 
     func leaveLegacy(_ id: UInt32) {
@@ -336,11 +360,15 @@ final class Lab {
     /// A program of legacy member `id` sends one byte to `port`, to all or to one node.
     func sendFromLegacy(_ id: UInt32, port: UInt8, to target: UInt32 = 0) {
         command(legacy: id) { node, now, effects in
-            [1 as UInt8].withUnsafeBytes { _ = try? node.send($0, from: Self.port, to: port, node: target, at: now, into: &effects) }
+            [1 as UInt8].withUnsafeBytes {
+                _ = try? node.send($0, from: Self.port, to: port, node: target, at: now, into: &effects)
+            }
         }
     }
 
-    private static func payload(_ number: UInt32) -> [UInt8] { (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) } }
+    private static func payload(_ number: UInt32) -> [UInt8] {
+        (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
+    }
 
     private static func number(_ bytes: some Collection<UInt8>) -> UInt32 {
         bytes.enumerated().reduce(0) { $0 | UInt32($1.element) << (8 * UInt32($1.offset)) }
@@ -366,7 +394,9 @@ final class Lab {
     }
 
     func joinGroup(_ id: UInt32, _ group: String) {
-        command(totem: id) { processor, now, effects in processor.join(group: group, pid: Self.pid, at: now, into: &effects) }
+        command(totem: id) { processor, now, effects in
+            processor.join(group: group, pid: Self.pid, at: now, into: &effects)
+        }
     }
 
     // MARK: Administrators
@@ -411,11 +441,15 @@ final class Lab {
     }
 
     func setConfigurationVersion(_ version: UInt32, onLegacy id: UInt32) {
-        command(legacy: id) { node, now, effects in node.reconfigure(.configVersion, value: version, at: now, into: &effects) }
+        command(legacy: id) { node, now, effects in
+            node.reconfigure(.configVersion, value: version, at: now, into: &effects)
+        }
     }
 
     func enterBarrier(_ name: String, count: Int = 4, onLegacy id: UInt32) {
-        command(legacy: id) { node, now, effects in node.enterBarrier(name: name, count: count, timeout: nil, at: now, into: &effects) }
+        command(legacy: id) { node, now, effects in
+            node.enterBarrier(name: name, count: count, timeout: nil, at: now, into: &effects)
+        }
     }
 
     /// Whether legacy proxies have sent NODEDOWN or KILL for any of `nodes`.
@@ -439,7 +473,9 @@ final class Lab {
     // MARK: Links and time
 
     /// Delays every datagram by up to `time`, as on overloaded hosts.
-    func setJitter(_ time: Interval) { network.setProfile(LinkProfile(loss: 0, delay: .microseconds(90), jitter: time)) }
+    func setJitter(_ time: Interval) {
+        network.setProfile(LinkProfile(loss: 0, delay: .microseconds(90), jitter: time))
+    }
 
     func setLoss(_ loss: Double) {
         network.setProfile(LinkProfile(loss: loss, delay: .microseconds(90), jitter: .microseconds(20)))
@@ -469,7 +505,11 @@ final class Lab {
         switch event {
         case .message(let message):
             legacy[id]?.inbox.append(
-                Received(source: message.source, target: message.target, number: Self.number(effects.bytes(message.payload)))
+                Received(
+                    source: message.source,
+                    target: message.target,
+                    number: Self.number(effects.bytes(message.payload))
+                )
             )
         case .sent, .sendFailed: legacy[id]?.underWay -= 1
         case .memberDown(let member, _): legacy[id]?.lost.append(member.id)
@@ -482,10 +522,15 @@ final class Lab {
     private func observe(_ event: ProcessorEvent, of id: UInt32, _ effects: borrowing ProcessorEffects) {
         switch event {
         case .message, .cman(.data):
-            guard let message = program.message(event, in: effects), message.source != id, message.target == 0 || message.target == id
+            guard let message = program.message(event, in: effects), message.source != id,
+                message.target == 0 || message.target == id
             else { return }
             totem[id]?.inbox.append(
-                Received(source: message.source, target: message.target, number: Self.number(effects.bytes(message.payload)))
+                Received(
+                    source: message.source,
+                    target: message.target,
+                    number: Self.number(effects.bytes(message.payload))
+                )
             )
         case .membership(let membership) where !membership.isTransitional: totem[id]?.lost += membership.left
         case .cman(.barrier(let name)): totem[id]?.barriers.append(name)
@@ -508,7 +553,8 @@ final class Lab {
     func agree(on members: [UInt32]) -> Bool {
         legacy.keys.allSatisfy { id in
             guard let node = node(id) else { return false }
-            return node.state == .member && legacyMembers(id) == members && node.quorum.totalVotes == UInt32(members.count)
+            return node.state == .member && legacyMembers(id) == members
+                && node.quorum.totalVotes == UInt32(members.count)
                 && node.quorum.isQuorate
         }
             && totem.keys.allSatisfy { id in

@@ -17,14 +17,19 @@ import Testing
 
     /// fenced waits only a few seconds after its start for missing nodes: 6 by default, and 3 in the example of
     /// fenced.8. All upgraded nodes must be members by then, however many there are.
-    @Test(arguments: KilledBridgeTests.profiles) func allProxiesJoinBeforeFencingBegins(profile: CmanConfiguration.Profile) {
+    @Test(arguments: KilledBridgeTests.profiles) func allProxiesJoinBeforeFencingBegins(
+        profile: CmanConfiguration.Profile
+    ) {
         let lab = Lab(nodes: [1, 2, 3, 4, 5, 6])
         lab.startBridge()
         for id in [2, 3, 4, 5, 6] as [UInt32] { lab.startTotem(id) }
         lab.run(for: .seconds(30))
         lab.startLegacy(1, profile: profile)
         #expect(lab.run(atMost: .seconds(60)) { $0.node(1)?.state == .member })
-        #expect(lab.run(atMost: .milliseconds(2500)) { $0.legacyMembers(1) == [1, 2, 3, 4, 5, 6] }, "\(lab.description)")
+        #expect(
+            lab.run(atMost: .milliseconds(2500)) { $0.legacyMembers(1) == [1, 2, 3, 4, 5, 6] },
+            "\(lab.description)"
+        )
     }
 
     @Test(arguments: [true, false]) func bothSidesAgree(isUDPU: Bool) {

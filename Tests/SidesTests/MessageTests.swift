@@ -17,11 +17,15 @@ import Testing
     }
 
     /// Everything that members across the bridge sent arrived, in order, once.
-    static func expectComplete(_ lab: Lab, from sources: [UInt32], at receivers: [UInt32], numbers: ClosedRange<UInt32>) {
+    static func expectComplete(_ lab: Lab, from sources: [UInt32], at receivers: [UInt32], numbers: ClosedRange<UInt32>)
+    {
         for receiver in receivers {
             for source in sources where source != receiver {
                 let got = lab.received(by: receiver, from: source).map(\.number)
-                #expect(got == Array(numbers), "\(receiver) from \(source): \(got.count) of \(numbers.count); \(lab.description)")
+                #expect(
+                    got == Array(numbers),
+                    "\(receiver) from \(source): \(got.count) of \(numbers.count); \(lab.description)"
+                )
             }
         }
     }
@@ -56,7 +60,9 @@ import Testing
             Self.expectComplete(lab, from: sources, at: [low], numbers: 1...100)
             Self.expectComplete(lab, from: sources, at: [high], numbers: 101...200)
             for receiver in [low, high] {
-                for source in sources { #expect(lab.received(by: receiver, from: source).allSatisfy { $0.target == receiver }) }
+                for source in sources {
+                    #expect(lab.received(by: receiver, from: source).allSatisfy { $0.target == receiver })
+                }
             }
         }
     }

@@ -4,7 +4,8 @@ import EngineKit
 import Sides
 import Testing
 
-/// Members of a legacy cluster that share a quorum disk. Proxies do not see it, and must not take its votes from the others.
+/// Members of a legacy cluster that share a quorum disk. Proxies do not see it, and must not take its votes from the
+/// others.
 @Suite struct QuorumDiskTests {
     private static let diskVotes: UInt8 = 4
 

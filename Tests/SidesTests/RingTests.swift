@@ -35,8 +35,12 @@ import TotemWire
         lab.sendFromLegacy(2, to: 4, numbers: 60...60)
         lab.sendFromTotem(4, to: 1, numbers: 70...70)
         lab.run(for: .seconds(20))
-        for id in [3, 4] as [UInt32] { #expect(lab.received(by: id, from: 1).map(\.number) == Array(1...50), "\(lab.description)") }
-        for id in [1, 2] as [UInt32] { #expect(lab.received(by: id, from: 3).map(\.number) == Array(1...50), "\(lab.description)") }
+        for id in [3, 4] as [UInt32] {
+            #expect(lab.received(by: id, from: 1).map(\.number) == Array(1...50), "\(lab.description)")
+        }
+        for id in [1, 2] as [UInt32] {
+            #expect(lab.received(by: id, from: 3).map(\.number) == Array(1...50), "\(lab.description)")
+        }
         #expect(lab.received(by: 4, from: 2).map(\.number) == [60])
         #expect(lab.received(by: 3, from: 2).isEmpty)
         #expect(lab.received(by: 1, from: 4).map(\.number) == [70])
@@ -50,7 +54,11 @@ import TotemWire
         lab.leaveLegacy(2)
         #expect(lab.run(atMost: .seconds(60)) { !$0.held.totem.contains(2) }, "\(lab.description)")
         // Real daemons of RHEL 5 never count a node that is back while their ring still has it.
-        if generation == .openais080 { #expect(lab.processor(3)?.members == [1, 3, 4]) } else { lab.run(for: .seconds(15)) }
+        if generation == .openais080 {
+            #expect(lab.processor(3)?.members == [1, 3, 4])
+        } else {
+            lab.run(for: .seconds(15))
+        }
         lab.startTotem(2)
         #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
         lab.run(for: .seconds(15))
@@ -85,18 +93,36 @@ import TotemWire
         let lab = agreed(generation)
         for (place, id) in order.enumerated() {
             for waiting in order[..<place] {
-                #expect((lab.legacy[waiting] ?? lab.totem[waiting])?.barriers == [], "\(waiting) did not wait for \(id)")
+                #expect(
+                    (lab.legacy[waiting] ?? lab.totem[waiting])?.barriers == [],
+                    "\(waiting) did not wait for \(id)"
+                )
             }
-            if id < 3 { lab.enterBarrier("start", count: 3, onLegacy: id) } else { lab.enterBarrier("start", count: 3, onTotem: id) }
+            if id < 3 {
+                lab.enterBarrier("start", count: 3, onLegacy: id)
+            } else {
+                lab.enterBarrier("start", count: 3, onTotem: id)
+            }
             lab.run(for: .seconds(3))
         }
-        for id in order { #expect((lab.legacy[id] ?? lab.totem[id])?.barriers == ["start"], "node \(id): \(lab.description)") }
+        for id in order {
+            #expect((lab.legacy[id] ?? lab.totem[id])?.barriers == ["start"], "node \(id): \(lab.description)")
+        }
         // The same name again.
         for id in order {
-            if id < 3 { lab.enterBarrier("start", count: 3, onLegacy: id) } else { lab.enterBarrier("start", count: 3, onTotem: id) }
+            if id < 3 {
+                lab.enterBarrier("start", count: 3, onLegacy: id)
+            } else {
+                lab.enterBarrier("start", count: 3, onTotem: id)
+            }
         }
         lab.run(for: .seconds(5))
-        for id in order { #expect((lab.legacy[id] ?? lab.totem[id])?.barriers == ["start", "start"], "node \(id): \(lab.description)") }
+        for id in order {
+            #expect(
+                (lab.legacy[id] ?? lab.totem[id])?.barriers == ["start", "start"],
+                "node \(id): \(lab.description)"
+            )
+        }
         #expect(lab.bridge?.status(at: lab.now).counters.refused == PerSide(both: [:]))
     }
 
@@ -113,7 +139,10 @@ import TotemWire
         let lab = agreed(generation)
         lab.setConfigurationVersion(9, onLegacy: 1)
         lab.run(for: .seconds(5))
-        #expect(lab.processor(3)?.cmanWantedVersion == 9 || lab.totem[3]?.newestConfiguration == 9, "\(lab.description)")
+        #expect(
+            lab.processor(3)?.cmanWantedVersion == 9 || lab.totem[3]?.newestConfiguration == 9,
+            "\(lab.description)"
+        )
     }
 
     @Test func proxiesOfTheFirstCmanTakeANewVersion() {

@@ -6,7 +6,8 @@ import Simulation
 import Testing
 import WireFormat
 
-/// Nothing that a proxy sends hangs or crashes a kernel that starts (docs/internals/bridge-design.md#a-kernel-that-starts).
+/// Nothing that a proxy sends hangs or crashes a kernel that starts
+/// (docs/internals/bridge-design.md#a-kernel-that-starts).
 @Suite struct StartingKernelTests {
     /// Each `phase` has the proxies' HELLOs due at another time after the LEAVE.
     @Test(arguments: 0..<10 as Range<Int64>) func theLastNodeLeavesAndJoinsAgain(phase: Int64) {

@@ -17,7 +17,8 @@ import Testing
                 for id in lab.nodes where Int.random(in: 0..<3, using: &random) == 0 {
                     let first = next[id] ?? 1
                     let last = first + UInt32.random(in: 0..<8, using: &random)
-                    let target = Int.random(in: 0..<4, using: &random) == 0 ? lab.nodes.randomElement(using: &random) ?? 0 : 0
+                    let target =
+                        Int.random(in: 0..<4, using: &random) == 0 ? lab.nodes.randomElement(using: &random) ?? 0 : 0
                     if target == id { continue }
                     next[id] = last + 1
                     lab.sendFromLegacy(id, to: target, numbers: first...last)
@@ -43,7 +44,8 @@ import Testing
             guard let node = candidates.randomElement(using: &traffic.random) else { break }
             traffic.run(lab, for: .seconds(Int64.random(in: 1...12, using: &traffic.random)))
             let isOrderly = Bool.random(using: &traffic.random)
-            let what = "seed \(seed), round \(round): node \(node) \(isOrderly ? "leaves" : "dies") \(lab.legacy[node] != nil ? "L" : "T")"
+            let what =
+                "seed \(seed), round \(round): node \(node) \(isOrderly ? "leaves" : "dies") \(lab.legacy[node] != nil ? "L" : "T")"
             if isOrderly, lab.legacy[node] != nil {
                 lab.leaveLegacy(node)
             } else if isOrderly {
@@ -74,7 +76,10 @@ import Testing
         for receiver in nodes {
             for source in nodes where source != receiver {
                 let got = lab.received(by: receiver, from: source).map(\.number)
-                #expect(zip(got, got.dropFirst()).allSatisfy { $0 < $1 }, "seed \(seed): \(receiver) from \(source), in order and once")
+                #expect(
+                    zip(got, got.dropFirst()).allSatisfy { $0 < $1 },
+                    "seed \(seed): \(receiver) from \(source), in order and once"
+                )
                 #expect(lab.received(by: receiver, from: source).allSatisfy { $0.target == 0 || $0.target == receiver })
             }
         }

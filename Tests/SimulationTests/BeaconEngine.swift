@@ -61,7 +61,9 @@ final class BeaconCluster {
             case .late(let interval): late.append(interval)
             }
         }
-        for number in 0..<count { engines.start(BeaconEngine(start: engines.now), on: engines.addHost(at: [address(number)])) }
+        for number in 0..<count {
+            engines.start(BeaconEngine(start: engines.now), on: engines.addHost(at: [address(number)]))
+        }
     }
 
     var network: VirtualNetwork { engines.network }

@@ -17,7 +17,9 @@ import WireFormat
         let datagrams = try CaptureFile.datagrams(atPath: path)
         #expect(datagrams.count > 100)
         #expect(zip(datagrams, datagrams.dropFirst()).allSatisfy { $0.time <= $1.time })
-        #expect(datagrams.allSatisfy { $0.source.port == RingTransport.port && $0.destination.port == RingTransport.port })
+        #expect(
+            datagrams.allSatisfy { $0.source.port == RingTransport.port && $0.destination.port == RingTransport.port }
+        )
         // With a seed that loses nothing, everything that is sent arrives.
         #expect(datagrams.count == result.deliveries)
     }

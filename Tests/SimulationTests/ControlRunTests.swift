@@ -9,7 +9,9 @@ import Testing
 @Suite struct ControlRunTests {
     private static let restart = Instant.zero + .seconds(150)
 
-    private func scenario() throws -> BridgedScenario { try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-everything" }) }
+    private func scenario() throws -> BridgedScenario {
+        try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-everything" })
+    }
 
     /// Kernel 3 dies and rejoins.
     private func rejoin() -> Script<BridgedCommand> {
@@ -30,9 +32,9 @@ import Testing
         #expect(scenario.excuse(for: loss, outages: [Self.restart], seed: 1, script: rejoin()) == nil)
     }
 
-    /// 300125: a kernel rejoins while the bridge is stopped. 210155: the master of a proxy's join dies while the bridge is cut off.
-    /// 404201: a kernel drops a node whose acknowledgement it has overwritten.
-    /// The first seed draws the script, and the second the timing.
+    /// 300125: a kernel rejoins while the bridge is stopped. 210155: the master of a proxy's join dies while the bridge
+    /// is cut off. 404201: a kernel drops a node whose acknowledgement it has overwritten. The first seed draws the
+    /// script, and the second the timing.
     @Test(
         arguments: [
             (300125, 4, .withoutBridge), (210155, 210155, .interruptedJoin), (404201, 404201, .staleAcknowledgement),
@@ -46,7 +48,8 @@ import Testing
 
     /// Node 1 broadcasts message 7, node 2 sends `acknowledgements`, and node 1 sends `copies` of a message for node 3.
     @Test(
-        arguments: [([7, 6], 4, true), ([7, 6], 3, false), ([6, 7], 4, false), ([6], 4, false), ([], 4, false)] as [([UInt16], Int, Bool)]
+        arguments: [([7, 6], 4, true), ([7, 6], 3, false), ([6, 7], 4, false), ([6], 4, false), ([], 4, false)]
+            as [([UInt16], Int, Bool)]
     )
     func aStaleAcknowledgementNeedsEvidence(acknowledgements: [UInt16], copies: Int, isShown: Bool) {
         var watch = StaleAcknowledgements(nodes: [1, 2, 3])

@@ -8,7 +8,9 @@ import WireFormat
         let cluster = BeaconCluster(count: 3, seed: 1)
         cluster.network.rule = { from, to, datagram in !(from == 0 && to == 1 && datagram[0] % 2 == 1) }
         cluster.run(for: .milliseconds(1050))
-        func numbers(_ host: Int) -> [UInt8] { cluster.heard[host].filter { $0.from == cluster.address(0) }.map(\.number) }
+        func numbers(_ host: Int) -> [UInt8] {
+            cluster.heard[host].filter { $0.from == cluster.address(0) }.map(\.number)
+        }
         #expect(numbers(1) == [2, 4, 6, 8, 10])
         #expect(numbers(2) == Array(1...10))
     }

@@ -3,14 +3,17 @@ import Simulation
 import Testing
 import TotemNode
 
-/// The checker must see every kind of fault, or a silent run proves nothing: each test breaks one good history in one way.
+/// The checker must see every kind of fault, or a silent run proves nothing: each test breaks one good history in one
+/// way.
 @Suite struct ExtendedVirtualSynchronyTests {
     private typealias Fact = RingHistory.Fact
 
     private let ringOne = TotemRingID(representative: 1, sequence: 4)
     private let ringTwo = TotemRingID(representative: 1, sequence: 8)
 
-    private func label(_ host: Int, _ number: Int) -> MessageLabel { MessageLabel(host: host, incarnation: 1, number: number) }
+    private func label(_ host: Int, _ number: Int) -> MessageLabel {
+        MessageLabel(host: host, incarnation: 1, number: number)
+    }
 
     private func configuration(
         _ ring: TotemRingID,
@@ -19,14 +22,19 @@ import TotemNode
         joined: [UInt32] = [],
         left: [UInt32] = []
     ) -> Fact {
-        .configuration(TotemMembership(isTransitional: transitional, ring: ring, members: members, joined: joined, left: left))
+        .configuration(
+            TotemMembership(isTransitional: transitional, ring: ring, members: members, joined: joined, left: left)
+        )
     }
 
     /// Nodes 1, 2, 3 form a ring; node 3 vanishes after two messages.
     private func good() -> [[Fact]] {
-        let begin = [configuration(ringOne, [], transitional: true), configuration(ringOne, [1, 2, 3], joined: [1, 2, 3])]
+        let begin = [
+            configuration(ringOne, [], transitional: true), configuration(ringOne, [1, 2, 3], joined: [1, 2, 3]),
+        ]
         let end = [
-            configuration(ringTwo, [1, 2], transitional: true, left: [3]), .delivered(label(1, 2)), configuration(ringTwo, [1, 2]),
+            configuration(ringTwo, [1, 2], transitional: true, left: [3]), .delivered(label(1, 2)),
+            configuration(ringTwo, [1, 2]),
         ]
         return [
             [.sent(label(0, 1))] + begin + [.delivered(label(0, 1)), .delivered(label(1, 1))] + end,

@@ -35,7 +35,9 @@ import Testing
         )
         let begin = Instant.zero + .seconds(139)
         var script = Script<LegacyCommand>()
-        for (number, host) in [4, 0, 1, 3].enumerated() { script.add(.restart(host: host), at: .zero + .seconds(Int64(number) + 1)) }
+        for (number, host) in [4, 0, 1, 3].enumerated() {
+            script.add(.restart(host: host), at: .zero + .seconds(Int64(number) + 1))
+        }
         script.add(.restart(host: 2), at: begin)
         script.add(.isolate(hosts: [0, 1, 2]), at: begin + .milliseconds(400))
         script.add(.heal, at: begin + .seconds(40))
@@ -44,9 +46,12 @@ import Testing
         #expect(result.violations.isEmpty)
     }
 
-    /// A member of a RHEL 5 ring returns with its old state, and the others disallow healthy members along with it, as real daemons do
-    /// (`RecordedCmanTests`). In these seeds they were proxies. The same scripts do it to native members, with no bridge at all.
-    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(seed: UInt64) throws {
+    /// A member of a RHEL 5 ring returns with its old state, and the others disallow healthy members along with it, as
+    /// real daemons do (`RecordedCmanTests`). In these seeds they were proxies. The same scripts do it to native
+    /// members, with no bridge at all.
+    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(seed: UInt64)
+        throws
+    {
         var scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-openais-0.80-everything" })
         let script = scenario.script(seed: seed)
         #expect(scenario.run(seed: seed).violations.allSatisfy { $0.invariant == "nobody else loses its membership" })
@@ -58,8 +63,12 @@ import Testing
     }
 
     /// Nothing is excused where nothing goes wrong, nor where there is no original.
-    @Test(arguments: LegacyFamilies.all + LegacyFamilies.mixed.prefix(1)) func nothingElseIsExcused(scenario: LegacyScenario) {
+    @Test(arguments: LegacyFamilies.all + LegacyFamilies.mixed.prefix(1)) func nothingElseIsExcused(
+        scenario: LegacyScenario
+    ) {
         guard scenario.hosts.upperBound <= 8 else { return }
-        for seed in 1...5 as ClosedRange<UInt64> { #expect(scenario.run(seed: seed).exceptions.isEmpty, "\(scenario.name) \(seed)") }
+        for seed in 1...5 as ClosedRange<UInt64> {
+            #expect(scenario.run(seed: seed).exceptions.isEmpty, "\(scenario.name) \(seed)")
+        }
     }
 }

@@ -2,7 +2,8 @@ import Foundation
 import Simulation
 import Testing
 
-/// Counts the healthy kernels that are lost beside a failing bridge (docs/internals/simulation.md#kernels-beside-a-failing-bridge).
+/// Counts the healthy kernels that are lost beside a failing bridge
+/// (docs/internals/simulation.md#kernels-beside-a-failing-bridge).
 @Suite struct KernelLossTests {
     private func report(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 

@@ -31,16 +31,24 @@ import Testing
         try check("relay-active-reversed", [114])
     }
 
-    @Test("Messages of recovery went to the members of the old ring over udpu, and those that were new to it waited for them for ever")
+    @Test(
+        "Messages of recovery went to the members of the old ring over udpu, and those that were new to it waited for them for ever"
+    )
     func recoveryForNewMembers() throws { try check("ring-partitions-corosync-1", [2]) }
 
-    @Test("A copy of the token counted as another visit: messages were forgotten that a member of the next ring still lacked")
+    @Test(
+        "A copy of the token counted as another visit: messages were forgotten that a member of the next ring still lacked"
+    )
     func releaseByCopiedTokens() throws { try check("ring-byte-orders-totem-2005", [3008]) }
 
-    @Test("A member of cman on Totem that was back in the next ring was not asked for its ports again, and got no message any more")
+    @Test(
+        "A member of cman on Totem that was back in the next ring was not asked for its ports again, and got no message any more"
+    )
     func portsAfterAShortAbsence() throws { try check("bridge-corosync-1-everything", [117, 167, 200, 217]) }
 
-    @Test("A node that came into the ring before every proxy had seen its own proxy go was taken for that one, and never bridged")
+    @Test(
+        "A node that came into the ring before every proxy had seen its own proxy go was taken for that one, and never bridged"
+    )
     func quickMoves() throws { try check("bridge-everything", [127]) }
 
     @Test("A member that had given up a peer delivered each retransmission that still waited in its socket")
@@ -52,13 +60,17 @@ import Testing
     @Test("A copy that the next message had overtaken was delivered again")
     func lateCopies() throws { try check("legacy-everything", [7]) }
 
-    @Test("A client forgot a joiner that ENDTRANS had made a member, when its master began again because another node had died")
+    @Test(
+        "A client forgot a joiner that ENDTRANS had made a member, when its master began again because another node had died"
+    )
     func confirmedJoiners() throws {
         try check("legacy-start", [602, 704])
         try check("legacy-large", [3])
     }
 
-    @Test("One of a partition left as removed, which let the quorum of the others go down, and a second component be quorate")
+    @Test(
+        "One of a partition left as removed, which let the quorum of the others go down, and a second component be quorate"
+    )
     func quorumAfterRemoval() throws { try check("legacy-everything", [165, 377, 514, 788, 876, 965]) }
 
     @Test("Originals that wait for each other's end of a transition: the lowest of ours waited with them until it left")
@@ -73,20 +85,28 @@ import Testing
     @Test("A stopped host's last view was held against those who went on, though it does nothing")
     func viewsOfStoppedHosts() throws { try check("mixed-crashes", [1220]) }
 
-    @Test("A proxy joined what a partition had left of the legacy cluster, and stayed there when the others were in a quorate one")
+    @Test(
+        "A proxy joined what a partition had left of the legacy cluster, and stayed there when the others were in a quorate one"
+    )
     func deadEnds() throws { try check("bridge-everything", [44, 54, 55, 63]) }
 
-    @Test("A proxy that began alone was the only synchronised one, and hid that natives of its side listen: messages were not carried")
+    @Test(
+        "A proxy that began alone was the only synchronised one, and hid that natives of its side listen: messages were not carried"
+    )
     func listenersWhileTheRingChanges() throws {
         try check("bridge-kernel", [25, 76])
         try check("bridge-crashes", [175, 204, 287])
         try check("bridge-moves", [183])
     }
 
-    @Test("A message for a node that had just died was refused before earlier ones were settled, and its sender's queue stuck for good")
+    @Test(
+        "A message for a node that had just died was refused before earlier ones were settled, and its sender's queue stuck for good"
+    )
     func refusalsKeepTheirTurn() throws { try check("bridge-kernel-everything", [303]) }
 
-    @Test("Proxies voted for a view that a kernel had rejected, and joined or let a kernel join over a bad link: a healthy kernel left")
+    @Test(
+        "Proxies voted for a view that a kernel had rejected, and joined or let a kernel join over a bad link: a healthy kernel left"
+    )
     func votesAndJoinsOverABadLink() throws {
         try check("bridge-kernel-everything", [200026, 200075, 200097, 200497, 201271, 201532, 201808])
     }
@@ -94,16 +114,24 @@ import Testing
     @Test("Copies of LISTENREQ from dropped proxies kept a kernel from its transition, and it killed another one")
     func probesOfDroppedProxies() throws { try check("bridge-kernel-everything", [210284]) }
 
-    @Test("A proxy's NODEDOWN for a node that had left reached only one of two kernels, and the master lost the next view vote")
+    @Test(
+        "A proxy's NODEDOWN for a node that had left reached only one of two kernels, and the master lost the next view vote"
+    )
     func leavesOverABadLink() throws { try check("bridge-kernel-everything", [301226]) }
 
-    @Test("A kernel had restarted unnoticed when the bridge failed, and one member admitted it while another was still removing it")
+    @Test(
+        "A kernel had restarted unnoticed when the bridge failed, and one member admitted it while another was still removing it"
+    )
     func restartedMembers() throws { try check("bridge-kernel-everything", [301202, 301488, 301795]) }
 
-    @Test("A joining proxy took the ENDTRANS of a restarted kernel for a copy of a message from before the bridge's own restart")
+    @Test(
+        "A joining proxy took the ENDTRANS of a restarted kernel for a copy of a message from before the bridge's own restart"
+    )
     func restoredSequenceNumbers() throws { try check("bridge-kernel-everything", [300137, 301007, 301276, 301757]) }
 
-    @Test("A proxy that was being withdrawn asked to join, or gave up its join, and the master died while it waited for that proxy")
+    @Test(
+        "A proxy that was being withdrawn asked to join, or gave up its join, and the master died while it waited for that proxy"
+    )
     func joinsOfWithdrawnProxies() throws { try check("bridge-kernel-everything", [301338, 401221, 401914]) }
 
     @Test("Two kernel masters had given way to each other, and the bridge had no proxy to send NOMINATE from")
@@ -112,19 +140,27 @@ import Testing
     @Test("A kernel restarted while the bridge was stalled, and its first message was taken for a copy of its last one")
     func numbersOfRestartedSenders() throws { try check("bridge-kernel-everything", [400514]) }
 
-    @Test("When the last proxy left, an old HELLO made a node that had moved a legacy member again, and the bridge took its Totem address")
+    @Test(
+        "When the last proxy left, an old HELLO made a node that had moved a legacy member again, and the bridge took its Totem address"
+    )
     func hellosOfFormerMembers() throws { try check("bridge-kernel-everything", [401368]) }
 
-    @Test("After a stall, the echo of a dropped proxy's last HELLO made it a native member, and the bridge took that node's Totem address")
+    @Test(
+        "After a stall, the echo of a dropped proxy's last HELLO made it a native member, and the bridge took that node's Totem address"
+    )
     func echoesOfDroppedProxies() throws { try check("bridge-kernel-everything", [403628, 405501, 500124]) }
 
-    @Test("Dropped proxies stayed members for ever, because the only native member that they knew left without telling them")
+    @Test(
+        "Dropped proxies stayed members for ever, because the only native member that they knew left without telling them"
+    )
     func proxiesThatOutliveTheirCluster() throws { try check("bridge-kernel-everything", [609288]) }
 
     @Test("A proxy only ever asked the one kernel that still had it as a joining node, and was never admitted")
     func kernelsThatKeepAJoiner() throws { try check("bridge-kernel-everything", [404508]) }
 
-    @Test("Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried")
+    @Test(
+        "Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried"
+    )
     func listenersOfSplitProxies() throws { try check("bridge-kernel-cuts", [201288]) }
 
     @Test("Messages were reported lost, or members disagreed about a ring, while the bridge's network failed")
@@ -133,6 +169,8 @@ import Testing
         try check("bridge-kernel-everything", [200483, 201480, 202207])
     }
 
-    @Test("On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before")
+    @Test(
+        "On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before"
+    )
     func programsOfCmanKeepTheirOrder() throws { try check("bridge-corosync-1-moves", [70]) }
 }

@@ -2,8 +2,8 @@ import Foundation
 import Simulation
 import Testing
 
-/// How many seeds of each family a test runs. `SIMULATION_SEEDS` raises the number, `SIMULATION_SEED` picks a single one, and
-/// `SIMULATION_SCENARIO` picks a single family (docs/internals/simulation.md).
+/// How many seeds of each family a test runs. `SIMULATION_SEEDS` raises the number, `SIMULATION_SEED` picks a single
+/// one, and `SIMULATION_SCENARIO` picks a single family (docs/internals/simulation.md).
 enum SeedRange {
     private static func environment(_ name: String) -> String? { ProcessInfo.processInfo.environment[name] }
 

@@ -123,14 +123,20 @@ import WireFormat
     @Test func packetStorageIsUsedAgain() {
         var pool = PacketPool()
         let endpoint = BeaconCluster.group
-        let first = [UInt8](repeating: 1, count: 64).withUnsafeBytes { pool.store($0, from: endpoint, to: endpoint, viaGroup: true) }
+        let first = [UInt8](repeating: 1, count: 64).withUnsafeBytes {
+            pool.store($0, from: endpoint, to: endpoint, viaGroup: true)
+        }
         pool.retain(first)
         pool.retain(first)
         pool.release(first)
-        let second = [UInt8](repeating: 2, count: 64).withUnsafeBytes { pool.store($0, from: endpoint, to: endpoint, viaGroup: true) }
+        let second = [UInt8](repeating: 2, count: 64).withUnsafeBytes {
+            pool.store($0, from: endpoint, to: endpoint, viaGroup: true)
+        }
         #expect(first != second)
         pool.release(first)
-        let third = [UInt8](repeating: 3, count: 8).withUnsafeBytes { pool.store($0, from: endpoint, to: endpoint, viaGroup: true) }
+        let third = [UInt8](repeating: 3, count: 8).withUnsafeBytes {
+            pool.store($0, from: endpoint, to: endpoint, viaGroup: true)
+        }
         #expect(third == first)
         #expect(pool[third].bytes == [UInt8](repeating: 3, count: 8))
     }

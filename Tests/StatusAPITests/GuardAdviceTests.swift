@@ -7,14 +7,19 @@ import UpgradeModel
 /// How the guard's record changes the status of a relay.
 @Suite struct GuardAdviceTests {
     private static let now = StatusTime.fresh
-    private static let record = #"{"active":["SBD"],"killed":[{"id":812,"name":"corosync"}],"needsFencing":true,"time":1798258440.5}"#
+    private static let record =
+        #"{"active":["SBD"],"killed":[{"id":812,"name":"corosync"}],"needsFencing":true,"time":1798258440.5}"#
 
     /// The client's status for a relay that saw a healthy ring at `time`, after the guard acted at `actedAt`.
     private func status(at time: Double, hasDaemon: Bool, actedAt: Double, active: [String]?) throws -> RelayStatus {
         var status = RelayStatus.sample("uoo")
         (status.time, status.hasDaemon) = (time, hasDaemon)
         let action = GuardAction(time: actedAt, killed: [], active: active, needsFencing: active != [])
-        status.assess(hasDaemon && time > actedAt ? .sample() : .init(corosync: .absent), age: Self.now - time, guardAction: action)
+        status.assess(
+            hasDaemon && time > actedAt ? .sample() : .init(corosync: .absent),
+            age: Self.now - time,
+            guardAction: action
+        )
         return status
     }
 

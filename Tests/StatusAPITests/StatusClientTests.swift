@@ -7,7 +7,9 @@ import UpgradeModel
 
 /// How the client combines the answers of a relay and of the daemons.
 @Suite struct StatusClientTests {
-    private func ask(_ relay: RelayStatus?, _ observation: ClusterObservation, needsNoRelay: Bool = false) throws -> ProgramStatus {
+    private func ask(_ relay: RelayStatus?, _ observation: ClusterObservation, needsNoRelay: Bool = false) throws
+        -> ProgramStatus
+    {
         let folder = try TemporaryFolder()
         let path = folder.path + "/relay.sock"
         let endpoint = try relay.map { _ in try StatusEndpoint(path: path, of: "relay") }
@@ -16,7 +18,9 @@ import UpgradeModel
         return try StatusClient(path, needsNoRelay: needsNoRelay).ask { observation }
     }
 
-    @Test(arguments: [RelayState.Progress.mixed, .aside]) func corosyncOverrulesTheRelay(_ progress: RelayState.Progress) throws {
+    @Test(arguments: [RelayState.Progress.mixed, .aside]) func corosyncOverrulesTheRelay(
+        _ progress: RelayState.Progress
+    ) throws {
         let status = try ask(.sample("uu", progress: progress), .sample(members: [1, 3]))
         guard case .relay(let relay) = status else { throw CancellationError() }
         #expect(relay.nodes.map(\.isMember) == [true, false, true] && relay.problemKinds == [.nodeMissing])
@@ -26,14 +30,17 @@ import UpgradeModel
     @Test func noMembershipIsClaimedWithoutCorosyncsAnswer() throws {
         let status = try ask(.sample("uoo"), ClusterObservation(corosync: .unknown("it hangs")))
         #expect(
-            try !status.json.contains("isMember") && status.text().contains("corosync: unknown (it hangs)") && status.problems.count == 1
+            try !status.json.contains("isMember") && status.text().contains("corosync: unknown (it hangs)")
+                && status.problems.count == 1
         )
     }
 
     @Test func theCorosyncOfAnotherNodeDoesNotCount() throws {
         var relay = RelayStatus.sample("ouo")
         relay.node = 2
-        #expect(try ask(relay, .sample()).problems.first?.contains("is node 1, and this is the relay of node 2") == true)
+        #expect(
+            try ask(relay, .sample()).problems.first?.contains("is node 1, and this is the relay of node 2") == true
+        )
     }
 
     @Test func onlyWithTheOptionItNeedsNoRelay() throws {

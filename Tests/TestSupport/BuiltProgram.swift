@@ -5,7 +5,8 @@ package enum BuiltProgram {
     /// Its path, beside the test runner. The variable RINGBRIDGE overrides it.
     package static let path: String = {
         if let other = ProcessInfo.processInfo.environment["RINGBRIDGE"] { return other }
-        let runner = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let runner =
+            (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
         return URL(fileURLWithPath: runner).deletingLastPathComponent().path + "/ringbridge"
     }()
 }

@@ -27,7 +27,9 @@ public enum TestSupport {
     /// The text file `name`, inflated.
     public static func text(of name: String) throws(CaptureError) -> String {
         let path = path(of: name)
-        guard let file = gzopen(path, "r") else { throw CaptureError(path: path, reason: String(cString: strerror(errno))) }
+        guard let file = gzopen(path, "r") else {
+            throw CaptureError(path: path, reason: String(cString: strerror(errno)))
+        }
         defer { gzclose(file) }
         var content: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
@@ -66,7 +68,9 @@ public enum TestSupport {
         defer { closedir(directory) }
         var names: [String] = []
         while let entry = readdir(directory) {
-            let file = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+            let file = withUnsafeBytes(of: &entry.pointee.d_name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
             let name = family.isEmpty ? file : "\(family)/\(file)"
             if name.hasPrefix(prefix), name.hasSuffix(".gz") { names.append(String(name.dropLast(3))) }
         }

@@ -26,7 +26,9 @@ public struct CarriedRecord: Sendable {
     /// The parsed message.
     public func read() throws -> ServiceMessage? {
         guard let group = serviceGroup else { return nil }
-        return try payload.withUnsafeBytes { try ServiceMessage(reading: $0, in: group, of: generation, byteOrder: byteOrder) }
+        return try payload.withUnsafeBytes {
+            try ServiceMessage(reading: $0, in: group, of: generation, byteOrder: byteOrder)
+        }
     }
 }
 
@@ -43,7 +45,8 @@ public struct TotemRecording: Sendable, CustomStringConvertible {
     public static let all: [TotemRecording] = {
         let names = TestSupport.captureNames(prefix: "openais/") + TestSupport.captureNames(prefix: "corosync/")
         let prefixes: [(String, TotemGeneration)] = [
-            ("cman0-", .totem2005), ("wt-", .openais080), ("cman2-", .openais080), ("mixed-", .openais080), ("cman3-", .corosync1),
+            ("cman0-", .totem2005), ("wt-", .openais080), ("cman2-", .openais080), ("mixed-", .openais080),
+            ("cman3-", .corosync1),
             ("flatiron", .corosync1), ("needle", .corosync2), ("3.1.7-udp", .corosync3),
         ]
         return names.compactMap { name in
@@ -54,7 +57,9 @@ public struct TotemRecording: Sendable, CustomStringConvertible {
 
     /// The keys stored beside the captures, and those of cman's cluster.
     private static let keys: [SecurityKey] = {
-        let files = ["authkey-256.bin", "authkey14-128ascii.bin", "authkey14-127ascii-nul.bin"].map { "corosync/keys/\($0)" }
+        let files = ["authkey-256.bin", "authkey14-128ascii.bin", "authkey14-127ascii-nul.bin"].map {
+            "corosync/keys/\($0)"
+        }
         return [SecurityKey(clusterName: "oacluster")] + files.compactMap { try? key(of: $0) }
     }()
 
@@ -105,7 +110,8 @@ public struct TotemRecording: Sendable, CustomStringConvertible {
                 switch opener.open(bytes, from: datagram.source, to: datagram.destination) {
                 case .plain: try body(bytes, datagram)
                 case .opened(let content): try body(content.plaintext, datagram)
-                case .unknownKey, .damaged, .unsupported: throw CaptureError(path: name, reason: "frame \(datagram.frame) cannot be opened")
+                case .unknownKey, .damaged, .unsupported:
+                    throw CaptureError(path: name, reason: "frame \(datagram.frame) cannot be opened")
                 }
             }
         }
@@ -150,7 +156,9 @@ private struct CarriedRings<Dialect: TotemDialect> {
 
     func messages() throws -> [CarriedRecord] {
         var records: [CarriedRecord] = []
-        for ring in packets.keys.sorted(by: { ($0.sequence, $0.representativeNodeID) < ($1.sequence, $1.representativeNodeID) }) {
+        for ring in packets.keys.sorted(by: {
+            ($0.sequence, $0.representativeNodeID) < ($1.sequence, $1.representativeNodeID)
+        }) {
             var open: [UInt32: Open] = [:]
             for (_, packet) in (packets[ring] ?? [:]).sorted(by: { $0.key < $1.key }) {
                 try append(packet, of: ring, &open, to: &records)
@@ -159,19 +167,28 @@ private struct CarriedRings<Dialect: TotemDialect> {
         return records
     }
 
-    private func append(_ packet: Packet, of ring: Dialect.Ring, _ open: inout [UInt32: Open], to records: inout [CarriedRecord]) throws {
+    private func append(
+        _ packet: Packet,
+        of ring: Dialect.Ring,
+        _ open: inout [UInt32: Open],
+        to records: inout [CarriedRecord]
+    ) throws {
         try packet.payload.withUnsafeBytes { bytes in
             let header = try ProcessGroupPacket(reading: bytes, byteOrder: packet.byteOrder)
             let begun = open.removeValue(forKey: packet.sender)
             var pending: [UInt8]? = header.continuation == 0 ? [] : nil
-            if let begun, begun.fragment == header.continuation, begun.counter &+ 1 == packet.counter { pending = begun.bytes }
+            if let begun, begun.fragment == header.continuation, begun.counter &+ 1 == packet.counter {
+                pending = begun.bytes
+            }
             var start = header.data.start
             for (index, length) in header.messageLengths.enumerated() {
                 let whole = pending.map { $0 + bytes[start..<start + Int(length)] }
                 start += Int(length)
                 pending = []
                 if index == header.messageLengths.count - 1, header.fragmented != 0 {
-                    if let whole { open[packet.sender] = Open(bytes: whole, fragment: header.fragmented, counter: packet.counter) }
+                    if let whole {
+                        open[packet.sender] = Open(bytes: whole, fragment: header.fragmented, counter: packet.counter)
+                    }
                 } else if let whole {
                     records.append(try record(whole, packet, ring))
                 }

@@ -68,7 +68,11 @@ package struct Lanes: SuiteTrait, TestTrait, TestScoping {
 
     package func scopeProvider(for test: Test, testCase: Test.Case?) -> Self? { testCase == nil ? nil : self }
 
-    package func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
+    package func provideScope(
+        for test: Test,
+        testCase: Test.Case?,
+        performing function: @Sendable () async throws -> Void
+    ) async throws {
         // Also covers the code between two tests, because Swift Testing's own threads are busy.
         try await withTaskExecutorPreference(Threads.shared) {
             await gate.enter()

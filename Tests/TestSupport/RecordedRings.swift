@@ -69,7 +69,9 @@ public struct RecordedRing: Sendable {
     public static func messages(of name: String) throws -> [RecordedMessage] {
         try read(name).flatMap { ring in
             var assembler = Assembler()
-            return try ring.packets.keys.sorted().flatMap { try assembler.messages(ring.packets[$0], hasGroups: ring.hasGroups) }
+            return try ring.packets.keys.sorted().flatMap {
+                try assembler.messages(ring.packets[$0], hasGroups: ring.hasGroups)
+            }
         }
     }
 
@@ -102,7 +104,9 @@ public struct RecordedRing: Sendable {
     ) throws {
         guard Dialect.byteOrder(of: bytes) != nil, RingTest.identify(bytes) == nil else { return }
         let packet = try TotemPacket<Dialect>(reading: bytes)
-        func identity(_ ring: Dialect.Ring) -> RingID { RingID(representative: ring.representativeNodeID, sequence: ring.sequence) }
+        func identity(_ ring: Dialect.Ring) -> RingID {
+            RingID(representative: ring.representativeNodeID, sequence: ring.sequence)
+        }
         func known(_ ring: Dialect.Ring) -> RecordedRing {
             if let known = rings[ring] { return known }
             var new = RecordedRing(id: identity(ring), representativeAddress: ring.representativeAddress)
@@ -133,8 +137,8 @@ public struct RecordedRing: Sendable {
     }
 }
 
-/// Reassembles what totempg fragmented (docs/protocol/process-groups.md#reassembly), without the protection against lost pieces that a node
-/// needs.
+/// Reassembles what totempg fragmented (docs/protocol/process-groups.md#reassembly), without the protection against
+/// lost pieces that a node needs.
 private struct Assembler {
     private var partial: [UInt32: [UInt8]] = [:]
 
@@ -164,8 +168,12 @@ private struct Assembler {
         }
     }
 
-    private func message(_ bytes: [UInt8], _ sender: UInt32, _ byteOrder: ByteOrder, hasGroups: Bool) throws -> RecordedMessage {
-        guard hasGroups else { return RecordedMessage(sender: sender, group: Array("CMAN".utf8), payload: bytes, byteOrder: byteOrder) }
+    private func message(_ bytes: [UInt8], _ sender: UInt32, _ byteOrder: ByteOrder, hasGroups: Bool) throws
+        -> RecordedMessage
+    {
+        guard hasGroups else {
+            return RecordedMessage(sender: sender, group: Array("CMAN".utf8), payload: bytes, byteOrder: byteOrder)
+        }
         return try bytes.withUnsafeBytes { buffer in
             let header = try GroupHeader(reading: buffer, byteOrder: byteOrder)
             return RecordedMessage(

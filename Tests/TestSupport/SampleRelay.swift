@@ -32,7 +32,9 @@ extension ClusterObservation {
     /// What the daemons of node 1 say of a healthy cluster of three, in which `members` are in the ring.
     package static func sample(members: [UInt32] = [1, 2, 3]) -> ClusterObservation {
         var (corosync, pacemaker) = (CorosyncState(), PacemakerState())
-        (corosync.cluster, corosync.node, corosync.token, corosync.tokenWait, corosync.pacemakerNodes) = ("shop", 1, 3000, 20, members)
+        (corosync.cluster, corosync.node, corosync.token, corosync.tokenWait, corosync.pacemakerNodes) = (
+            "shop", 1, 3000, 20, members
+        )
         corosync.nodes = (1...3).map { .init(id: $0, name: "node\($0)", address: "10.0.0.\($0)", votes: 1) }
         (corosync.members, corosync.quorum) = (
             members.map { .init(id: $0, votes: 1) }, QuorumMargin(total: UInt64(members.count), expected: 3)

@@ -1,8 +1,8 @@
 import EngineKit
 import LinuxRuntime
 
-/// The time that a test gives a status. One that is two seconds old tells that its program hangs, and a busy machine can take longer than
-/// that to ask for it: so it is dated ahead.
+/// The time that a test gives a status. One that is two seconds old tells that its program hangs, and a busy machine
+/// can take longer than that to ask for it: so it is dated ahead.
 package enum StatusTime {
     private static let lead = 3600.0
 

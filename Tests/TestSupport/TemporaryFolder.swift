@@ -22,13 +22,16 @@ package final class TemporaryFolder {
 
     /// Writes an executable shell script, and the directories above it; returns its path.
     ///
-    /// Another process writes the file. If this one did, a child that another test forks meanwhile would hold it open for writing, and
-    /// running the script would fail with ETXTBSY.
+    /// Another process writes the file. If this one did, a child that another test forks meanwhile would hold it open
+    /// for writing, and running the script would fail with ETXTBSY.
     @discardableResult
     package func writeScript(_ name: String, _ body: String) throws -> String {
         let source = try write("script-\(UUID().uuidString)", "#!/bin/sh\n\(body)\n")
         defer { unlink(source) }
-        let install = try Process.run(URL(fileURLWithPath: "/usr/bin/install"), arguments: ["-D", source, "\(path)/\(name)"])
+        let install = try Process.run(
+            URL(fileURLWithPath: "/usr/bin/install"),
+            arguments: ["-D", source, "\(path)/\(name)"]
+        )
         install.waitUntilExit()
         guard install.terminationStatus == 0 else { throw CocoaError(.fileWriteUnknown) }
         return "\(path)/\(name)"

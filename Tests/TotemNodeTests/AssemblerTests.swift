@@ -8,7 +8,9 @@ import WireFormat
 @Suite struct AssemblerTests {
     /// Passes packets to an assembler, each as `continuation`, `fragmented` and its pieces. Returns the delivered
     /// messages and, for each packet, whether nothing was lost.
-    private func deliver(_ packets: [(continuation: UInt8, fragmented: UInt8, pieces: [String])]) -> (messages: [String], whole: [Bool]) {
+    private func deliver(_ packets: [(continuation: UInt8, fragmented: UInt8, pieces: [String])]) -> (
+        messages: [String], whole: [Bool]
+    ) {
         var assembler = Assembler()
         var messages: [String] = []
         var whole: [Bool] = []
@@ -37,7 +39,9 @@ import WireFormat
     /// boundary. As in the daemons, the complete messages in between are lost too; the interop scenario "freeze"
     /// compares this.
     @Test func deliversNothingOfABrokenStreamUntilAMessageEndsWithItsPacket() {
-        let result = deliver([(7, 8, ["end", "a", "be"]), (8, 9, ["gin", "b", "x"]), (9, 0, ["y", "c"]), (0, 0, ["d"])])
+        let result = deliver([
+            (7, 8, ["end", "a", "be"]), (8, 9, ["gin", "b", "x"]), (9, 0, ["y", "c"]), (0, 0, ["d"]),
+        ])
         #expect(result.messages == ["d"])
         #expect(result.whole == [false, false, false, true])
     }

@@ -36,7 +36,8 @@ func changedPacketsNeitherStopAProcessorNorBreakItsRingForGood(seed: UInt64) {
         if random.next() % 4 > 0 { put(ringBytes, into: &datagram) }
         for _ in 0..<(random.next() % 4) {
             let place = 3 + Int(random.next() % UInt64(datagram.count - 3))
-            datagram[place] = random.next() % 2 == 0 ? UInt8(random.next() % 8) : UInt8(truncatingIfNeeded: random.next())
+            datagram[place] =
+                random.next() % 2 == 0 ? UInt8(random.next() % 8) : UInt8(truncatingIfNeeded: random.next())
         }
         if random.next() % 8 == 0 { datagram.removeLast(Int(random.next() % UInt64(datagram.count))) }
         network.inject(datagram, from: 2, to: UInt32(1 + random.next() % 3))
@@ -47,7 +48,9 @@ func changedPacketsNeitherStopAProcessorNorBreakItsRingForGood(seed: UInt64) {
     #expect(isWhole, "seed \(seed)")
     network.send("afterwards", from: 2)
     network.run(.seconds(2))
-    for id: UInt32 in 1...3 { #expect(network.messages(of: id).contains(.message(from: 2, text: "afterwards")), "seed \(seed)") }
+    for id: UInt32 in 1...3 {
+        #expect(network.messages(of: id).contains(.message(from: 2, text: "afterwards")), "seed \(seed)")
+    }
 }
 
 /// Writes a ring id where the message of this kind has it.

@@ -5,7 +5,8 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// Rings of two generations: corosync 1 admits openais 0.80, and vice versa (docs/protocol/totem-ring.md#compatibility-between-versions).
+/// Rings of two generations: corosync 1 admits openais 0.80, and vice versa
+/// (docs/protocol/totem-ring.md#compatibility-between-versions).
 struct MixedGenerationsTests {
     /// openais sends the commit token's second rotation, and every retransmitted token, with its predecessor's id.
     @Test func corosync1FormsARingWithOpenais() {

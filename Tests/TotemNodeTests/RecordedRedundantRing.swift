@@ -53,11 +53,17 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
             }
         }
         // The two recordings do not begin and end together.
-        let begin = (0...1).compactMap { interface in packets.first { $0.interface == interface }?.datagram.time }.max() ?? 0
-        let end = (0...1).compactMap { interface in packets.last { $0.interface == interface }?.datagram.time }.min() ?? 0
-        let common = packets.filter { begin...max(begin, end) ~= $0.datagram.time }.sorted { $0.datagram.time < $1.datagram.time }
+        let begin =
+            (0...1).compactMap { interface in packets.first { $0.interface == interface }?.datagram.time }.max() ?? 0
+        let end =
+            (0...1).compactMap { interface in packets.last { $0.interface == interface }?.datagram.time }.min() ?? 0
+        let common = packets.filter { begin...max(begin, end) ~= $0.datagram.time }.sorted {
+            $0.datagram.time < $1.datagram.time
+        }
         // Start at a moment when no packet is in flight.
-        let quiet = common.indices.dropFirst().first { common[$0].datagram.time - common[$0 - 1].datagram.time > 2_000_000 }
+        let quiet = common.indices.dropFirst().first {
+            common[$0].datagram.time - common[$0 - 1].datagram.time > 2_000_000
+        }
         self.packets = Array(common[(quiet ?? 0)...])
         truth = try TestSupport.text(of: "corosync/\(name).truth.txt").split(separator: "\n")
         cut = Self.cut(self.packets, truth)
@@ -87,7 +93,9 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         let interface = action.contains("ring1 network") ? 1 : 0
         let tokens = packets.compactMap { packet -> (packet: Packet, sequence: UInt32)? in
             packet.plain.withUnsafeBytes {
-                guard let read = try? TotemPacket<Dialect>(reading: $0), case .token(let token) = read.message else { return nil }
+                guard let read = try? TotemPacket<Dialect>(reading: $0), case .token(let token) = read.message else {
+                    return nil
+                }
                 return (packet, token.tokenSequence)
             }
         }
@@ -96,7 +104,8 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
             guard packet.interface == interface, cut...healed + 50_000_000 ~= packet.datagram.time,
                 sender(of: packet) == 3 || receiver(of: packet) == 3
             else { return false }
-            // A representative may hold a token for 180 ms and a bit; a token that is missing is sent again after `tokenRetransmit`.
+            // A representative may hold a token for 180 ms and a bit; a token that is missing is sent again after
+            // `tokenRetransmit`.
             return !tokens[index...].prefix(60).contains {
                 sender(of: $0.packet) == receiver(of: packet) && $0.sequence == sequence + 1
                     && $0.packet.datagram.time - packet.datagram.time < tokenRetransmit.nanoseconds - 10_000_000
@@ -110,7 +119,9 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
     ///
     /// The daemon's counters from before the capture are unknown; `lead` adds tokens to one network's count. Its timers
     /// are never early, but up to a millisecond late, during which a retransmitted token may arrive.
-    func replay(as node: UInt32, lead: (interface: Int, tokens: Int) = (0, 0), timerLateness: Interval = .zero) -> Replay {
+    func replay(as node: UInt32, lead: (interface: Int, tokens: Int) = (0, 0), timerLateness: Interval = .zero)
+        -> Replay
+    {
         var result = Replay()
         var ring = RedundantRing(
             configuration: RedundantRingConfiguration(
@@ -122,9 +133,16 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
         )
         var effects = RedundantRing.Output()
         var phases = PassivePhases()
-        for token in packets.filter({ $0.plain.first == TotemMessageKind.token.rawValue.magnitude }).prefix(lead.tokens) {
+        for token in packets.filter({ $0.plain.first == TotemMessageKind.token.rawValue.magnitude }).prefix(lead.tokens)
+        {
             token.plain.withUnsafeBytes {
-                let reception = ring.receive($0, from: token.datagram.source, over: lead.interface, at: .zero, into: &effects)
+                let reception = ring.receive(
+                    $0,
+                    from: token.datagram.source,
+                    over: lead.interface,
+                    at: .zero,
+                    into: &effects
+                )
                 ring.monitor(reception, at: .zero, into: &effects)
             }
         }
@@ -167,12 +185,21 @@ struct RecordedRedundantRing<Dialect: TotemDialect> {
                 // target.
                 guard mode == .passive || kind != .commitToken else { continue }
                 // The copies of the first and last packets may fall outside the other network's capture.
-                guard mode == .passive || packets.indices.contains(index - 10) && packets.indices.contains(index + 10) else { continue }
-                if chosen != interfaces(ofCopiesOf: packet, from: index) { result.differences.append(packet.datagram.time) }
+                guard mode == .passive || packets.indices.contains(index - 10) && packets.indices.contains(index + 10)
+                else { continue }
+                if chosen != interfaces(ofCopiesOf: packet, from: index) {
+                    result.differences.append(packet.datagram.time)
+                }
             } else if receives(packet, node) {
                 if let pending { ring.monitor(pending.reception, at: now, into: &effects) }
                 packet.plain.withUnsafeBytes {
-                    let reception = ring.receive($0, from: packet.datagram.source, over: packet.interface, at: now, into: &effects)
+                    let reception = ring.receive(
+                        $0,
+                        from: packet.datagram.source,
+                        over: packet.interface,
+                        at: now,
+                        into: &effects
+                    )
                     pending = (reception, now)
                 }
             }

@@ -29,7 +29,8 @@ import TotemWire
     }
 
     /// Every packet used the network that ours selects, and networks became faulty and recovered at the logged times.
-    private func checkPassive<Dialect: TotemDialect>(_ recorded: RecordedRedundantRing<Dialect>, _ node: UInt32) throws {
+    private func checkPassive<Dialect: TotemDialect>(_ recorded: RecordedRedundantRing<Dialect>, _ node: UInt32) throws
+    {
         let leads = [(0, 0)] + (1...4).flatMap { [(0, $0), (1, $0)] }
         let replays = leads.lazy.map { recorded.replay(as: node, lead: $0) }
         let replay = replays.first { $0.differences.isEmpty && $0.hasSentItsTests(node) } ?? recorded.replay(as: node)
@@ -43,20 +44,29 @@ import TotemWire
         if marks.isEmpty {
             #expect(replay.recovered.isEmpty)
         } else {
-            #expect(replay.recovered.map { secondOfDay($0.time) } == [recorded.log("Automatically recovered ring").last?.second])
+            #expect(
+                replay.recovered.map { secondOfDay($0.time) } == [
+                    recorded.log("Automatically recovered ring").last?.second
+                ]
+            )
         }
         #expect(
-            replay.ownTests.filter { $0.test.activator != Int32(node) }.map(\.test) == replay.tests.filter { $0.activator != Int32(node) }
+            replay.ownTests.filter { $0.test.activator != Int32(node) }.map(\.test)
+                == replay.tests.filter { $0.activator != Int32(node) }
         )
         #expect(replay.hasSentItsTests(node))
     }
 
     /// Every packet went over both networks, and the problem counters are those of the log.
     private func checkActive<Dialect: TotemDialect>(_ recorded: RecordedRedundantRing<Dialect>, _ node: UInt32) throws {
-        let problems = recorded.log("Incrementing problem counter for ").map(\.text).filter { $0.contains(".\(node) to") }
-            .map { $0.replacing("Incrementing problem counter for ", with: "") }
-        let forgotten = recorded.log("Decrementing problem counter for ").map(\.text).filter { $0.contains(".\(node) to") }
-            .map { $0.replacing("Decrementing problem counter for ", with: "") }
+        let problems = recorded.log("Incrementing problem counter for ").map(\.text).filter {
+            $0.contains(".\(node) to")
+        }
+        .map { $0.replacing("Incrementing problem counter for ", with: "") }
+        let forgotten = recorded.log("Decrementing problem counter for ").map(\.text).filter {
+            $0.contains(".\(node) to")
+        }
+        .map { $0.replacing("Decrementing problem counter for ", with: "") }
         let onTime = recorded.replay(as: node)
         let replay = onTime.problems == problems ? onTime : recorded.replay(as: node, timerLateness: .milliseconds(1))
         #expect(replay.packetsSent > 50)

@@ -82,7 +82,13 @@ struct RedundantProcessor<Dialect: TotemDialect>: NodeEngine {
                     output.transmit(copy, to: Destination(node: destination.node, interface: destination.interface))
                 case .event(.token(let range, let source, let interface)):
                     fromRing.withBytes(range) {
-                        node.receive($0, from: source, arrival: Arrival(interface: interface), at: now, into: &nodeEffects)
+                        node.receive(
+                            $0,
+                            from: source,
+                            arrival: Arrival(interface: interface),
+                            at: now,
+                            into: &nodeEffects
+                        )
                     }
                 case .event(.faulty(let interface)): output.report(.fault(.faulty(interface: interface)))
                 case .event(.recovered(let interface)): output.report(.fault(.recovered(interface: interface)))
@@ -92,7 +98,12 @@ struct RedundantProcessor<Dialect: TotemDialect>: NodeEngine {
         }
     }
 
-    private mutating func take(_ effect: TotemEffects.Effect, _ effects: TotemEffects, at now: Instant, into output: inout Output) {
+    private mutating func take(
+        _ effect: TotemEffects.Effect,
+        _ effects: TotemEffects,
+        at now: Instant,
+        into output: inout Output
+    ) {
         switch effect {
         case .transmit(let range, let destination):
             let interfaces = ring.interfaces(for: destination, at: now, into: &ringEffects)

@@ -42,10 +42,14 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
             )
             cluster.start(processor, on: cluster.addHost(at: (0...1).map { Endpoint(Self.address(id, $0), 5405) }))
         }
-        for host in ids.indices { cluster.command(host) { processor, now, effects in processor.start(at: now, into: &effects) } }
+        for host in ids.indices {
+            cluster.command(host) { processor, now, effects in processor.start(at: now, into: &effects) }
+        }
     }
 
-    private static func address(_ id: UInt32, _ interface: Int) -> IPAddress { IPAddress(ipv4: 0x0A4D_0200 + UInt32(interface) << 8 + id) }
+    private static func address(_ id: UInt32, _ interface: Int) -> IPAddress {
+        IPAddress(ipv4: 0x0A4D_0200 + UInt32(interface) << 8 + id)
+    }
 
     private func observe(_ event: RedundantProcessor<Dialect>.Event, of id: UInt32) {
         switch event {
@@ -60,7 +64,10 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
     func setLoss(_ loss: Double) {
         for interface in 0...1 {
             let delay = Interval.microseconds(20 + 15 * Int64(interface))
-            cluster.network.setProfile(LinkProfile(loss: loss, delay: delay, jitter: .microseconds(10)), network: interface)
+            cluster.network.setProfile(
+                LinkProfile(loss: loss, delay: delay, jitter: .microseconds(10)),
+                network: interface
+            )
         }
     }
 
@@ -76,10 +83,14 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
     }
 
     /// Whether all form one ring.
-    var isRing: Bool { cluster.hosts.allSatisfy { $0.engine?.node.state == .operational && $0.engine?.node.members == ids } }
+    var isRing: Bool {
+        cluster.hosts.allSatisfy { $0.engine?.node.state == .operational && $0.engine?.node.members == ids }
+    }
 
     /// The nodes that have marked network `interface` faulty.
-    func faulty(_ interface: Int) -> [UInt32] { ids.indices.filter { cluster[$0]?.ring.isFaulty(interface) ?? false }.map { ids[$0] } }
+    func faulty(_ interface: Int) -> [UInt32] {
+        ids.indices.filter { cluster[$0]?.ring.isFaulty(interface) ?? false }.map { ids[$0] }
+    }
 
     func send(_ text: String, from id: UInt32) {
         guard let host = ids.firstIndex(of: id) else { return }
@@ -88,7 +99,9 @@ final class RedundantRingNetwork<Dialect: TotemDialect> {
 
     /// Re-enables faulty networks on all nodes.
     func reenable() {
-        for host in ids.indices { cluster.command(host) { processor, now, effects in processor.reenable(at: now, into: &effects) } }
+        for host in ids.indices {
+            cluster.command(host) { processor, now, effects in processor.reenable(at: now, into: &effects) }
+        }
     }
 
     /// Runs until `condition` holds or `limit` has passed, and returns whether it holds.

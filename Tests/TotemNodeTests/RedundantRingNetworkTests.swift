@@ -31,13 +31,23 @@ import TotemWire
         // Other nodes on the network may or may not mark it faulty. In passive mode, only those that miss tokens do.
         expect(network.run(.seconds(60)) { !$0.faulty(1).isEmpty }, seed)
         send(20)
-        expect(network.run(.seconds(30)) { network in network.ids.allSatisfy { network.delivered[$0]?.count == sent * count } }, seed)
+        expect(
+            network.run(.seconds(30)) { network in
+                network.ids.allSatisfy { network.delivered[$0]?.count == sent * count }
+            },
+            seed
+        )
         #expect(network.faulty(0) == [], "seed \(seed)")
         network.heal()
         if Dialect.generation == .openais080 { network.reenable() }
         expect(network.run(.seconds(30)) { $0.faulty(1).isEmpty }, seed)
         send(20)
-        expect(network.run(.seconds(30)) { network in network.ids.allSatisfy { network.delivered[$0]?.count == sent * count } }, seed)
+        expect(
+            network.run(.seconds(30)) { network in
+                network.ids.allSatisfy { network.delivered[$0]?.count == sent * count }
+            },
+            seed
+        )
         _ = network.run(.seconds(5))
         #expect(network.faulty(1) == [], "seed \(seed)")
         // One ring all the time, and one order.
@@ -76,7 +86,10 @@ import TotemWire
             _ = network.run(.milliseconds(50))
         }
         network.setLoss(0)
-        expect(network.run(.seconds(60)) { network in network.ids.allSatisfy { network.delivered[$0]?.count == 120 } }, UInt64(seed))
+        expect(
+            network.run(.seconds(60)) { network in network.ids.allSatisfy { network.delivered[$0]?.count == 120 } },
+            UInt64(seed)
+        )
         for id in network.ids { #expect(network.delivered[id] == network.delivered[1], "seed \(seed)") }
     }
 }

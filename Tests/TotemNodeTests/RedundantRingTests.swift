@@ -23,7 +23,9 @@ private final class Harness<Dialect: TotemDialect> {
 
     private static var source: Endpoint { Endpoint(IPAddress(ipv4: 0x0A4D_0202), 5405) }
 
-    func send(_ destination: TotemDestination) -> RingInterfaces { ring.interfaces(for: destination, at: now, into: &effects) }
+    func send(_ destination: TotemDestination) -> RingInterfaces {
+        ring.interfaces(for: destination, at: now, into: &effects)
+    }
 
     /// Receives `bytes`, and returns whether they are passed up.
     func receive(_ bytes: [UInt8], over interface: Int) -> Bool {
@@ -34,7 +36,9 @@ private final class Harness<Dialect: TotemDialect> {
         }
     }
 
-    func receive<Message: WireStructure>(_ message: Message, over interface: Int, byteOrder: ByteOrder = .little) throws -> Bool {
+    func receive<Message: WireStructure>(_ message: Message, over interface: Int, byteOrder: ByteOrder = .little) throws
+        -> Bool
+    {
         return try receive(message.bytes(byteOrder: byteOrder), over: interface)
     }
 
@@ -56,7 +60,9 @@ private final class Harness<Dialect: TotemDialect> {
             case .event(let event): events.append(event)
             case .transmit(let range, let destination):
                 effects.withBytes(range) {
-                    if let test = try? RingTest(reading: $0, byteOrder: .little) { tests.append(SentTest(test: test, to: destination)) }
+                    if let test = try? RingTest(reading: $0, byteOrder: .little) {
+                        tests.append(SentTest(test: test, to: destination))
+                    }
                 }
             }
         }
@@ -70,7 +76,9 @@ private struct SentTest: Equatable {
     var to: RingDestination
 }
 
-private func token<Dialect: TotemDialect>(_ sequence: UInt32, ring: Dialect.Ring = Dialect.Ring(), _: Dialect.Type) -> OrfToken<Dialect> {
+private func token<Dialect: TotemDialect>(_ sequence: UInt32, ring: Dialect.Ring = Dialect.Ring(), _: Dialect.Type)
+    -> OrfToken<Dialect>
+{
     var token = OrfToken<Dialect>()
     token.tokenSequence = sequence
     token.ring = ring
@@ -102,7 +110,9 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
 
     @Test func passiveFindsTheNetworkThatLacksMoreTokensThanTheThreshold() throws {
         let harness = Harness<Corosync2>(.passive)
-        for sequence in 0..<10 { #expect(try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 0)) }
+        for sequence in 0..<10 {
+            #expect(try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 0))
+        }
         #expect(harness.take().events == [])
         #expect(try harness.receive(token(10, ring: ring(1), Corosync2.self), over: 0))
         #expect(harness.take().events == [.faulty(interface: 1)])
@@ -139,8 +149,12 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
 
     @Test func withTwoFaultyNetworksPacketsStillGoOut() throws {
         let harness = Harness<Corosync2>(.passive)
-        for sequence in 0..<11 { _ = try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 0) }
-        for sequence in 11..<40 { _ = try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 1) }
+        for sequence in 0..<11 {
+            _ = try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 0)
+        }
+        for sequence in 11..<40 {
+            _ = try harness.receive(token(UInt32(sequence), ring: ring(1), Corosync2.self), over: 1)
+        }
         #expect(harness.take().events == [.faulty(interface: 1), .faulty(interface: 0)])
         #expect(!harness.send(.node(2)).isEmpty)
         #expect(harness.send(.everyone) == RingInterfaces(0))
@@ -261,7 +275,9 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
     where Dialect.Ring == AddressedRingID {
         let harness = Harness<Dialect>(.passive, nodeID: nodeID)
         _ = harness.send(.node(2))
-        for sequence in 0..<11 as Range<UInt32> { _ = try harness.receive(token(sequence, ring: ring(1), Dialect.self), over: 0) }
+        for sequence in 0..<11 as Range<UInt32> {
+            _ = try harness.receive(token(sequence, ring: ring(1), Dialect.self), over: 0)
+        }
         #expect(harness.take().events == [.faulty(interface: 1)])
         return harness
     }
@@ -269,7 +285,10 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
     @Test func aFaultyNetworkIsTestedEverySecond() throws {
         let harness = try faulty(Corosync1.self)
         harness.wait(.milliseconds(3500))
-        let test = SentTest(test: RingTest(.active, ringNumber: 1, activator: 1), to: RingDestination(interface: 1, node: 2))
+        let test = SentTest(
+            test: RingTest(.active, ringNumber: 1, activator: 1),
+            to: RingDestination(interface: 1, node: 2)
+        )
         #expect(harness.take().tests == [test, test, test])
     }
 
@@ -290,7 +309,10 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         harness.wait(.seconds(1))
         _ = harness.take()
         #expect(try !harness.receive(RingTest(.active, ringNumber: 1, activator: 1), over: 1))
-        let activation = SentTest(test: RingTest(.activate, ringNumber: 1, activator: 1), to: RingDestination(interface: 1, node: 2))
+        let activation = SentTest(
+            test: RingTest(.activate, ringNumber: 1, activator: 1),
+            to: RingDestination(interface: 1, node: 2)
+        )
         #expect(harness.take().tests == [activation])
         #expect(harness.ring.isFaulty(1))
         #expect(try !harness.receive(RingTest(.activate, ringNumber: 1, activator: 1), over: 1))
@@ -300,7 +322,9 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         harness.wait(.seconds(5))
         #expect(harness.take().tests == [])
         // Both counters are reset.
-        for sequence in 20..<30 as Range<UInt32> { _ = try harness.receive(token(sequence, ring: ring(1), Corosync2.self), over: 0) }
+        for sequence in 20..<30 as Range<UInt32> {
+            _ = try harness.receive(token(sequence, ring: ring(1), Corosync2.self), over: 0)
+        }
         #expect(harness.take().events == [])
     }
 
@@ -312,7 +336,11 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
             let bytes = try test.bytes(byteOrder: byteOrder)
             #expect(!harness.receive(bytes, over: 1))
             let sent = harness.effects.effects.compactMap { effect -> [UInt8]? in
-                if case .transmit(let range, RingDestination(interface: 1, node: 2)) = effect { harness.effects.bytes(range) } else { nil }
+                if case .transmit(let range, RingDestination(interface: 1, node: 2)) = effect {
+                    harness.effects.bytes(range)
+                } else {
+                    nil
+                }
             }
             #expect(sent == [bytes])
             #expect(harness.ring.isFaulty(1) == (kind == .active))
@@ -334,7 +362,9 @@ private let both: RingInterfaces = [RingInterfaces(0), RingInterfaces(1)]
         let bytes = try Array(test.bytes().prefix(9))
         #expect(!harness.receive(bytes, over: 1))
         #expect(
-            harness.take().events.map { if case .refused(let error, _) = $0 { error.field } else { "" } } == ["nodeid_activator"]
+            harness.take().events.map { if case .refused(let error, _) = $0 { error.field } else { "" } } == [
+                "nodeid_activator"
+            ]
         )
     }
 

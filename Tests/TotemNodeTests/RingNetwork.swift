@@ -43,7 +43,12 @@ final class RingNetwork {
     var observer: ([UInt8]) -> Void = { _ in }
     private(set) var datagramsSent = 0
 
-    init(nodes: [UInt32], seed: UInt64, networkMTU: Int = 1410, configure: (inout TotemConfiguration) -> Void = { _ in }) {
+    init(
+        nodes: [UInt32],
+        seed: UInt64,
+        networkMTU: Int = 1410,
+        configure: (inout TotemConfiguration) -> Void = { _ in }
+    ) {
         var configuration = TotemConfiguration(nodeID: 0, nodes: nodes)
         configuration.timers = TotemTimers(token: .milliseconds(1000))
         configuration.networkMTU = networkMTU
@@ -69,7 +74,9 @@ final class RingNetwork {
     static func endpoint(_ id: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4D_0200 | id), 5405) }
 
     private func host(_ id: UInt32) -> Int {
-        guard let host = configuration.nodes.firstIndex(of: id) else { preconditionFailure("node \(id) is not configured") }
+        guard let host = configuration.nodes.firstIndex(of: id) else {
+            preconditionFailure("node \(id) is not configured")
+        }
         return host
     }
 
@@ -149,7 +156,8 @@ final class RingNetwork {
         guard let ring = ids.first.flatMap({ cluster[host($0)]?.ring }) else { return false }
         return ids.allSatisfy { id in
             guard let node = cluster[host(id)] else { return false }
-            return node.state == .operational && node.members == ids.sorted() && node.ring == ring && !node.isWaitingForSynchronisation
+            return node.state == .operational && node.members == ids.sorted() && node.ring == ring
+                && !node.isWaitingForSynchronisation
         }
     }
 
@@ -183,7 +191,12 @@ final class RingNetwork {
         }
     }
 
-    private func synchronise(_ id: UInt32, _ node: inout TotemNode<Corosync3>, _ now: Instant, _ effects: inout TotemEffects) {
+    private func synchronise(
+        _ id: UInt32,
+        _ node: inout TotemNode<Corosync3>,
+        _ now: Instant,
+        _ effects: inout TotemEffects
+    ) {
         guard let synchronisation = synchronisations[id] else { return }
         if synchronisation.mustSpeak {
             synchronisations[id]?.mustSpeak = false

@@ -27,7 +27,10 @@ func processorsFormOneRing(count: Int) {
     let network = network(count)
     expect(network.run(.seconds(5)) { $0.isRing(ids(count)) })
     for id in ids(count) {
-        #expect(network.history[id]?.last == .regular(network.node(1)?.ring ?? .init(representative: 0, sequence: 0), members: ids(count)))
+        #expect(
+            network.history[id]?.last
+                == .regular(network.node(1)?.ring ?? .init(representative: 0, sequence: 0), members: ids(count))
+        )
     }
     #expect(network.refusals == [])
 }
@@ -40,7 +43,9 @@ func everyoneDeliversTheSameOrder(count: Int) {
         for id in ids(count) { expect(network.send(text(id, number, length: 10 + 37 * number), from: id)) }
         if number % 10 == 0 { network.run(.milliseconds(2)) }
     }
-    expect(network.run(.seconds(5)) { network in ids(count).allSatisfy { network.messages(of: $0).count == 40 * count } })
+    expect(
+        network.run(.seconds(5)) { network in ids(count).allSatisfy { network.messages(of: $0).count == 40 * count } }
+    )
     let order = network.messages(of: 1)
     for id in ids(count) {
         #expect(network.messages(of: id) == order)
@@ -77,7 +82,11 @@ func roundsOfTheTokenAreMeasured(count: Int) throws {
     for (id, before) in zip(ids(count), before) {
         let rotations = try #require(network.node(id)).rotations
         let time = rotations.sum - before
-        if count == 1 { #expect(rotations.counts.allSatisfy { $0 == 0 }) } else { #expect(time > .seconds(4) && time < .seconds(6)) }
+        if count == 1 {
+            #expect(rotations.counts.allSatisfy { $0 == 0 })
+        } else {
+            #expect(time > .seconds(4) && time < .seconds(6))
+        }
     }
 }
 
@@ -148,7 +157,11 @@ func ringsThatWerePartedMerge(seed: UInt64) {
         network.send(text(3, number, length: length), from: 3)
     }
     network.send(String(repeating: "y", count: 1 << 20), from: 2)
-    expect(network.run(.seconds(10)) { network in ids(3).allSatisfy { network.messages(of: $0).count == 2 * lengths.count + 1 } })
+    expect(
+        network.run(.seconds(10)) { network in
+            ids(3).allSatisfy { network.messages(of: $0).count == 2 * lengths.count + 1 }
+        }
+    )
     #expect(network.messages(of: 1) == network.messages(of: 2))
     #expect(network.messages(of: 1) == network.messages(of: 3))
     #expect(network.messages(of: 2).contains(.message(from: 2, text: String(repeating: "y", count: 1 << 20))))
@@ -241,7 +254,10 @@ private func expectExtendedVirtualSynchrony(_ network: RingNetwork, _ nodes: [UI
     var deliveries: [Step: [UInt32: [RingNetwork.Delivery]]] = [:]
     for node in nodes {
         let history = network.history[node] ?? []
-        #expect(Set(network.messages(of: node)).count == network.messages(of: node).count, "seed \(seed): node \(node) delivers twice")
+        #expect(
+            Set(network.messages(of: node)).count == network.messages(of: node).count,
+            "seed \(seed): node \(node) delivers twice"
+        )
         var ring: TotemRingID?
         var together: [UInt32] = []
         var span: [RingNetwork.Delivery] = []
@@ -261,7 +277,10 @@ private func expectExtendedVirtualSynchrony(_ network: RingNetwork, _ nodes: [UI
     for (step, spans) in deliveries where !step.together.isEmpty {
         #expect(Set(spans.keys).isSubset(of: Set(step.together)), "seed \(seed)")
         for (node, span) in spans {
-            #expect(span == spans.first?.value, "seed \(seed): \(node) from \(step.from?.description ?? "-") to \(step.to)")
+            #expect(
+                span == spans.first?.value,
+                "seed \(seed): \(node) from \(step.from?.description ?? "-") to \(step.to)"
+            )
         }
     }
 }

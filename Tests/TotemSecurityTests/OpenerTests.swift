@@ -14,7 +14,8 @@ import WireFormat
 
     /// Packets of daemons that encrypt nothing are left alone, whatever keys there are.
     @Test(arguments: [
-        "corosync/3.1.7-udpu-form", "corosync/3.1.7-knet-form", "corosync/flatiron1.4-udp-form", "openais/wt-f5586a7-form3",
+        "corosync/3.1.7-udpu-form", "corosync/3.1.7-knet-form", "corosync/flatiron1.4-udp-form",
+        "openais/wt-f5586a7-form3",
         "openais/mixed-cman2-cman3-off", "cman/02-join3", "cman/07-userdata",
     ])
     func plainPacketsAreLeftAlone(name: String) throws {
@@ -31,7 +32,13 @@ import WireFormat
         for datagram in try TestSupport.datagrams(of: "corosync/\(name).pcap") where datagram.destination.port >= 5405 {
             let outcome = opener.outcome(datagram.payload, from: datagram.source, to: datagram.destination)
             let plaintext = Array(datagram.payload.dropFirst(4))
-            let expected = Outcome.opened(.corosync2Plain, keyName: nil, isAuthentic: false, salt: [], plaintext: plaintext)
+            let expected = Outcome.opened(
+                .corosync2Plain,
+                keyName: nil,
+                isAuthentic: false,
+                salt: [],
+                plaintext: plaintext
+            )
             #expect(outcome == expected, "frame \(datagram.frame)")
         }
     }
@@ -53,7 +60,10 @@ import WireFormat
     }
 
     @Test func aDamagedPacketIsTold() throws {
-        let packet = try EnvelopeSealer(Self.scheme, key: Self.key).seal(Schemes.plaintext(of: Self.scheme), salt: Schemes.salt)
+        let packet = try EnvelopeSealer(Self.scheme, key: Self.key).seal(
+            Schemes.plaintext(of: Self.scheme),
+            salt: Schemes.salt
+        )
         var opener = SecurityOpener(keys: [Self.key])
         #expect(opener.outcome(packet).isOpened)
         var changed = packet
@@ -68,7 +78,9 @@ import WireFormat
 
     @Test func aConversationMayChangeItsKeyAndItsScheme() throws {
         var opener = SecurityOpener(keys: [Self.key, Schemes.wrongKey])
-        for (scheme, key) in [(Self.scheme, Self.key), (Self.scheme, Schemes.wrongKey), (.openais, Self.key), (.corosync1, Self.key)] {
+        for (scheme, key) in [
+            (Self.scheme, Self.key), (Self.scheme, Schemes.wrongKey), (.openais, Self.key), (.corosync1, Self.key),
+        ] {
             let packet = try EnvelopeSealer(scheme, key: key).seal(Schemes.plaintext(of: scheme), salt: Schemes.salt)
             guard case .opened(scheme, key.name, true, _, _) = opener.outcome(packet) else {
                 Issue.record("\(scheme): \(opener.outcome(packet))")
@@ -79,7 +91,10 @@ import WireFormat
 
     /// Packets that no key matches are tried a few times and then rarely, both per conversation and overall.
     @Test func hopelessWorkIsBounded() throws {
-        let packet = try EnvelopeSealer(Self.scheme, key: Schemes.wrongKey).seal(Schemes.plaintext(of: Self.scheme), salt: Schemes.salt)
+        let packet = try EnvelopeSealer(Self.scheme, key: Schemes.wrongKey).seal(
+            Schemes.plaintext(of: Self.scheme),
+            salt: Schemes.salt
+        )
         var opener = SecurityOpener(keys: [Self.key])
         var tried = 0
         for _ in 0..<1_024 {
@@ -89,11 +104,16 @@ import WireFormat
 
         var triedInNewOnes = 0
         for number in 0..<4_000 {
-            if case .unknownKey(_, wasTried: true) = opener.outcome(packet, from: endpoint(number), to: endpoint(0)) { triedInNewOnes += 1 }
+            if case .unknownKey(_, wasTried: true) = opener.outcome(packet, from: endpoint(number), to: endpoint(0)) {
+                triedInNewOnes += 1
+            }
         }
         #expect(triedInNewOnes < ConversationTable.totalFailureLimit + 4_000 / ConversationTable.retryInterval)
         // A matching key is still found, though with a delay.
-        let right = try EnvelopeSealer(Self.scheme, key: Self.key).seal(Schemes.plaintext(of: Self.scheme), salt: Schemes.salt)
+        let right = try EnvelopeSealer(Self.scheme, key: Self.key).seal(
+            Schemes.plaintext(of: Self.scheme),
+            salt: Schemes.salt
+        )
         #expect((0..<ConversationTable.retryInterval).contains { _ in opener.outcome(right).isOpened })
     }
 
@@ -112,7 +132,11 @@ import WireFormat
         var opener = SecurityOpener(keys: [Self.key])
         for start: [UInt8] in [[1, 1, 0, 0], [0, 2, 0, 0], [4, 5, 0, 0], [1, 0, 0, 0], [0, 0, 0, 0]] {
             #expect(opener.outcome(start + [UInt8](repeating: 0, count: 100)) == .plain)
-            #expect(opener.outcome(start + Array("a text of another protocol, which is longer than any digest or salt".utf8)) == .plain)
+            #expect(
+                opener.outcome(
+                    start + Array("a text of another protocol, which is longer than any digest or salt".utf8)
+                ) == .plain
+            )
         }
     }
 
@@ -126,7 +150,9 @@ import WireFormat
                 state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
                 bytes.append(UInt8(truncatingIfNeeded: state >> 40))
             }
-            for start: [UInt8] in [[], [0xFE, 0xFE, 0, 0], [0xFF, 0xFF, 0, 0], [1, 2, 0, 0], [4, 5, 0, 0], [1, 0, 0, 1]] {
+            for start: [UInt8] in [
+                [], [0xFE, 0xFE, 0, 0], [0xFF, 0xFF, 0, 0], [1, 2, 0, 0], [4, 5, 0, 0], [1, 0, 0, 1],
+            ] {
                 let packet = start + bytes.dropFirst(start.count)
                 let outcome = opener.outcome(packet)
                 #expect(!outcome.isOpened, "\(packet)")

@@ -23,7 +23,9 @@ struct SecuredCapture: Sendable, CustomTestStringConvertible {
         let ascii = "corosync/keys/authkey14-128ascii.bin"
         let text = "corosync/keys/authkey14-127ascii-nul.bin"
         add(
-            ["udp-sober-form", "udpu-sober-form", "udpu-sober-kill", "udpu-sober-large", "udpu-sober-small"].map { flatiron + $0 },
+            ["udp-sober-form", "udpu-sober-form", "udpu-sober-kill", "udpu-sober-large", "udpu-sober-small"].map {
+                flatiron + $0
+            },
             .corosync1,
             key: ascii
         )
@@ -46,7 +48,9 @@ struct SecuredCapture: Sendable, CustomTestStringConvertible {
         add(["form", "kill", "small"].map { "corosync/3.1.7-knet-aes256-sha256-\($0)" }, knet, key: binary)
         // The files beside the three captures hold the same key.
         add(
-            ["wt-f5586a7-secauth-form3", "wt-f5586a7-secauth-cpg", "cman2-02a34df25-secauth-keyfile"].map { "openais/\($0)" },
+            ["wt-f5586a7-secauth-form3", "wt-f5586a7-secauth-cpg", "cman2-02a34df25-secauth-keyfile"].map {
+                "openais/\($0)"
+            },
             .openais,
             key: "openais/wt-f5586a7-secauth-form3.authkey"
         )
@@ -106,7 +110,8 @@ struct SecuredCapture: Sendable, CustomTestStringConvertible {
         guard plaintext.count > 6 else { return false }
         // All nodes are little-endian (captures/corosync/README.md, captures/openais/README.md).
         return scheme.envelope == .knet
-            ? plaintext[0] == 1 && [0, 0x81, 0x82, 0x83, 0x84].contains(plaintext[1]) && plaintext[2] == 0 && 1...3 ~= plaintext[3]
+            ? plaintext[0] == 1 && [0, 0x81, 0x82, 0x83, 0x84].contains(plaintext[1]) && plaintext[2] == 0
+                && 1...3 ~= plaintext[3]
             : plaintext[0] <= 5 && plaintext[2] == 0x22 && plaintext[3] == 0xFF
     }
 }

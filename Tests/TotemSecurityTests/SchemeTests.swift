@@ -10,7 +10,9 @@ import WireFormat
     static let salt: [UInt8] = (0..<16).map { UInt8(truncatingIfNeeded: $0 &* 89 &+ 201) }
 
     static let all: [SecurityScheme] = SecurityEnvelope.allCases.flatMap { envelope in
-        SecurityCipher.allCases.flatMap { cipher in SecurityHash.allCases.map { SecurityScheme(envelope, cipher: cipher, hash: $0) } }
+        SecurityCipher.allCases.flatMap { cipher in
+            SecurityHash.allCases.map { SecurityScheme(envelope, cipher: cipher, hash: $0) }
+        }
     }
     static let possible = all.filter(\.isPossible)
     /// The schemes that detect a wrong key or a changed byte.
@@ -32,7 +34,8 @@ import WireFormat
     }
 
     @Test func thereAreSoMany() {
-        // openais 1, corosync 1 2, each of three of corosync 2: none/none, none with 5 hashes, 4 ciphers with 5 hashes; knet 5 with 5.
+        // openais 1, corosync 1 2, each of three of corosync 2: none/none, none with 5 hashes, 4 ciphers with 5 hashes;
+        // knet 5 with 5.
         #expect(Self.possible.count == 1 + 2 + 3 * (1 + 5 + 4 * 5) + 5 * 5)
     }
 
@@ -106,7 +109,9 @@ import WireFormat
         // corosync 1's packet without the last byte is one of openais.
         for count in 0..<packet.count - (scheme == .corosync1 ? 1 : 0) {
             var opener = fresh
-            guard case .opened(let found, _, let isAuthentic, _, _) = opener.outcome(Array(packet.prefix(count))) else { continue }
+            guard case .opened(let found, _, let isAuthentic, _, _) = opener.outcome(Array(packet.prefix(count))) else {
+                continue
+            }
             // Without a digest, a truncated packet is still a packet. With one, corosync 2's header can still be
             // parsed, but is not authentic.
             #expect(!isAuthentic && found.hash == .none, "\(count) bytes")
@@ -130,7 +135,9 @@ import WireFormat
                 continue
             }
             #expect(plaintext.count >= min(readable, 200) && plaintext.count <= readable)
-            #expect(Array(plaintext.prefix(200)) == Array(Self.plaintext(of: scheme, count: 200).prefix(plaintext.count)))
+            #expect(
+                Array(plaintext.prefix(200)) == Array(Self.plaintext(of: scheme, count: 200).prefix(plaintext.count))
+            )
         }
     }
 
@@ -139,7 +146,9 @@ import WireFormat
     @Test func tripleDESIsTheCipherOfThatName() throws {
         let single: [UInt8] = [0x01, 0x23, 0x45, 0x67, 0x89, 0xAB, 0xCD, 0xEF]
         let cipher = try #require(BlockCipher(.tripleDES, key: single + single + single + single))
-        let salt = try #require(EnvelopeSalt([0x12, 0x34, 0x56, 0x78, 0x90, 0xAB, 0xCD, 0xEF] + [UInt8](repeating: 0, count: 8)))
+        let salt = try #require(
+            EnvelopeSalt([0x12, 0x34, 0x56, 0x78, 0x90, 0xAB, 0xCD, 0xEF] + [UInt8](repeating: 0, count: 8))
+        )
         var output: [UInt8] = []
         try Array("Now is the time for all ".utf8).withUnsafeBytes { try cipher.encrypt($0, salt: salt, to: &output) }
         #expect(output.prefix(8) == [0xE5, 0xC7, 0xCD, 0xDE, 0x87, 0x2B, 0xF2, 0x7C])
@@ -149,11 +158,15 @@ import WireFormat
 
     @Test func whatIsAuthenticAndNoPacketIsCalledThat() throws {
         // 72 bytes that decrypt to no valid packet with any cipher, with a correct HMAC.
-        var packet: [UInt8] = [0xFE, 0xFE, 0, 0] + Self.salt + (0..<72).map { UInt8(truncatingIfNeeded: $0 &* 73 &+ 5) }
+        var packet: [UInt8] =
+            [0xFE, 0xFE, 0, 0] + Self.salt + (0..<72).map { UInt8(truncatingIfNeeded: $0 &* 73 &+ 5) }
         let code = try #require(MessageAuthentication(.sha1, key: Self.key.bytes.prefix(128)))
         packet += packet.withUnsafeBytes { code.withCode(of: $0) { Array($0) } }
         var opener = SecurityOpener(keys: [Self.wrongKey, Self.key])
-        #expect(opener.outcome(packet) == .unsupported(SecurityScheme(.corosync23, cipher: .none, hash: .sha1), keyName: "right"))
+        #expect(
+            opener.outcome(packet)
+                == .unsupported(SecurityScheme(.corosync23, cipher: .none, hash: .sha1), keyName: "right")
+        )
     }
 
     @Test(arguments: possible)
@@ -179,7 +192,8 @@ import WireFormat
         }
     }
 
-    /// openais strips corosync 1's last byte, and corosync 1 does without it (docs/protocol/totem-security.md#corosync-1).
+    /// openais strips corosync 1's last byte, and corosync 1 does without it
+    /// (docs/protocol/totem-security.md#corosync-1).
     @Test func openaisAndCorosync1OpenEachOthersPackets() throws {
         let openais = try EnvelopeSealer(.openais, key: Self.key)
         let corosync = try EnvelopeSealer(.corosync1, key: Self.key)
@@ -196,22 +210,30 @@ import WireFormat
         #expect(try !opens(nss, corosync) && !opens(nss, openais))
     }
 
-    @Test(arguments: [SecurityScheme.openais, .corosync1, .corosync1NSS, SecurityScheme(.corosync23, cipher: .aes256, hash: .sha1)])
+    @Test(arguments: [
+        SecurityScheme.openais, .corosync1, .corosync1NSS, SecurityScheme(.corosync23, cipher: .aes256, hash: .sha1),
+    ])
     func keyFilesHaveALength(_ scheme: SecurityScheme) throws {
         let short = SecurityKey(name: "short", bytes: [UInt8](repeating: 1, count: 127), isFromFile: true)
-        #expect(throws: EnvelopeSealer.Failure.unusableKey(name: "short", count: 127)) { try EnvelopeSealer(scheme, key: short) }
+        #expect(throws: EnvelopeSealer.Failure.unusableKey(name: "short", count: 127)) {
+            try EnvelopeSealer(scheme, key: short)
+        }
         #expect(throws: Never.self) { try EnvelopeSealer(.corosync2Plain, key: short) }
         #expect(throws: Never.self) { try EnvelopeSealer(scheme, key: SecurityKey(clusterName: "alpha")) }
     }
 
     @Test func aSaltHas16Bytes() {
         #expect(EnvelopeSalt(Self.salt)?.withUnsafeBytes { Array($0) } == Self.salt)
-        #expect(EnvelopeSalt(Self.salt.prefix(15)) == nil && EnvelopeSalt(Self.salt + [0]) == nil && EnvelopeSalt([]) == nil)
+        #expect(
+            EnvelopeSalt(Self.salt.prefix(15)) == nil && EnvelopeSalt(Self.salt + [0]) == nil && EnvelopeSalt([]) == nil
+        )
     }
 
     @Test func knetWantsLongKeys() {
         let short = SecurityKey(name: "short", bytes: [UInt8](repeating: 1, count: 127))
         let scheme = SecurityScheme(.knet, cipher: .aes256, hash: .sha256)
-        #expect(throws: EnvelopeSealer.Failure.unusableKey(name: "short", count: 127)) { try EnvelopeSealer(scheme, key: short) }
+        #expect(throws: EnvelopeSealer.Failure.unusableKey(name: "short", count: 127)) {
+            try EnvelopeSealer(scheme, key: short)
+        }
     }
 }

@@ -7,7 +7,9 @@ import Testing
 @Suite struct KeyFiles {
     /// Runs `body` with a temporary directory.
     private func withFolder(_ body: (String) throws -> Void) throws {
-        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("ringbridge-keys-\(UUID().uuidString)").path
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
+            "ringbridge-keys-\(UUID().uuidString)"
+        ).path
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
         try body(folder)
@@ -48,7 +50,9 @@ import Testing
     }
 
     /// Anyone who can write a key file controls the key.
-    @Test(arguments: [(0o400, "used"), (0o600, "used"), (0o440, "warned"), (0o644, "warned"), (0o620, "refused"), (0o602, "refused")])
+    @Test(arguments: [
+        (0o400, "used"), (0o600, "used"), (0o440, "warned"), (0o644, "warned"), (0o620, "refused"), (0o602, "refused"),
+    ])
     func whoMayReadAKeyInUse(mode: Int, outcome: String) throws {
         try withFolder { folder in
             let path = "\(folder)/key"
@@ -59,7 +63,9 @@ import Testing
                 #expect(loaded.key.isFromFile && loaded.key.bytes.count == 128)
                 let advice = "others may read the key; run chmod 0400 on it"
                 #expect(
-                    loaded.warnings == (outcome == "warned" ? ["\(path): has the permissions 0\(String(mode, radix: 8)): \(advice)"] : [])
+                    loaded.warnings
+                        == (outcome == "warned"
+                            ? ["\(path): has the permissions 0\(String(mode, radix: 8)): \(advice)"] : [])
                 )
                 #expect(outcome != "refused")
             } catch {

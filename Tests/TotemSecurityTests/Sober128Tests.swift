@@ -33,7 +33,8 @@ import Testing
     }
 
     @Test func emptyKey() {
-        let expected = "ea47069624adcc4dada5f68ab933c09599ec1e9ce02afe2cc325cf0c3b2cf61f3c0f449d49168b51754e62ec9054ef67"
+        let expected =
+            "ea47069624adcc4dada5f68ab933c09599ec1e9ce02afe2cc325cf0c3b2cf61f3c0f449d49168b51754e62ec9054ef67"
         #expect(keystream([], Self.salt, count: 48) == bytes(expected))
     }
 
@@ -57,7 +58,8 @@ import Testing
     @Test func aSealedPacket() throws {
         let sealer = try EnvelopeSealer(.openais, key: Self.alpha)
         let sealed = try sealer.seal(Array("Totem test packet".utf8), salt: Self.salt)
-        let expected = "70eb33f1f037f7284991569a55ceb3a4ff88a75a000102030405060708090a0b0c0d0e0f69cf07f6c424bd2a313673f59cadbde295"
+        let expected =
+            "70eb33f1f037f7284991569a55ceb3a4ff88a75a000102030405060708090a0b0c0d0e0f69cf07f6c424bd2a313673f59cadbde295"
         #expect(sealed == bytes(expected))
     }
 }

@@ -29,9 +29,15 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
         for message in messages {
             let read = try #require(try message.read(), "group of frame \(message.frame)")
             let kind = try #require(read.kind, "frame \(message.frame)")
-            #expect(kind.generations.contains(capture.generation) || capture.isMixed, "\(kind.name) in frame \(message.frame)")
+            #expect(
+                kind.generations.contains(capture.generation) || capture.isMixed,
+                "\(kind.name) in frame \(message.frame)"
+            )
             #expect(read.trailing.count == 0, "\(kind.name) in frame \(message.frame)")
-            #expect(try written(read, message.payload, message.byteOrder) == message.payload, "\(kind.name) in frame \(message.frame)")
+            #expect(
+                try written(read, message.payload, message.byteOrder) == message.payload,
+                "\(kind.name) in frame \(message.frame)"
+            )
         }
         #expect(messages.isEmpty == capture.isSilent)
     }
@@ -54,7 +60,9 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
             var found: [String: Int] = [:]
             for message in try capture.messages() { found[try Self.nameOnPage(message), default: 0] += 1 }
             // The page counts a message by its first piece, also where the recording lost another one.
-            let lost = ["wt-f5586a7-evs-burst.pcap": ["a/EVS fn 0": 1], "wt-f5586a7-loss10.pcap": ["a/CPG fn 3": 9]][String(file)]
+            let lost = ["wt-f5586a7-evs-burst.pcap": ["a/EVS fn 0": 1], "wt-f5586a7-loss10.pcap": ["a/CPG fn 3": 9]][
+                String(file)
+            ]
             for (name, count) in lost ?? [:] { found[name, default: 0] += count }
             #expect(found == expected, "\(file)")
             compared += 1
@@ -80,8 +88,10 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
     }
 
     @Test(arguments: [
-        "openais/cman2-02a34df25-dirty-qdisk.pcap", "openais/cman2-02a34df25-ports.pcap", "openais/cman3-da8bc8bc-join3.pcap",
-        "openais/wt-f5586a7-services.pcap", "openais/wt-f5586a7-foreign-full.pcap", "openais/cman0-06267550e-join3.pcap",
+        "openais/cman2-02a34df25-dirty-qdisk.pcap", "openais/cman2-02a34df25-ports.pcap",
+        "openais/cman3-da8bc8bc-join3.pcap",
+        "openais/wt-f5586a7-services.pcap", "openais/wt-f5586a7-foreign-full.pcap",
+        "openais/cman0-06267550e-join3.pcap",
         "corosync/needle2.4-udpu-confver.pcap",
     ])
     func noTruncationCrashesOrLeavesBytesUnread(_ name: String) throws {
@@ -95,7 +105,14 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
                 for byteOrder in [ByteOrder.little, .big] {
                     let part = Array(message.payload[..<count])
                     part.withUnsafeBytes { bytes in
-                        guard let read = try? ServiceMessage(reading: bytes, in: group, of: message.generation, byteOrder: byteOrder) else {
+                        guard
+                            let read = try? ServiceMessage(
+                                reading: bytes,
+                                in: group,
+                                of: message.generation,
+                                byteOrder: byteOrder
+                            )
+                        else {
                             return
                         }
                         #expect((try? written(read, part, byteOrder)) == part, "\(kind.name) cut to \(count) bytes")
@@ -111,7 +128,9 @@ extension TotemRecording {
     /// Whether the capture has no message above totempg: nothing happened, a single node was already running, or the
     /// attempt was refused.
     fileprivate var isSilent: Bool {
-        ["-idle", "inquorate-send", "cman0-06267550e-leave-remove", "cman0-06267550e-death"].contains { name.contains($0) }
+        ["-idle", "inquorate-send", "cman0-06267550e-leave-remove", "cman0-06267550e-death"].contains {
+            name.contains($0)
+        }
     }
 
     /// Whether openais 0.80 and corosync 1 are in one ring.

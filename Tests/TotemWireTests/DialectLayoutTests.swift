@@ -4,91 +4,108 @@ import WireFormat
 
 /// Field positions (message, field, offset, size) from docs/protocol/totem-messages.md. Those of totem-2005 exclude the
 /// 36-byte envelope that its tables count. A list has the offset of its first element.
-private let layouts: [TotemGeneration: [(message: TotemMessageKind, fields: [(name: String, offset: Int, size: Int)], size: Int)]] = [
-    .totem2005: [
-        (
-            .token,
-            [
-                ("type", 0, 1), ("encapsulated", 1, 1), ("endian_detector", 2, 2), ("seq", 4, 4), ("token_seq", 8, 4), ("aru", 12, 4),
-                ("aru_addr", 16, 4), ("ring_id.rep", 20, 4), ("ring_id.seq", 24, 8), ("fcc", 32, 2), ("retrans_flg", 34, 4),
-                ("rtr_list_entries", 38, 4), ("rtr_list.0.ring_id.rep", 42, 4), ("rtr_list.0.ring_id.seq", 46, 8),
-                ("rtr_list.0.seq", 54, 4),
-            ], 58
-        ),
-        (
-            .mcast,
-            [
-                ("seq", 4, 4), ("this_seqno", 8, 4), ("ring_id.rep", 12, 4), ("source.addr", 24, 4), ("guarantee", 28, 4),
-                ("payload", 32, 0),
-            ], 32
-        ),
-        (.mergeDetect, [("ring_id.rep", 4, 4), ("ring_id.seq", 8, 8)], 16),
-        (
-            .join,
-            [
-                ("proc_list.0.addr", 4, 4), ("proc_list.15.addr", 64, 4), ("proc_list_entries", 68, 4), ("failed_list.0.addr", 72, 4),
-                ("failed_list_entries", 136, 4), ("ring_seq", 140, 8),
-            ], 148
-        ),
-        (
-            .commitToken,
-            [
-                ("token_seq", 4, 4), ("ring_id.rep", 8, 4), ("retrans_flg", 20, 4), ("memb_index", 24, 4), ("addr_entries", 28, 4),
-                ("addr.0.addr", 32, 4), ("memb_list.0.ring_id.rep", 96, 4), ("memb_list.0.aru", 108, 4),
-                ("memb_list.0.high_delivered", 112, 4), ("memb_list.0.received_flg", 116, 4), ("memb_list.1.ring_id.rep", 120, 4),
-            ], 480
-        ),
-        (.holdCancel, [("ring_id.rep", 4, 4), ("ring_id.seq", 8, 8)], 16),
-    ],
-    .openais080: old(address: 44), .corosync1: old(address: 44), .corosync2: old(address: 45),
-    .corosync3: [
-        (
-            .token,
-            [
-                ("magic", 0, 2), ("version", 2, 1), ("type", 3, 1), ("encapsulated", 4, 1), ("nodeid", 5, 4), ("target_nodeid", 9, 4),
-                ("seq", 13, 4), ("token_seq", 17, 4), ("aru", 21, 4), ("aru_addr", 25, 4), ("ring_id.rep", 29, 4), ("ring_id.seq", 33, 8),
-                ("backlog", 41, 4), ("fcc", 45, 4), ("retrans_flg", 49, 4), ("rtr_list_entries", 53, 4), ("rtr_list.0.ring_id.rep", 57, 4),
-                ("rtr_list.0.seq", 69, 4),
-            ], 73
-        ),
-        (
-            .mcast,
-            [
-                ("system_from.nodeid", 13, 4), ("seq", 17, 4), ("this_seqno", 21, 4), ("ring_id.rep", 25, 4), ("node_id", 37, 4),
-                ("guarantee", 41, 4), ("payload", 45, 0),
-            ], 45
-        ),
-        (.mergeDetect, [("system_from.nodeid", 13, 4), ("ring_id.rep", 17, 4), ("ring_id.seq", 21, 8)], 29),
-        (
-            .join,
-            [
-                ("system_from.nodeid", 13, 4), ("proc_list_entries", 17, 4), ("failed_list_entries", 21, 4), ("ring_seq", 25, 8),
-                ("proc_list.0.nodeid", 33, 4), ("failed_list.0.nodeid", 37, 4),
-            ], 41
-        ),
-        (
-            .commitToken,
-            [
-                ("token_seq", 13, 4), ("ring_id.rep", 17, 4), ("retrans_flg", 29, 4), ("memb_index", 33, 4), ("addr_entries", 37, 4),
-                ("addr.0.nodeid", 41, 4), ("memb_list.0.ring_id.rep", 45, 4), ("memb_list.0.aru", 57, 4),
-                ("memb_list.0.high_delivered", 61, 4), ("memb_list.0.received_flg", 65, 4),
-            ], 69
-        ),
-        (.holdCancel, [("ring_id.rep", 13, 4), ("ring_id.seq", 17, 8)], 25),
-    ],
-]
+private let layouts:
+    [TotemGeneration: [(message: TotemMessageKind, fields: [(name: String, offset: Int, size: Int)], size: Int)]] = [
+        .totem2005: [
+            (
+                .token,
+                [
+                    ("type", 0, 1), ("encapsulated", 1, 1), ("endian_detector", 2, 2), ("seq", 4, 4),
+                    ("token_seq", 8, 4), ("aru", 12, 4),
+                    ("aru_addr", 16, 4), ("ring_id.rep", 20, 4), ("ring_id.seq", 24, 8), ("fcc", 32, 2),
+                    ("retrans_flg", 34, 4),
+                    ("rtr_list_entries", 38, 4), ("rtr_list.0.ring_id.rep", 42, 4), ("rtr_list.0.ring_id.seq", 46, 8),
+                    ("rtr_list.0.seq", 54, 4),
+                ], 58
+            ),
+            (
+                .mcast,
+                [
+                    ("seq", 4, 4), ("this_seqno", 8, 4), ("ring_id.rep", 12, 4), ("source.addr", 24, 4),
+                    ("guarantee", 28, 4),
+                    ("payload", 32, 0),
+                ], 32
+            ),
+            (.mergeDetect, [("ring_id.rep", 4, 4), ("ring_id.seq", 8, 8)], 16),
+            (
+                .join,
+                [
+                    ("proc_list.0.addr", 4, 4), ("proc_list.15.addr", 64, 4), ("proc_list_entries", 68, 4),
+                    ("failed_list.0.addr", 72, 4),
+                    ("failed_list_entries", 136, 4), ("ring_seq", 140, 8),
+                ], 148
+            ),
+            (
+                .commitToken,
+                [
+                    ("token_seq", 4, 4), ("ring_id.rep", 8, 4), ("retrans_flg", 20, 4), ("memb_index", 24, 4),
+                    ("addr_entries", 28, 4),
+                    ("addr.0.addr", 32, 4), ("memb_list.0.ring_id.rep", 96, 4), ("memb_list.0.aru", 108, 4),
+                    ("memb_list.0.high_delivered", 112, 4), ("memb_list.0.received_flg", 116, 4),
+                    ("memb_list.1.ring_id.rep", 120, 4),
+                ], 480
+            ),
+            (.holdCancel, [("ring_id.rep", 4, 4), ("ring_id.seq", 8, 8)], 16),
+        ],
+        .openais080: old(address: 44), .corosync1: old(address: 44), .corosync2: old(address: 45),
+        .corosync3: [
+            (
+                .token,
+                [
+                    ("magic", 0, 2), ("version", 2, 1), ("type", 3, 1), ("encapsulated", 4, 1), ("nodeid", 5, 4),
+                    ("target_nodeid", 9, 4),
+                    ("seq", 13, 4), ("token_seq", 17, 4), ("aru", 21, 4), ("aru_addr", 25, 4), ("ring_id.rep", 29, 4),
+                    ("ring_id.seq", 33, 8),
+                    ("backlog", 41, 4), ("fcc", 45, 4), ("retrans_flg", 49, 4), ("rtr_list_entries", 53, 4),
+                    ("rtr_list.0.ring_id.rep", 57, 4),
+                    ("rtr_list.0.seq", 69, 4),
+                ], 73
+            ),
+            (
+                .mcast,
+                [
+                    ("system_from.nodeid", 13, 4), ("seq", 17, 4), ("this_seqno", 21, 4), ("ring_id.rep", 25, 4),
+                    ("node_id", 37, 4),
+                    ("guarantee", 41, 4), ("payload", 45, 0),
+                ], 45
+            ),
+            (.mergeDetect, [("system_from.nodeid", 13, 4), ("ring_id.rep", 17, 4), ("ring_id.seq", 21, 8)], 29),
+            (
+                .join,
+                [
+                    ("system_from.nodeid", 13, 4), ("proc_list_entries", 17, 4), ("failed_list_entries", 21, 4),
+                    ("ring_seq", 25, 8),
+                    ("proc_list.0.nodeid", 33, 4), ("failed_list.0.nodeid", 37, 4),
+                ], 41
+            ),
+            (
+                .commitToken,
+                [
+                    ("token_seq", 13, 4), ("ring_id.rep", 17, 4), ("retrans_flg", 29, 4), ("memb_index", 33, 4),
+                    ("addr_entries", 37, 4),
+                    ("addr.0.nodeid", 41, 4), ("memb_list.0.ring_id.rep", 45, 4), ("memb_list.0.aru", 57, 4),
+                    ("memb_list.0.high_delivered", 61, 4), ("memb_list.0.received_flg", 65, 4),
+                ], 69
+            ),
+            (.holdCancel, [("ring_id.rep", 13, 4), ("ring_id.seq", 17, 8)], 25),
+        ],
+    ]
 
 /// openais 0.80 to corosync 2; they differ in the size of `srp_addr`, which begins with a count in the last of them.
-private func old(address size: Int) -> [(message: TotemMessageKind, fields: [(name: String, offset: Int, size: Int)], size: Int)] {
+private func old(address size: Int) -> [(
+    message: TotemMessageKind, fields: [(name: String, offset: Int, size: Int)], size: Int
+)] {
     let count = size - 44
     let from = 8 + size
     return [
         (
             .token,
             [
-                ("type", 0, 1), ("encapsulated", 1, 1), ("endian_detector", 2, 2), ("nodeid", 4, 4), ("seq", 8, 4), ("token_seq", 12, 4),
+                ("type", 0, 1), ("encapsulated", 1, 1), ("endian_detector", 2, 2), ("nodeid", 4, 4), ("seq", 8, 4),
+                ("token_seq", 12, 4),
                 ("aru", 16, 4), ("aru_addr", 20, 4), ("ring_id.rep.nodeid", 24, 4), ("ring_id.rep.family", 28, 2),
-                ("ring_id.rep.addr", 30, 4), ("ring_id.rep.pad", 34, 12), ("ring_id.seq", 46, 8), ("backlog", 54, 4), ("fcc", 58, 4),
+                ("ring_id.rep.addr", 30, 4), ("ring_id.rep.pad", 34, 12), ("ring_id.seq", 46, 8), ("backlog", 54, 4),
+                ("fcc", 58, 4),
                 ("retrans_flg", 62, 4), ("rtr_list_entries", 66, 4), ("rtr_list.0.ring_id.rep.nodeid", 70, 4),
                 ("rtr_list.0.ring_id.seq", 92, 8), ("rtr_list.0.seq", 100, 4),
             ], 104
@@ -96,28 +113,38 @@ private func old(address size: Int) -> [(message: TotemMessageKind, fields: [(na
         (
             .mcast,
             [
-                ("system_from.addr.0.nodeid", 8 + count, 4), ("system_from.addr.1.nodeid", 30 + count, 4), ("seq", from, 4),
-                ("this_seqno", from + 4, 4), ("ring_id.rep.nodeid", from + 8, 4), ("ring_id.seq", from + 30, 8), ("node_id", from + 38, 4),
+                ("system_from.addr.0.nodeid", 8 + count, 4), ("system_from.addr.1.nodeid", 30 + count, 4),
+                ("seq", from, 4),
+                ("this_seqno", from + 4, 4), ("ring_id.rep.nodeid", from + 8, 4), ("ring_id.seq", from + 30, 8),
+                ("node_id", from + 38, 4),
                 ("guarantee", from + 42, 4), ("payload", from + 46, 0),
             ], from + 46
         ),
         (
-            .mergeDetect, [("system_from.addr.0.nodeid", 8 + count, 4), ("ring_id.rep.nodeid", from, 4), ("ring_id.seq", from + 22, 8)],
+            .mergeDetect,
+            [
+                ("system_from.addr.0.nodeid", 8 + count, 4), ("ring_id.rep.nodeid", from, 4),
+                ("ring_id.seq", from + 22, 8),
+            ],
             from + 30
         ),
         (
             .join,
             [
                 ("proc_list_entries", from, 4), ("failed_list_entries", from + 4, 4), ("ring_seq", from + 8, 8),
-                ("proc_list.0.addr.0.nodeid", from + 16 + count, 4), ("failed_list.0.addr.0.nodeid", from + 16 + size + count, 4),
+                ("proc_list.0.addr.0.nodeid", from + 16 + count, 4),
+                ("failed_list.0.addr.0.nodeid", from + 16 + size + count, 4),
             ], from + 16 + 2 * size
         ),
         (
             .commitToken,
             [
-                ("token_seq", 8, 4), ("ring_id.rep.nodeid", 12, 4), ("ring_id.seq", 34, 8), ("retrans_flg", 42, 4), ("memb_index", 46, 4),
-                ("addr_entries", 50, 4), ("addr.0.addr.0.nodeid", 54 + count, 4), ("memb_list.0.ring_id.rep.nodeid", 54 + size, 4),
-                ("memb_list.0.aru", 84 + size, 4), ("memb_list.0.high_delivered", 88 + size, 4), ("memb_list.0.received_flg", 92 + size, 4),
+                ("token_seq", 8, 4), ("ring_id.rep.nodeid", 12, 4), ("ring_id.seq", 34, 8), ("retrans_flg", 42, 4),
+                ("memb_index", 46, 4),
+                ("addr_entries", 50, 4), ("addr.0.addr.0.nodeid", 54 + count, 4),
+                ("memb_list.0.ring_id.rep.nodeid", 54 + size, 4),
+                ("memb_list.0.aru", 84 + size, 4), ("memb_list.0.high_delivered", 88 + size, 4),
+                ("memb_list.0.received_flg", 92 + size, 4),
             ], 96 + size
         ),
         (.holdCancel, [("ring_id.rep.nodeid", 8, 4), ("ring_id.seq", 30, 8)], 38),
@@ -141,7 +168,12 @@ private struct Places: FieldSink {
 }
 
 /// A message of every kind with one element in each list.
-private func sample<Dialect: TotemDialect>(_ kind: TotemMessageKind, of dialect: Dialect.Type, address: Dialect.Address, ring: Dialect.Ring)
+private func sample<Dialect: TotemDialect>(
+    _ kind: TotemMessageKind,
+    of dialect: Dialect.Type,
+    address: Dialect.Address,
+    ring: Dialect.Ring
+)
     -> TotemMessage<Dialect>
 {
     var message = TotemMessage<Dialect>(kind)
@@ -191,7 +223,8 @@ private func bytes<Dialect: TotemDialect>(of message: TotemMessage<Dialect>, _ b
     return Array(output[..<count])
 }
 
-private func check<Dialect: TotemDialect>(_ dialect: Dialect.Type, address: Dialect.Address, ring: Dialect.Ring) throws {
+private func check<Dialect: TotemDialect>(_ dialect: Dialect.Type, address: Dialect.Address, ring: Dialect.Ring) throws
+{
     let expected = try #require(layouts[dialect.generation])
     #expect(expected.map(\.message) == TotemMessageKind.allCases)
     for (kind, fields, size) in expected {
@@ -296,9 +329,13 @@ private let ring = AddressedRingID(representative: address, sequence: 0x0102_030
         #expect(try error { $0.systemFrom.count = 2 } == nil)
         #expect(try error { $0.systemFrom.count = 0 } == WireError(.invalidValue(0), field: "no_addrs", offset: 8))
         #expect(try error { $0.systemFrom.count = 3 } == WireError(.invalidValue(3), field: "no_addrs", offset: 8))
-        #expect(try error { $0.systemFrom.first.family = 0 } == WireError(.invalidValue(0), field: "family", offset: 13))
+        #expect(
+            try error { $0.systemFrom.first.family = 0 } == WireError(.invalidValue(0), field: "family", offset: 13)
+        )
         #expect(try error { ($0.systemFrom.count, $0.systemFrom.second.family) = (2, 7) }?.offset == 35)
-        #expect(try error { $0.ring.representative.family = 1 } == WireError(.invalidValue(1), field: "family", offset: 57))
+        #expect(
+            try error { $0.ring.representative.family = 1 } == WireError(.invalidValue(1), field: "family", offset: 57)
+        )
     }
 
     @Test func ringTestsHaveAHeaderOfTheirOwn() throws {

@@ -47,7 +47,9 @@ private func reading(_ bytes: [UInt8], into header: GroupHeader) throws -> Group
 
 @Test func shortPacketsAndInsaneGroupCountsAreErrors() {
     for length in 0..<10 {
-        #expect(throws: WireError.self) { try recorded[..<length].withUnsafeBytes { _ = try ProcessGroupPacket(reading: $0) } }
+        #expect(throws: WireError.self) {
+            try recorded[..<length].withUnsafeBytes { _ = try ProcessGroupPacket(reading: $0) }
+        }
     }
     let insane: [UInt8] = [65, 0] + Array(repeating: 0, count: 400)
     #expect(throws: WireError(.outOfBounds(value: 65, limit: 64), field: "group_count", offset: 0)) {

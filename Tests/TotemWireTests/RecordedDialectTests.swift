@@ -23,7 +23,9 @@ private struct PlainCapture: CustomTestStringConvertible, Sendable {
             if file.hasPrefix("wt-") || file.hasPrefix("cman2-") || file.hasPrefix("mixed-") {
                 return PlainCapture(name: name, generation: .openais080)
             }
-            if file.hasPrefix("cman3-") || file.hasPrefix("flatiron") { return PlainCapture(name: name, generation: .corosync1) }
+            if file.hasPrefix("cman3-") || file.hasPrefix("flatiron") {
+                return PlainCapture(name: name, generation: .corosync1)
+            }
             if file.hasPrefix("needle") { return PlainCapture(name: name, generation: .corosync2, envelope: 4) }
             return nil
         }
@@ -35,7 +37,8 @@ private struct PlainCapture: CustomTestStringConvertible, Sendable {
         let page = try TestSupport.text(of: "\(parts[0])/README.md")
         let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("| \(parts[1]) |") })
         let names: [String: TotemMessageKind] = [
-            "orf_token": .token, "mcast": .mcast, "mcast(encaps)": .mcast, "merge_detect": .mergeDetect, "memb_join": .join, "join": .join,
+            "orf_token": .token, "mcast": .mcast, "mcast(encaps)": .mcast, "merge_detect": .mergeDetect,
+            "memb_join": .join, "join": .join,
             "commit_token": .commitToken, "hold_cancel": .holdCancel,
         ]
         var counts: [TotemMessageKind: Int] = [:]
@@ -63,7 +66,9 @@ private struct RoundTrip<Dialect: TotemDialect> {
         try takePayload(of: packet, in: bytes, frame: frame)
     }
 
-    private mutating func takePayload(of packet: TotemPacket<Dialect>, in bytes: UnsafeRawBufferPointer, frame: Int) throws {
+    private mutating func takePayload(of packet: TotemPacket<Dialect>, in bytes: UnsafeRawBufferPointer, frame: Int)
+        throws
+    {
         guard case .mcast(let mcast) = packet.message else { return }
         let payload = UnsafeRawBufferPointer(rebasing: bytes[mcast.payload.range])
         if mcast.header.encapsulated == Mcast<Dialect>.encapsulatedInRecovery {
@@ -86,7 +91,9 @@ private struct RoundTrip<Dialect: TotemDialect> {
     }
 }
 
-private func roundTrip<Dialect: TotemDialect>(_ capture: PlainCapture, _ dialect: Dialect.Type) throws -> RoundTrip<Dialect> {
+private func roundTrip<Dialect: TotemDialect>(_ capture: PlainCapture, _ dialect: Dialect.Type) throws -> RoundTrip<
+    Dialect
+> {
     var result = RoundTrip<Dialect>()
     for datagram in try TestSupport.datagrams(of: capture.name) {
         try datagram.payload.withUnsafeBytes { whole in

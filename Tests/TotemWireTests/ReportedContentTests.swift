@@ -29,7 +29,8 @@ private struct Report {
     /// The words of those lines of `node`, or of all nodes, that have `word` after the time.
     func words(after word: String, node: UInt32? = nil) -> [(node: UInt32, words: [Substring])] {
         lines.compactMap { line in
-            guard let owner = line.node, node == nil || owner == node, line.words.count > 2, line.words[1] == word else { return nil }
+            guard let owner = line.node, node == nil || owner == node, line.words.count > 2, line.words[1] == word
+            else { return nil }
             return (owner, Array(line.words.dropFirst(2)))
         }
     }
@@ -38,7 +39,8 @@ private struct Report {
     var actions: [Substring] { lines.filter { $0.node == nil }.map { $0.text.dropFirst(13) } }
 }
 
-/// A message that a program received: the number by which it knows the sender, its port or process, the length, and the hash.
+/// A message that a program received: the number by which it knows the sender, its port or process, the length, and the
+/// hash.
 private struct Received: Hashable {
     var sender: UInt32
     var origin: UInt32
@@ -71,7 +73,8 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
 
 /// The contents of messages against what the daemons and programs reported.
 @Suite struct ReportedContents {
-    private static func cman(_ capture: TotemRecording) throws -> [(record: CarriedRecord, message: CmanOnTotemMessage)] {
+    private static func cman(_ capture: TotemRecording) throws -> [(record: CarriedRecord, message: CmanOnTotemMessage)]
+    {
         try capture.messages().compactMap { record in
             guard case .cman(let message)? = try record.read()?.body else { return nil }
             return (record, message)
@@ -87,13 +90,16 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
             for node: UInt32 in 1...3 {
                 let received = report.words(after: "DATA", node: node).compactMap { _, words -> Received? in
                     // from node 1 port 50 len 17 sum 336981c6
-                    guard words.count > 8, let sender = UInt32(words[2]), let port = UInt32(words[4]), let length = Int(words[6]),
+                    guard words.count > 8, let sender = UInt32(words[2]), let port = UInt32(words[4]),
+                        let length = Int(words[6]),
                         let sum = UInt32(words[8], radix: 16)
                     else { return nil }
                     return Received(sender: sender, origin: port, length: length, hash: sum)
                 }
                 let sent = messages.compactMap { record, message -> Received? in
-                    guard case .data(let range) = message.body, [0, Int32(node)].contains(message.header.tgtid) else { return nil }
+                    guard case .data(let range) = message.body, [0, Int32(node)].contains(message.header.tgtid) else {
+                        return nil
+                    }
                     return Received(
                         sender: UInt32(message.header.srcid),
                         origin: UInt32(message.header.srcport),
@@ -113,7 +119,11 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
         for capture in cmanCaptures where capture.name.contains("-ports") || capture.name.contains("-messages") {
             let messages = try Self.cman(capture)
             let opened = messages.compactMap { _, message -> [UInt32]? in
-                if case .portOpened(let port) = message.body { [UInt32(message.header.srcid), UInt32(port.port)] } else { nil }
+                if case .portOpened(let port) = message.body {
+                    [UInt32(message.header.srcid), UInt32(port.port)]
+                } else {
+                    nil
+                }
             }
             let bound = try Report(of: capture).words(after: "CMD").compactMap { node, words -> [UInt32]? in
                 guard words.count > 3, words[0] == "bind", words[3] == "0" else { return nil }
@@ -148,12 +158,14 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
 
     @Test func nodesLeaveAndAreKilledAsTheToolsSaid() throws {
         let leaves: [String: [[UInt32]]] = [
-            "cman2-02a34df25-leave": [[2, 0]], "cman2-02a34df25-leave-remove": [[2, 3]], "cman3-da8bc8bc-leave": [[2, 0]],
+            "cman2-02a34df25-leave": [[2, 0]], "cman2-02a34df25-leave-remove": [[2, 3]],
+            "cman3-da8bc8bc-leave": [[2, 0]],
             "cman0-06267550e-leave": [[2, 0]], "cman2-02a34df25-five-leave-remove": [[5, 0], [4, 3]],
         ]
         // Killer, killed, reason: by a tool, or because it came back with its old state.
         let kills: [String: [[UInt32]]] = [
-            "cman3-da8bc8bc-kill": [[1, 3, 2]], "mixed-cman2-cman3-off": [[1, 3, 2]], "cman2-02a34df25-dirty-qdisk": [[1, 3, 3]],
+            "cman3-da8bc8bc-kill": [[1, 3, 2]], "mixed-cman2-cman3-off": [[1, 3, 2]],
+            "cman2-02a34df25-dirty-qdisk": [[1, 3, 3]],
         ]
         for capture in cmanCaptures {
             let name = String(capture.name.dropFirst("openais/".count).dropLast(".pcap".count))
@@ -175,7 +187,9 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
     @Test func barriersAreThoseThatProgramsWaitedFor() throws {
         for capture in cmanCaptures where capture.name.contains("-barrier") {
             let waits = try Self.cman(capture).compactMap { _, message -> String? in
-                guard case .barrier(let barrier) = message.body, barrier.subcmd == CmanOnTotemBarrier.Operation.wait.rawValue else {
+                guard case .barrier(let barrier) = message.body,
+                    barrier.subcmd == CmanOnTotemBarrier.Operation.wait.rawValue
+                else {
                     return nil
                 }
                 let name = barrier.name.bytes.indices.map { barrier.name.bytes[$0] }.prefix { $0 != 0 }
@@ -204,18 +218,28 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
                 guard case .transition(let transition) = message.body else { continue }
                 let isCman3 = transition.minorVersion == 2
                 #expect(transition.clusterID == 54196)
-                let name = transition.clusterName.bytes.indices.map { transition.clusterName.bytes[$0] }.prefix { $0 != 0 }
+                let name = transition.clusterName.bytes.indices.map { transition.clusterName.bytes[$0] }.prefix {
+                    $0 != 0
+                }
                 #expect(String(decoding: name, as: UTF8.self) == "oacluster")
                 #expect(transition.majorVersion == 6 && transition.patchVersion == 0)
-                #expect(isCman3 == (capture.generation == .corosync1 || capture.isMixed && record.sender == 3), "frame \(record.frame)")
+                #expect(
+                    isCman3 == (capture.generation == .corosync1 || capture.isMixed && record.sender == 3),
+                    "frame \(record.frame)"
+                )
                 #expect(transition.hasVotes == isCman3 && (!isCman3 || transition.votesOrHighNodeID == 1))
                 #expect((1...5).contains(transition.expectedVotes))
                 #expect(transition.fenceAgent.isEmpty)
-                guard capture.name.contains("-join3"), let start = started.last(where: { $0.node == message.header.srcid }) else {
+                guard capture.name.contains("-join3"),
+                    let start = started.last(where: { $0.node == message.header.srcid })
+                else {
                     continue
                 }
                 joins += 1
-                #expect((0...2).contains(Int(transition.joinTime % 86_400) - start.second), "frame \(record.frame) of \(capture)")
+                #expect(
+                    (0...2).contains(Int(transition.joinTime % 86_400) - start.second),
+                    "frame \(record.frame) of \(capture)"
+                )
             }
         }
         #expect(joins > 10)
@@ -248,14 +272,17 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
         #expect(confirmed == [2, 3])
     }
 
-    /// A member's node id and address, which are the same in plain openais, and the order in which the daemons logged them.
+    /// A member's node id and address, which are the same in plain openais, and the order in which the daemons logged
+    /// them.
     @Test(arguments: ["openais/wt-f5586a7-form3.pcap", "openais/cman2-02a34df25-join3.pcap"])
     func membersDescribeThemselves(_ name: String) throws {
         let capture = try #require(TotemRecording.all.first { $0.name == name })
         var addresses: [String] = []
         for record in try capture.messages() {
             guard case .clmNodeJoin(let join)? = try record.read()?.body else { continue }
-            let bytes = join.address.value.bytes.indices.map { join.address.value.bytes[$0] }.prefix(Int(join.address.length))
+            let bytes = join.address.value.bytes.indices.map { join.address.value.bytes[$0] }.prefix(
+                Int(join.address.length)
+            )
             let address = String(decoding: bytes, as: UTF8.self)
             #expect(join.name.content.elementsEqual(bytes) && join.address.family == 1 && join.member == 1)
             #expect(join.nodeID == record.sender)
@@ -286,12 +313,19 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
                 case .cpgMulticast(let message):
                     let content = record.payload[message.content.range]
                     groups.append(
-                        Received(sender: record.sender, origin: message.pid, length: content.count, hash: hash31(content))
+                        Received(
+                            sender: record.sender,
+                            origin: message.pid,
+                            length: content.count,
+                            hash: hash31(content)
+                        )
                     )
                 case .evsMulticast(let message):
                     let content = record.payload[message.message.range]
                     #expect(content.count == Int(message.msgLength))
-                    synchrony.append(Received(sender: record.sender, origin: 0, length: content.count, hash: hash31(content)))
+                    synchrony.append(
+                        Received(sender: record.sender, origin: 0, length: content.count, hash: hash31(content))
+                    )
                 default: break
                 }
             }
@@ -324,7 +358,8 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
         var reported: [UInt32: Set<UInt64>] = [:]
         for line in try TestSupport.text(of: "corosync/needle2.4-udpu-confver.truth.txt").split(separator: "\n") {
             let words = line.split(separator: " ")
-            guard line.contains("srp.members."), line.contains(".config_version "), let version = words.last.flatMap({ UInt64($0) }),
+            guard line.contains("srp.members."), line.contains(".config_version "),
+                let version = words.last.flatMap({ UInt64($0) }),
                 let node = words[0].split(separator: ".").dropLast().last.flatMap({ UInt32($0) })
             else { continue }
             reported[node, default: []].insert(version)
@@ -334,7 +369,8 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
 
     /// Votes and expected votes of both versions of votequorum, against what corosync-quorumtool showed.
     @Test(arguments: [
-        "corosync/flatiron1.4-udpu-form.pcap", "corosync/flatiron1.4-udpu-cpg.pcap", "corosync/flatiron1.4-udp-kill.pcap",
+        "corosync/flatiron1.4-udpu-form.pcap", "corosync/flatiron1.4-udpu-cpg.pcap",
+        "corosync/flatiron1.4-udp-kill.pcap",
         "corosync/needle2.4-udpu-form.pcap", "corosync/needle2.4-udp-kill.pcap", "corosync/3.1.7-udpu-form.pcap",
     ])
     func votesAreThoseOfTheQuorumTool(_ name: String) throws {

@@ -23,11 +23,13 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         for message in try RecordedRing.messages(of: "corosync/3.1.7-udpu-form.pcap") {
             let kind = try message.payload.withUnsafeBytes { payload in
                 let group = try #require(message.group.withUnsafeBytes { ServiceGroup(name: $0) })
-                return try ServiceMessage(reading: payload, in: group, of: .corosync3, byteOrder: message.byteOrder).kind
+                return try ServiceMessage(reading: payload, in: group, of: .corosync3, byteOrder: message.byteOrder)
+                    .kind
             }
             counts[try #require(kind), default: 0] += 1
         }
-        // Three singleton rings, one of two and one of three: eight synchronisations by one node each, with four services.
+        // Three singleton rings, one of two and one of three: eight synchronisations by one node each, with four
+        // services.
         #expect(counts[.syncServiceBuild] == 8)
         #expect(counts[.syncBarrier] == 32)
         #expect(counts[.cmapMulticast] == 8)
@@ -49,7 +51,12 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
                 for count in 0..<message.payload.count {
                     for byteOrder in [ByteOrder.little, .big] {
                         message.payload[..<count].withUnsafeBytes { bytes in
-                            let read = try? ServiceMessage(reading: bytes, in: group, of: .corosync3, byteOrder: byteOrder)
+                            let read = try? ServiceMessage(
+                                reading: bytes,
+                                in: group,
+                                of: .corosync3,
+                                byteOrder: byteOrder
+                            )
                             if byteOrder == message.byteOrder { #expect(read == nil) }
                         }
                     }
@@ -58,7 +65,8 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         }
         #expect(
             seen.isSuperset(of: [
-                .syncBarrier, .syncServiceBuild, .cmapMulticast, .cpgDownList, .cpgJoinList, .cpgMulticast, .cpgProcessJoin,
+                .syncBarrier, .syncServiceBuild, .cmapMulticast, .cpgDownList, .cpgJoinList, .cpgMulticast,
+                .cpgProcessJoin,
                 .cpgProcessLeave, .voteQuorumNodeInfo,
             ])
         )
@@ -66,7 +74,8 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
 }
 
 @Suite struct ServiceLayouts {
-    /// A kind of message and its size in bytes without what a program sends, from the sections of the reference named below.
+    /// A kind of message and its size in bytes without what a program sends, from the sections of the reference named
+    /// below.
     struct Size: CustomTestStringConvertible, Sendable {
         var kind: ServiceMessageKind
         var generation: TotemGeneration
@@ -82,12 +91,16 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
     static let sizes: [Size] = [
         // docs/protocol/totem-sync.md
         .init(.syncBarrier, .openais080, 48), .init(.syncBarrier, .corosync1, 48), .init(.syncBarrier, .corosync2, 48),
-        .init(.syncBarrier, .corosync3, 32), .init(.syncServiceBuild, .corosync2, 568), .init(.syncServiceBuild, .corosync3, 552),
+        .init(.syncBarrier, .corosync3, 32), .init(.syncServiceBuild, .corosync2, 568),
+        .init(.syncServiceBuild, .corosync3, 552),
         .init(.syncv2Barrier, .corosync1, 48), .init(.syncv2MembershipDetermine, .corosync1, 48),
-        .init(.syncv2ServiceBuild, .corosync1, 568), .init(.ykdState, .openais080, 8856), .init(.ykdAttempt, .openais080, 4),
+        .init(.syncv2ServiceBuild, .corosync1, 568), .init(.ykdState, .openais080, 8856),
+        .init(.ykdAttempt, .openais080, 4),
         // docs/protocol/cpg.md
-        .init(.cpgProcessJoin, .openais080, 168), .init(.cpgProcessLeave, .corosync3, 168), .init(.cpgJoinList, .openais080, 24),
-        .init(.cpgJoinList, .corosync3, 24), .init(.cpgMulticast, .corosync1, 184), .init(.cpgPartialMulticast, .corosync2, 200),
+        .init(.cpgProcessJoin, .openais080, 168), .init(.cpgProcessLeave, .corosync3, 168),
+        .init(.cpgJoinList, .openais080, 24),
+        .init(.cpgJoinList, .corosync3, 24), .init(.cpgMulticast, .corosync1, 184),
+        .init(.cpgPartialMulticast, .corosync2, 200),
         .init(.cpgDownList, .corosync1, 1568), .init(.cpgDownListOld, .openais080, 1560),
         // docs/protocol/votequorum.md
         .init(.voteQuorumNodeInfo, .corosync1, 48), .init(.voteQuorumNodeInfo, .corosync3, 32),
@@ -95,19 +108,27 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         .init(.voteQuorumKillNode, .corosync1, 24), .init(.voteQuorumQdeviceRegistration, .corosync3, 280),
         .init(.voteQuorumQdeviceReconfigure, .corosync3, 528), .init(.voteQuorumQdeviceExtraInfo, .corosync3, 24),
         // docs/protocol/totem-services.md
-        .init(.cfgRingReenable, .corosync3, 32), .init(.cfgKillNode, .corosync1, 288), .init(.cfgShutdown, .corosync3, 16),
-        .init(.cfgCryptoSet, .corosync1, 24), .init(.cfgReload, .corosync2, 32), .init(.cfgCryptoReconfig, .corosync3, 24),
+        .init(.cfgRingReenable, .corosync3, 32), .init(.cfgKillNode, .corosync1, 288),
+        .init(.cfgShutdown, .corosync3, 16),
+        .init(.cfgCryptoSet, .corosync1, 24), .init(.cfgReload, .corosync2, 32),
+        .init(.cfgCryptoReconfig, .corosync3, 24),
         .init(.cmapMulticast, .corosync3, 48), .init(.ploadStart, .corosync1, 32), .init(.ploadStart, .corosync3, 24),
         // docs/protocol/openais-services.md
-        .init(.clmNodeJoin, .openais080, 392), .init(.evsMulticast, .openais080, 24), .init(.evsMulticast, .corosync1, 32),
+        .init(.clmNodeJoin, .openais080, 392), .init(.evsMulticast, .openais080, 24),
+        .init(.evsMulticast, .corosync1, 32),
         .init(.evt(.eventData), .openais080, 672), .init(.ckpt(.checkpointOpen), .openais080, 304),
-        .init(.ckpt(.checkpointUnlink), .openais080, 296), .init(.ckpt(.checkpointRetentionDurationExpire), .openais080, 288),
+        .init(.ckpt(.checkpointUnlink), .openais080, 296),
+        .init(.ckpt(.checkpointRetentionDurationExpire), .openais080, 288),
         .init(.ckpt(.sectionCreate), .openais080, 312), .init(.ckpt(.syncCheckpoint), .openais080, 320),
         // docs/protocol/cman-on-totem.md, after the 16-byte header
-        .init(.cman(.portOpened), .openais080, 18), .init(.cman(.barrier), .openais080, 54), .init(.cman(.barrier), .totem2005, 64),
-        .init(.cman(.transition), .corosync1, 81), .init(.cman(.killNode), .openais080, 24), .init(.cman(.killNode), .totem2005, 24),
-        .init(.cman(.leave), .totem2005, 20), .init(.cman(.reconfigure), .corosync1, 28), .init(.cman(.portEnquiry), .openais080, 17),
-        .init(.cman(.portStatus), .openais080, 49), .init(.cman(.fenceStatus), .corosync1, 33), .init(.cman(.joinRequest), .totem2005, 68),
+        .init(.cman(.portOpened), .openais080, 18), .init(.cman(.barrier), .openais080, 54),
+        .init(.cman(.barrier), .totem2005, 64),
+        .init(.cman(.transition), .corosync1, 81), .init(.cman(.killNode), .openais080, 24),
+        .init(.cman(.killNode), .totem2005, 24),
+        .init(.cman(.leave), .totem2005, 20), .init(.cman(.reconfigure), .corosync1, 28),
+        .init(.cman(.portEnquiry), .openais080, 17),
+        .init(.cman(.portStatus), .openais080, 49), .init(.cman(.fenceStatus), .corosync1, 33),
+        .init(.cman(.joinRequest), .totem2005, 68),
         .init(.cman(.data), .openais080, 16),
     ]
 
@@ -124,7 +145,8 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
     }
 
     /// Every header value maps to a message of the generation or to unknown, and every message is reachable.
-    @Test(arguments: TotemGeneration.allCases) func everyKindOfAServiceIsFoundByItsHeader(_ generation: TotemGeneration) {
+    @Test(arguments: TotemGeneration.allCases) func everyKindOfAServiceIsFoundByItsHeader(_ generation: TotemGeneration)
+    {
         var found: Set<ServiceMessageKind> = []
         for service: UInt32 in 0..<100 {
             for function: UInt32 in 0..<100 {
@@ -143,7 +165,9 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         }
     }
 
-    @Test(arguments: TotemGeneration.allCases) func everyKindIsDescribedWithoutBytes(_ generation: TotemGeneration) throws {
+    @Test(arguments: TotemGeneration.allCases) func everyKindIsDescribedWithoutBytes(_ generation: TotemGeneration)
+        throws
+    {
         let kinds = ServiceMessageKind.all(of: generation)
         #expect(Set(kinds.map { $0.name.description }).count == kinds.count)
         for kind in kinds {
@@ -173,8 +197,12 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
             var message = ServiceMessage(kind, of: generation)
             var describer = WireDescriber(FieldCounter())
             try message.visit(&describer)
-            var names = describer.sink.names.filter { !$0.hasPrefix("header.") && !$0.hasSuffix(".length") && $0 != "trailing" }
-            if case .cman = kind { names.removeAll { ["tgtport", "srcport", "flags", "srcid", "tgtid", "cmd"].contains($0) } }
+            var names = describer.sink.names.filter {
+                !$0.hasPrefix("header.") && !$0.hasSuffix(".length") && $0 != "trailing"
+            }
+            if case .cman = kind {
+                names.removeAll { ["tgtport", "srcport", "flags", "srcid", "tgtid", "cmd"].contains($0) }
+            }
             for name in names { #expect(fields.contains("`\(name)`"), "\(kind.name) of \(generation.name)") }
         }
     }
@@ -188,7 +216,9 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
             if case .padding = format { return }
             names.append((path + [name.description]).joined(separator: "."))
         }
-        mutating func beginGroup(_ name: StaticString, isList: Bool) { path.append(name.description + (isList ? "[]" : "")) }
+        mutating func beginGroup(_ name: StaticString, isList: Bool) {
+            path.append(name.description + (isList ? "[]" : ""))
+        }
         mutating func endGroup() { path.removeLast() }
     }
 
@@ -202,7 +232,9 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         event[328] = 7
         event[640] = 3
         event[672...679] = [1, 2, 3, 4, 5, 6, 7, 8]
-        let read = try event.withUnsafeBytes { try ServiceMessage(reading: $0, in: .services, of: .openais080, byteOrder: .little) }
+        let read = try event.withUnsafeBytes {
+            try ServiceMessage(reading: $0, in: .services, of: .openais080, byteOrder: .little)
+        }
         guard case .evtEventData(let data) = read.body else {
             Issue.record("not an event")
             return
@@ -214,7 +246,9 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         state[132] = 1
         state[136] = 9
         state[8852] = 10
-        let ykd = try state.withUnsafeBytes { try ServiceMessage(reading: $0, in: .ykd, of: .openais080, byteOrder: .little) }
+        let ykd = try state.withUnsafeBytes {
+            try ServiceMessage(reading: $0, in: .ykd, of: .openais080, byteOrder: .little)
+        }
         guard case .ykd(let message) = ykd.body else {
             Issue.record("not a state")
             return

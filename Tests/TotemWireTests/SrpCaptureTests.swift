@@ -48,7 +48,8 @@ private func checkPayload(of packet: TotemPacket<Corosync3>, in bytes: UnsafeRaw
 
 @Test(arguments: captures)
 func truncationsOfRecordedPacketsAreErrorsOrShorterMcasts(name: String) throws {
-    for datagram in try TestSupport.datagrams(of: name) where datagram.destination.port == 5405 && datagram.frame % 37 == 0 {
+    for datagram in try TestSupport.datagrams(of: name)
+    where datagram.destination.port == 5405 && datagram.frame % 37 == 0 {
         for length in stride(from: 0, to: datagram.payload.count, by: 1) {
             let part = Array(datagram.payload[..<length])
             part.withUnsafeBytes { bytes in

@@ -37,7 +37,9 @@ private func packet(_ datagram: [UInt8]) throws -> TotemPacket<Corosync3> {
 }
 
 private func rewritten(_ datagram: [UInt8]) throws -> [UInt8] {
-    try datagram.withUnsafeBytes { buffer throws(WireError) in try TotemPacket<Corosync3>(reading: buffer).bytes(of: buffer) }
+    try datagram.withUnsafeBytes { buffer throws(WireError) in
+        try TotemPacket<Corosync3>(reading: buffer).bytes(of: buffer)
+    }
 }
 
 @Test(arguments: recorded)
@@ -111,7 +113,9 @@ func everyTruncationIsAnErrorWithAnOffset(kind: TotemMessageKind, hex: String) t
     #expect(error { $0[0] = 0x22 }?.field == "magic")
     #expect(error { $0[2] = 2 }?.field == "version")
     #expect(error { $0[3] = 6 } == WireError(.invalidValue(6), field: "type", offset: 3))
-    #expect(error { $0[53] = 31 } == WireError(.outOfBounds(value: 31, limit: 30), field: "rtr_list_entries", offset: 53))
+    #expect(
+        error { $0[53] = 31 } == WireError(.outOfBounds(value: 31, limit: 30), field: "rtr_list_entries", offset: 53)
+    )
     #expect(error { $0[56] = 0x80 }?.field == "rtr_list")
     #expect(error({ $0[18] = 4 }, of: 3)?.field == "proc_list_entries")
     #expect(error({ $0[24] = 1 }, of: 3)?.field == "failed_list_entries")

@@ -25,7 +25,8 @@ import UpgradeModel
 
         /// After a switchover, a node has nothing left for some of the other checks to object to.
         func exercises(_ check: Check) -> Bool {
-            self != .switchover || [.replication, .replicas, .primaryRuns, .replicaCanStart, .switchedOver].contains(check)
+            self != .switchover
+                || [.replication, .replicas, .primaryRuns, .replicaCanStart, .switchedOver].contains(check)
         }
 
         func run(_ admin: Administrator) throws -> DriverOutcome {

@@ -3,7 +3,9 @@ import UpgradeDriver
 
 /// Every moment of an upgrade, with each thing that can happen then.
 @Suite struct InterruptionTests {
-    private static let shapes: [(UpgradePlan.Method, UInt32)] = [(.relay, 2), (.relay, 3), (.rolling, 2), (.rolling, 3)]
+    private static let shapes: [(UpgradePlan.Method, UInt32)] = [
+        (.relay, 2), (.relay, 3), (.rolling, 2), (.rolling, 3),
+    ]
 
     /// How many moments an undisturbed upgrade has.
     private func moments(_ method: UpgradePlan.Method, _ size: UInt32) throws -> ClosedRange<Int> {
@@ -48,7 +50,9 @@ import UpgradeDriver
     }
 
     /// Each run must itself have passed the checks that guard a step, whatever an earlier run has seen.
-    @Test(arguments: [UpgradePlan.Method.relay, .rolling]) func aResumedRunSkipsNoCheck(_ method: UpgradePlan.Method) throws {
+    @Test(arguments: [UpgradePlan.Method.relay, .rolling]) func aResumedRunSkipsNoCheck(_ method: UpgradePlan.Method)
+        throws
+    {
         let leaving: Set<Check> = [.clusterHealthy, .filesUnchanged, .quorumMargin, .storage, .takeover, .application]
         let trial: Set<Check> = [.consent, .scheduler, .agents, .servicesSurvive, .applicationInStandby]
         for moment in 1... {

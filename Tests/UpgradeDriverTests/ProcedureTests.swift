@@ -34,7 +34,11 @@ import Testing
         return Procedure(plan: admin.plan, progress: progress, hooks: Set(Hook.allCases))
     }
 
-    @Test(arguments: visits) func aVisit(_ method: UpgradePlan.Method, _ purpose: VisitPurpose, _ kind: UpgradePlan.Node.Kind)
+    @Test(arguments: visits) func aVisit(
+        _ method: UpgradePlan.Method,
+        _ purpose: VisitPurpose,
+        _ kind: UpgradePlan.Node.Kind
+    )
         throws
     {
         let moments: [VisitPurpose: UpgradeStep] = [.rollback: .detach, .restart: .restore]
@@ -45,7 +49,10 @@ import Testing
             plan.nodes[0].resource = kind == .cluster ? nil : "connection"
             plan.nodes[0].newID = purpose == .renumber ? 7 : nil
             plan.stages = [
-                UpgradePlan.Stage("", files: [.init(name: "renumbered", path: UpgradePlan.configurationPath, digest: "")])
+                UpgradePlan.Stage(
+                    "",
+                    files: [.init(name: "renumbered", path: UpgradePlan.configurationPath, digest: "")]
+                )
             ]
             let procedure = Procedure(plan: plan, progress: progress, hooks: Set(Hook.allCases))
             return text(procedure.visit(plan.nodes[0], purpose).steps, plan)

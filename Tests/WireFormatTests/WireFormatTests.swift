@@ -67,7 +67,9 @@ private let sampleBytes: [UInt8] = [
         }
         #expect((error?.offset ?? -1) <= length)
     }
-    let error = #expect(throws: WireError.self) { try sampleBytes[..<3].withUnsafeBytes { _ = try Sample(reading: $0) } }
+    let error = #expect(throws: WireError.self) {
+        try sampleBytes[..<3].withUnsafeBytes { _ = try Sample(reading: $0) }
+    }
     #expect(error == WireError(.truncated(needed: 4, available: 2), field: "number", offset: 1))
 }
 
@@ -92,7 +94,8 @@ private struct Trace: FieldSink {
         #expect(
             dissector.sink.lines == [
                 "kind 0+1", "number 1+4", "fixed 5+2", "item_count 7+1",
-                "{ items", "{ items", "key 8+2", "value 10+4", "} 14", "{ items", "key 14+2", "value 16+4", "} 20", "} 20",
+                "{ items", "{ items", "key 8+2", "value 10+4", "} 14", "{ items", "key 14+2", "value 16+4", "} 20",
+                "} 20",
                 "name 20+3", "rest 23+2",
             ]
         )
@@ -112,21 +115,26 @@ private struct Layout: LayoutSink {
     try sample.visit(&describer)
     #expect(
         describer.sink.lines == [
-            "kind: u8", "number: u32", "fixed: u16", "item_count: u8", "items[] {", "key: u16", "value: u32", "}", "name: text",
+            "kind: u8", "number: u32", "fixed: u16", "item_count: u8", "items[] {", "key: u16", "value: u32", "}",
+            "name: text",
             "rest: payload",
         ]
     )
 }
 
 @Test(arguments: [
-    "0.0.0.0", "127.0.0.1", "255.255.255.255", "::", "::1", "fd77:2::1", "1::", "1:0:2:3:4:5:6:7", "1:2:3:4:5:6:7:8", "fe80::1:0:0:1",
+    "0.0.0.0", "127.0.0.1", "255.255.255.255", "::", "::1", "fd77:2::1", "1::", "1:0:2:3:4:5:6:7", "1:2:3:4:5:6:7:8",
+    "fe80::1:0:0:1",
 ])
 func addressesKeepTheirText(_ text: String) {
     #expect(IPAddress(text)?.description == text)
     #expect(IPAddress(text).flatMap { IPAddress(networkBytes: $0.networkBytes) }?.description == text)
 }
 
-@Test(arguments: ["", "1.2.3", "1.2.3.4.5", "256.1.1.1", "1.2.3.+4", ":::", "1::2::3", "12345::", "1:2:3:4:5:6:7:8:9", "1:2:3:4:5:6:7"])
+@Test(arguments: [
+    "", "1.2.3", "1.2.3.4.5", "256.1.1.1", "1.2.3.+4", ":::", "1::2::3", "12345::", "1:2:3:4:5:6:7:8:9",
+    "1:2:3:4:5:6:7",
+])
 func badAddressesAreRefused(_ text: String) {
     #expect(IPAddress(text) == nil)
 }

@@ -11,7 +11,9 @@ struct ShownField: Equatable, CustomStringConvertible {
     var show: String
 
     static func == (left: ShownField, right: ShownField) -> Bool {
-        guard left.name == right.name, left.place == nil || right.place == nil || left.place == right.place else { return false }
+        guard left.name == right.name, left.place == nil || right.place == nil || left.place == right.place else {
+            return false
+        }
         return left.value.isEmpty || right.value.isEmpty || left.value == right.value && left.show == right.show
     }
 
@@ -26,7 +28,8 @@ struct PDMLParser {
 
     /// The layers below the cluster protocols, the packets' own metadata, and Wireshark's own names.
     private static let others: Set<String> = [
-        "geninfo", "frame", "eth", "sll", "vlan", "ip", "ipv6", "udp", "tcp", "icmp", "icmpv6", "data", "ringbridge", "corosync_totemsrp",
+        "geninfo", "frame", "eth", "sll", "vlan", "ip", "ipv6", "udp", "tcp", "icmp", "icmpv6", "data", "ringbridge",
+        "corosync_totemsrp",
         "_ws",
     ]
 
@@ -47,7 +50,8 @@ struct PDMLParser {
         if strstr(line, "</packet>") != nil { return endPacket() }
         guard strstr(line, "<field ") != nil, let name = Self.attribute(" name=\"", in: line),
             let end = name.firstIndex(of: "."), !Self.others.contains(String(name[..<end])),
-            let size = Self.attribute(" size=\"", in: line), size != "0", let position = Self.attribute(" pos=\"", in: line)
+            let size = Self.attribute(" size=\"", in: line), size != "0",
+            let position = Self.attribute(" pos=\"", in: line)
         else { return }
         let (show, value) = (Self.attribute(" show=\"", in: line) ?? "", Self.attribute(" value=\"", in: line) ?? "")
         // Structures have neither.
@@ -68,7 +72,8 @@ struct PDMLParser {
         return String(decoding: UnsafeRawBufferPointer(start: start, count: end - start), as: UTF8.self)
     }
 
-    /// Without notation: tshark writes all digits of a hexadecimal number, whatever the field's width, and colons between bytes.
+    /// Without notation: tshark writes all digits of a hexadecimal number, whatever the field's width, and colons
+    /// between bytes.
     private static func plain(_ show: String) -> String {
         if show.hasPrefix("0x") { return UInt64(show.dropFirst(2), radix: 16).map { String($0) } ?? show }
         return show.contains(":") ? show.filter { $0 != ":" } : show

@@ -31,7 +31,9 @@ struct PluginAgreementTests {
     func corosync(_ capture: String) throws { try agree(on: capture) }
 
     /// Programs that no recording has.
-    @Test func redHatPrograms() throws { try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/rhel5-programs.pcap") }
+    @Test func redHatPrograms() throws {
+        try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/rhel5-programs.pcap")
+    }
 
     private func agree(on capture: String) throws { try agree(onFile: TestSupport.path(of: capture)) }
 
@@ -45,7 +47,9 @@ struct PluginAgreementTests {
             guard let own, own != other else { continue }
             let same = zip(own, other).prefix { $0 == $1 }.count
             let (first, second) = (own.dropFirst(same).first, other.dropFirst(same).first)
-            differences.append("frame \(index + 1): we have \(first?.description ?? "no more"), tshark \(second?.description ?? "no more")")
+            differences.append(
+                "frame \(index + 1): we have \(first?.description ?? "no more"), tshark \(second?.description ?? "no more")"
+            )
         }
         #expect(differences.isEmpty, "\(differences.count) of \(ours.count) frames differ, as \(differences[0])")
     }
@@ -61,7 +65,9 @@ struct PluginAgreementTests {
         var packets: [[ShownField]?] = []
         while let packet = try reader.next() {
             dissector.dissect(packet, into: dissection)
-            guard dissection.content.kind == .datagram, !dissection.tree.runs.contains(where: { $0.origin == .decrypted }) else {
+            guard dissection.content.kind == .datagram,
+                !dissection.tree.runs.contains(where: { $0.origin == .decrypted })
+            else {
                 packets.append(nil)
                 continue
             }

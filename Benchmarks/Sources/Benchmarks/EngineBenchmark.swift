@@ -28,7 +28,10 @@ enum EngineBenchmark {
         }
 
         /// Gives one engine a command.
-        mutating func command(_ index: Int, _ body: (inout Engine, Instant, inout Effects<Engine.Destination, Engine.Event>) -> Void) {
+        mutating func command(
+            _ index: Int,
+            _ body: (inout Engine, Instant, inout Effects<Engine.Destination, Engine.Event>) -> Void
+        ) {
             body(&engines[index], now, &effects)
             collect(index)
         }
@@ -40,7 +43,9 @@ enum EngineBenchmark {
                 waiting.removeAll(keepingCapacity: true)
                 from.removeAll(keepingCapacity: true)
                 next = 0
-                guard let due = engines.indices.compactMap({ ask(&engines[$0]) { $0.nextDeadline } }).min() else { return false }
+                guard let due = engines.indices.compactMap({ ask(&engines[$0]) { $0.nextDeadline } }).min() else {
+                    return false
+                }
                 now = max(now, due)
                 for index in engines.indices {
                     engines[index].advance(to: now, into: &effects)
@@ -53,7 +58,13 @@ enum EngineBenchmark {
             next += 1
             let receiver = 1 - sender
             datagram.withUnsafeBytes {
-                engines[receiver].receive($0, from: endpoints[sender], arrival: Arrival(viaGroup: true), at: now, into: &effects)
+                engines[receiver].receive(
+                    $0,
+                    from: endpoints[sender],
+                    arrival: Arrival(viaGroup: true),
+                    at: now,
+                    into: &effects
+                )
             }
             collect(receiver)
             for index in engines.indices where ask(&engines[index], { $0.nextDeadline }).map({ $0 <= now }) ?? false {
@@ -73,7 +84,9 @@ enum EngineBenchmark {
         }
     }
 
-    private static func endpoint(_ number: UInt32, _ port: UInt16) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A00_0000 + number), port) }
+    private static func endpoint(_ number: UInt32, _ port: UInt16) -> Endpoint {
+        Endpoint(IPAddress(ipv4: 0x0A00_0000 + number), port)
+    }
 
     static func run(_ report: inout Report) {
         packetsInCmanNode(&report)
@@ -109,7 +122,9 @@ enum EngineBenchmark {
             cluster.hosts.allSatisfy { $0.engine?.state == .member && $0.engine?.quorum.isQuorate == true }
         }
         cluster.run(for: .seconds(1))
-        guard isFormed, var receiver = cluster[0], var sender = cluster[1] else { return report.fail("two legacy nodes form no cluster") }
+        guard isFormed, var receiver = cluster[0], var sender = cluster[1] else {
+            return report.fail("two legacy nodes form no cluster")
+        }
         var hello: [UInt8] = []
         var effects = Effects<CmanDestination, CmanEvent>()
         let now = cluster.now
@@ -132,7 +147,9 @@ enum EngineBenchmark {
                     datagram[2] = UInt8(truncatingIfNeeded: run)
                     datagram[3] = UInt8(truncatingIfNeeded: run >> 8)
                 }
-                datagram.withUnsafeBytes { receiver.receive($0, from: source, arrival: Arrival(viaGroup: true), at: now, into: &effects) }
+                datagram.withUnsafeBytes {
+                    receiver.receive($0, from: source, arrival: Arrival(viaGroup: true), at: now, into: &effects)
+                }
                 let count = effects.effects.count
                 effects.removeAll()
                 return UInt64(count)
@@ -151,30 +168,42 @@ enum EngineBenchmark {
 
     /// A token goes round a ring of two that carries messages all the time.
     private static func tokenInTotemNode(_ report: inout Report) {
-        let nodes = [UInt32(1), 2].map { TotemNode<Corosync3>(configuration: TotemConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0) }
+        let nodes = [UInt32(1), 2].map {
+            TotemNode<Corosync3>(configuration: TotemConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0)
+        }
         let alone = busyRing(
             of: nodes,
             start: { $0.start(at: $1, into: &$2) },
             isReady: { $0.state == .operational && $0.members == [1, 2] },
             prepare: { engine, _, _ in engine.completeSynchronisation() },
-            send: { engine, payload, now, effects in try? engine.send(payload, group: "bench", at: now, into: &effects) },
+            send: { engine, payload, now, effects in try? engine.send(payload, group: "bench", at: now, into: &effects)
+            },
             delivered: { $0.counters.messagesDelivered }
         )
-        let processors = [UInt32(1), 2].map { ClusterProcessor(configuration: ProcessorConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0) }
+        let processors = [UInt32(1), 2].map {
+            ClusterProcessor(configuration: ProcessorConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0)
+        }
         let whole = busyRing(
             of: processors,
             start: { $0.start(at: $1, into: &$2) },
             isReady: { $0.isSynchronised && $0.members == [1, 2] },
             prepare: { engine, now, effects in engine.join(group: "bench", pid: 1, at: now, into: &effects) },
-            send: { engine, payload, now, effects in try? engine.send(payload, group: "bench", from: 1, at: now, into: &effects) },
+            send: { engine, payload, now, effects in
+                try? engine.send(payload, group: "bench", from: 1, at: now, into: &effects)
+            },
             delivered: { $0.counters.messagesDelivered }
         )
         guard let alone, let whole else { return report.fail("a ring of the benchmark does not form, or falls apart") }
-        report.note("datagram (token or message) in a busy ring of two TotemNodes, with the copy to hand it over", alone)
+        report.note(
+            "datagram (token or message) in a busy ring of two TotemNodes, with the copy to hand it over",
+            alone
+        )
         report.note("the same with all services (ClusterProcessor)", whole)
         let ratio = whole.nanoseconds / alone.nanoseconds
         if ratio > servicesLimit {
-            report.fail("ClusterProcessor costs \(rounded(ratio, 1)) times the ring alone: is TotemNode still compiled for each dialect?")
+            report.fail(
+                "ClusterProcessor costs \(rounded(ratio, 1)) times the ring alone: is TotemNode still compiled for each dialect?"
+            )
         }
     }
 
@@ -199,7 +228,9 @@ enum EngineBenchmark {
         let payload = [UInt8](repeating: 7, count: 200)
         let measurement = Measurement.of(100_000) { run in
             if run % 8 == 0 {
-                pair.command(run / 8 % 2) { engine, now, effects in payload.withUnsafeBytes { send(&engine, $0, now, &effects) } }
+                pair.command(run / 8 % 2) { engine, now, effects in
+                    payload.withUnsafeBytes { send(&engine, $0, now, &effects) }
+                }
             }
             _ = pair.advance()
             return ask(&pair.engines[0], delivered)

@@ -83,12 +83,17 @@ enum HelloBenchmark {
                 return UInt64(hello.generation) &+ UInt64(hello.sequence) &+ UInt64(hello.flags)
             }
             let visited = Measurement.of(count) { run in
-                guard let message = try? VisitedHello(reading: UnsafeRawBufferPointer(rebasing: all[range(run)])) else { return 0 }
-                return UInt64(message.hello.generation) &+ UInt64(message.header.sequence) &+ UInt64(message.header.flags.rawValue)
+                guard let message = try? VisitedHello(reading: UnsafeRawBufferPointer(rebasing: all[range(run)])) else {
+                    return 0
+                }
+                return UInt64(message.hello.generation) &+ UInt64(message.header.sequence)
+                    &+ UInt64(message.header.flags.rawValue)
             }
             report.compare("read HELLO", visitor: visited, plain: plain)
             let packet = Measurement.of(count) { run in
-                guard let packet = try? CmanPacket(reading: UnsafeRawBufferPointer(rebasing: all[range(run)])) else { return 0 }
+                guard let packet = try? CmanPacket(reading: UnsafeRawBufferPointer(rebasing: all[range(run)])) else {
+                    return 0
+                }
                 return UInt64(packet.header.sequence) &+ UInt64(packet.header.flags.rawValue)
             }
             report.note("read HELLO as CmanPacket", packet)

@@ -21,7 +21,9 @@ struct RelayBenchmark {
             for ((name, few), (_, many)) in zip(few, many) {
                 let ratio = many.nanoseconds / few.nanoseconds
                 print("\(name): among 3 nodes \(few); among 32 \(many); ratio \(rounded(ratio, 2))")
-                if ratio > limit { report.fail("\(name): among 32 nodes it costs \(rounded(ratio, 1)) times as much as among 3") }
+                if ratio > limit {
+                    report.fail("\(name): among 32 nodes it costs \(rounded(ratio, 1)) times as much as among 3")
+                }
             }
         } catch {
             report.fail("a packet of the relay's benchmark cannot be written: \(error)")
@@ -67,9 +69,21 @@ struct RelayBenchmark {
             try message(Corosync2.self, from: peer, in: addressedRing),
             isFromDaemon: false
         )
-        rate("token of corosync 2 rewritten for corosync 3", try token(Corosync2.self, from: peer, in: addressedRing), isFromDaemon: false)
-        rate("message of corosync 3 rewritten for corosync 2", try message(Corosync3.self, from: own, in: numberedRing), isFromDaemon: true)
-        rate("token of corosync 3 rewritten for corosync 2", try token(Corosync3.self, from: own, in: numberedRing), isFromDaemon: true)
+        rate(
+            "token of corosync 2 rewritten for corosync 3",
+            try token(Corosync2.self, from: peer, in: addressedRing),
+            isFromDaemon: false
+        )
+        rate(
+            "message of corosync 3 rewritten for corosync 2",
+            try message(Corosync3.self, from: own, in: numberedRing),
+            isFromDaemon: true
+        )
+        rate(
+            "token of corosync 3 rewritten for corosync 2",
+            try token(Corosync3.self, from: own, in: numberedRing),
+            isFromDaemon: true
+        )
         let counters = engine.counters
         if counters.refused > 0 || counters.upgraded == 0 || counters.downgraded == 0 {
             report.fail("the relay refuses packets of its benchmark")

@@ -10,7 +10,9 @@ struct Report {
         let ratio = visitor.nanoseconds / plain.nanoseconds
         print("\(name): visitor \(visitor); by hand \(plain); ratio \(rounded(ratio, 2))")
         if ratio > Self.visitorLimit {
-            fail("\(name): the visitor costs \(rounded(ratio, 1)) times the hand-written code: specialisation across modules is lost")
+            fail(
+                "\(name): the visitor costs \(rounded(ratio, 1)) times the hand-written code: specialisation across modules is lost"
+            )
         }
         if visitor.allocations > 0.01 {
             fail("\(name): the visitor allocates")

@@ -26,7 +26,9 @@ enum TokenBenchmark {
             func number<T: FixedWidthInteger>(_ offset: Int, _: T.Type) -> T {
                 T(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: T.self))
             }
-            guard bytes.count >= Self.size, number(0, UInt16.self) == 0xC070, bytes[2] == 3, bytes[3] == 0 else { return nil }
+            guard bytes.count >= Self.size, number(0, UInt16.self) == 0xC070, bytes[2] == 3, bytes[3] == 0 else {
+                return nil
+            }
             nodeID = number(5, UInt32.self)
             targetNodeID = number(9, UInt32.self)
             sequence = number(13, UInt32.self)
@@ -79,7 +81,8 @@ enum TokenBenchmark {
                 return UInt64(token.tokenSequence) &+ UInt64(token.sequence) &+ token.ringSequence
             }
             let visited = Measurement.of(count) { run in
-                guard let token = try? OrfToken<Corosync3>(reading: UnsafeRawBufferPointer(rebasing: all[range(run)])) else { return 0 }
+                guard let token = try? OrfToken<Corosync3>(reading: UnsafeRawBufferPointer(rebasing: all[range(run)]))
+                else { return 0 }
                 return UInt64(token.tokenSequence) &+ UInt64(token.sequence) &+ token.ring.sequence
             }
             report.compare("read token", visitor: visited, plain: plain)
@@ -90,7 +93,8 @@ enum TokenBenchmark {
                 token.tokenSequence = UInt32(truncatingIfNeeded: run)
                 return UInt64(token.write(UnsafeMutableRawBufferPointer(rebasing: all[range(run)])))
             }
-            guard var message = try? OrfToken<Corosync3>(reading: UnsafeRawBufferPointer(rebasing: all[range(0)])) else {
+            guard var message = try? OrfToken<Corosync3>(reading: UnsafeRawBufferPointer(rebasing: all[range(0)]))
+            else {
                 return report.fail("the hand-written token cannot be read")
             }
             let visited = Measurement.of(count) { run in

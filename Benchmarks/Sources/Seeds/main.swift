@@ -12,7 +12,9 @@ let showsTrace = CommandLine.arguments.contains("--trace")
 let isBrief = showsTrace || CommandLine.arguments.contains("--brief")
 let arguments = CommandLine.arguments.filter { !["--brief", "--trace"].contains($0) }
 guard arguments.count >= 4, let first = UInt64(arguments[2]), let count = UInt64(arguments[3]) else {
-    print("usage: \(arguments[0]) FAMILY FIRST COUNT [CAPTURE] [--brief | --trace]; families: \(Families.names.joined(separator: " "))")
+    print(
+        "usage: \(arguments[0]) FAMILY FIRST COUNT [CAPTURE] [--brief | --trace]; families: \(Families.names.joined(separator: " "))"
+    )
     exit(2)
 }
 

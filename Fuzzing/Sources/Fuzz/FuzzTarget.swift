@@ -6,7 +6,8 @@ protocol FuzzTarget: Sendable {
 
 enum FuzzTargets {
     static let names = [
-        "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
+        "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
+        "cman-node", "totem-node",
         "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent",
     ]
 

@@ -32,7 +32,8 @@ public struct CaptureFilter: Hashable, Sendable {
     /// errors, which explain why packets do not arrive. Each matches with no, one or two VLAN tags.
     public static let clusterTraffic = matching(
         udp: [ClusterPorts.totem],
-        or: "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
+        or:
+            "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
     )
 
     /// The traffic that explains a membership change: `clusterTraffic` plus further UDP ports and ARP, but without the
@@ -58,7 +59,10 @@ public struct CaptureFilter: Hashable, Sendable {
         var code = pcap_compile(handle, &program, expression, 1, PCAP_NETMASK_UNKNOWN)
         if code != 0, let fallback { code = pcap_compile(handle, &program, fallback, 1, PCAP_NETMASK_UNKNOWN) }
         guard code == 0 else {
-            throw CaptureError(path: interface, reason: "invalid capture filter: \(String(cString: pcap_geterr(handle)))")
+            throw CaptureError(
+                path: interface,
+                reason: "invalid capture filter: \(String(cString: pcap_geterr(handle)))"
+            )
         }
         defer { pcap_freecode(&program) }
         guard pcap_setfilter(handle, &program) == 0 else {

@@ -50,7 +50,9 @@ public final class CaptureWriter {
         to destination: Endpoint,
         time: Int64
     ) throws(CaptureError) {
-        if let reason = frame.make(payload, from: source, to: destination, on: linkType) { throw CaptureError(path: path, reason: reason) }
+        if let reason = frame.make(payload, from: source, to: destination, on: linkType) {
+            throw CaptureError(path: path, reason: reason)
+        }
         try writeFrame(originalLength: frame.bytes.count, time: time)
     }
 
@@ -78,6 +80,8 @@ public final class CaptureWriter {
     }
 
     private func flush() throws(CaptureError) {
-        guard pcap_dump_flush(dumper) == 0 else { throw CaptureError(path: path, reason: String(cString: strerror(errno))) }
+        guard pcap_dump_flush(dumper) == 0 else {
+            throw CaptureError(path: path, reason: String(cString: strerror(errno)))
+        }
     }
 }

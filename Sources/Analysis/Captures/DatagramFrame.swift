@@ -17,7 +17,9 @@ struct DatagramFrame {
         to destination: Endpoint,
         on linkType: LinkType
     ) -> String? {
-        guard payload.count <= Self.payloadLimit else { return "a datagram of \(payload.count) bytes does not fit in an IP packet" }
+        guard payload.count <= Self.payloadLimit else {
+            return "a datagram of \(payload.count) bytes does not fit in an IP packet"
+        }
         guard source.address.family == destination.address.family else {
             return "a datagram from \(source) to \(destination) has no IP version"
         }
@@ -31,7 +33,11 @@ struct DatagramFrame {
                 )
             )
         }
-        appendInternetHeader(from: source.address, to: destination.address, payloadCount: UDPHeader.size + payload.count)
+        appendInternetHeader(
+            from: source.address,
+            to: destination.address,
+            payloadCount: UDPHeader.size + payload.count
+        )
         appendUDPHeader(from: source, to: destination, payload: payload)
         bytes.append(contentsOf: payload)
         return nil
@@ -76,7 +82,11 @@ struct DatagramFrame {
         }
     }
 
-    private mutating func appendUDPHeader(from source: Endpoint, to destination: Endpoint, payload: UnsafeRawBufferPointer) {
+    private mutating func appendUDPHeader(
+        from source: Endpoint,
+        to destination: Endpoint,
+        payload: UnsafeRawBufferPointer
+    ) {
         var header = UDPHeader()
         header.sourcePort = source.port
         header.destinationPort = destination.port
@@ -86,7 +96,9 @@ struct DatagramFrame {
         checksum.add(destination.address.networkBytes)
         checksum.add(
             [0, IPProtocol.udp]
-                + [header.length, header.sourcePort, header.destinationPort, header.length].flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] }
+                + [header.length, header.sourcePort, header.destinationPort, header.length].flatMap {
+                    [UInt8($0 >> 8), UInt8($0 & 255)]
+                }
         )
         checksum.add(payload)
         // Zero would mean that there is no checksum (RFC 768).
@@ -94,7 +106,8 @@ struct DatagramFrame {
         appendHeader(header)
     }
 
-    /// A locally administered address for a host, or the group address of a multicast (RFC 1112 section 6.4, RFC 2464 section 7).
+    /// A locally administered address for a host, or the group address of a multicast (RFC 1112 section 6.4, RFC 2464
+    /// section 7).
     private static func hardwareAddress(of address: IPAddress) -> InlineArray<6, UInt8> {
         let bytes = address.networkBytes
         let tail = bytes.suffix(4).map { $0 }

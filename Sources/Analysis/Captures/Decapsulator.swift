@@ -147,8 +147,8 @@ public struct Decapsulator: Sendable {
         return pass.result
     }
 
-    /// Calls `body` with the payload of the datagram or segment that the last call of `decapsulate` found in `packet`; empty when it found none.
-    /// The bytes are valid during the call.
+    /// Calls `body` with the payload of the datagram or segment that the last call of `decapsulate` found in `packet`;
+    /// empty when it found none. The bytes are valid during the call.
     @inline(__always)
     public func withPayload<Result>(
         of content: Decapsulation,
@@ -185,8 +185,10 @@ extension Decapsulation {
         } catch {
             return false
         }
-        guard ethernet.type == EtherType.ipv4, internet.versionAndLength == 0x45, internet.nextProtocol == IPProtocol.udp,
-            internet.fragmentOffset == 0, !internet.hasMoreFragments, EthernetHeader.size + Int(internet.totalLength) <= packet.bytes.count,
+        guard ethernet.type == EtherType.ipv4, internet.versionAndLength == 0x45,
+            internet.nextProtocol == IPProtocol.udp,
+            internet.fragmentOffset == 0, !internet.hasMoreFragments,
+            EthernetHeader.size + Int(internet.totalLength) <= packet.bytes.count,
             !TunnelPort.contains(udp.destinationPort), Int(udp.length) >= UDPHeader.size,
             IPv4Header.size + Int(udp.length) <= Int(internet.totalLength)
         else { return false }
@@ -241,7 +243,9 @@ private struct Pass {
 
     /// Records the unparsed rest of a frame that holds no datagram.
     mutating func keepRest() {
-        guard result.kind != .datagram, result.kind != .segment, result.fragments == 1, reader.offset < end else { return }
+        guard result.kind != .datagram, result.kind != .segment, result.fragments == 1, reader.offset < end else {
+            return
+        }
         result.rest = ByteRange(start: reader.offset, count: end - reader.offset)
     }
 
@@ -402,7 +406,9 @@ private struct Pass {
     mutating func ipv6(_ reassembler: inout FragmentReassembler) {
         result.protocols.append(.ipv6)
         guard let header: IPv6Header = header(.ipv6) else { return }
-        guard header.versionClassFlow >> 28 == 6 else { return fail(.invalidVersion(UInt8(header.versionClassFlow >> 28))) }
+        guard header.versionClassFlow >> 28 == 6 else {
+            return fail(.invalidVersion(UInt8(header.versionClassFlow >> 28)))
+        }
         result.source = IPAddress(ipv6High: header.sourceHigh, low: header.sourceLow)
         result.destination = IPAddress(ipv6High: header.destinationHigh, low: header.destinationLow)
         let recorded = reader.remaining
@@ -414,13 +420,17 @@ private struct Pass {
             let start = reader.offset
             switch next {
             case _ where next != IPProtocol.fragment && IPProtocol.isExtension(next):
-                guard end - start >= 8, let header: IPv6ExtensionHeader = self.header(.ipv6) else { return fail(.truncatedHeader(.ipv6)) }
+                guard end - start >= 8, let header: IPv6ExtensionHeader = self.header(.ipv6) else {
+                    return fail(.truncatedHeader(.ipv6))
+                }
                 let length = header.size(of: next)
                 guard length <= end - start else { return fail(.invalidLength(.ipv6, length)) }
                 reader = WireReader(packet.bytes, offset: start + length, byteOrder: .big)
                 next = header.nextHeader
             case IPProtocol.fragment:
-                guard end - start >= 8, let header: IPv6ExtensionHeader = self.header(.ipv6) else { return fail(.truncatedHeader(.ipv6)) }
+                guard end - start >= 8, let header: IPv6ExtensionHeader = self.header(.ipv6) else {
+                    return fail(.truncatedHeader(.ipv6))
+                }
                 next = header.nextHeader
                 if header.hasMoreFragments || header.fragmentOffset > 0 {
                     return fragment(
@@ -448,14 +458,20 @@ private struct Pass {
         _ reassembler: inout FragmentReassembler
     ) {
         result.kind = .fragment
-        guard let layer = IPProtocol.transport(next), let source = result.source, let destination = result.destination else { return }
+        guard let layer = IPProtocol.transport(next), let source = result.source, let destination = result.destination
+        else { return }
         result.protocols.append(layer)
         guard missing == 0 else { return fail(.truncatedHeader(layer)) }
         let outcome = reassembler.insert(
             UnsafeRawBufferPointer(rebasing: packet.bytes[reader.offset..<end]),
             at: offset,
             isLast: isLast,
-            key: FragmentReassembler.Key(source: source, destination: destination, next: next, identification: identification),
+            key: FragmentReassembler.Key(
+                source: source,
+                destination: destination,
+                next: next,
+                identification: identification
+            ),
             time: packet.time
         )
         switch outcome {
@@ -526,7 +542,9 @@ private struct Pass {
         let start = reader.offset
         result.kind = .other
         guard count >= TCPHeader.size, let header: TCPHeader = header(.tcp) else { return fail(.truncatedHeader(.tcp)) }
-        guard header.length >= TCPHeader.size, header.length <= count + missing else { return fail(.invalidLength(.tcp, header.length)) }
+        guard header.length >= TCPHeader.size, header.length <= count + missing else {
+            return fail(.invalidLength(.tcp, header.length))
+        }
         result.kind = .segment
         result.sourcePort = header.sourcePort
         result.destinationPort = header.destinationPort

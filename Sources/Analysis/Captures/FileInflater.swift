@@ -23,7 +23,8 @@ enum Compression {
         guard beginning.count >= magicSize else { return nil }
         return switch CaptureNumber(beginning, .little).value {
         // Parallel zstd begins with a skippable frame (RFC 8878, section 3.1.2).
-        case ZSTD_MAGICNUMBER, 0x184D_2A50...0x184D_2A5F: FrameInflater(name: name, beginning: beginning, try ZstdFrames(name))
+        case ZSTD_MAGICNUMBER, 0x184D_2A50...0x184D_2A5F:
+            FrameInflater(name: name, beginning: beginning, try ZstdFrames(name))
         case 0x184D_2204: FrameInflater(name: name, beginning: beginning, try LZ4Frames(name))
         default: nil
         }
@@ -90,7 +91,9 @@ struct ZstdFrames: CompressedFrames, ~Copyable {
     private let context: OpaquePointer
 
     init(_ name: String) throws(CaptureError) {
-        guard let context = ZSTD_createDStream() else { throw CaptureError(path: name, reason: "not enough memory to decompress it") }
+        guard let context = ZSTD_createDStream() else {
+            throw CaptureError(path: name, reason: "not enough memory to decompress it")
+        }
         self.name = name
         self.context = context
     }
@@ -140,7 +143,10 @@ struct LZ4Frames: CompressedFrames, ~Copyable {
         var written = output.count
         let code = LZ4F_decompress(context, output.baseAddress, &written, input.baseAddress, &read, nil)
         guard LZ4F_isError(code) == 0 else {
-            throw CaptureError(path: name, reason: "the compressed data is damaged: \(String(cString: LZ4F_getErrorName(code)))")
+            throw CaptureError(
+                path: name,
+                reason: "the compressed data is damaged: \(String(cString: LZ4F_getErrorName(code)))"
+            )
         }
         return (read, written, code == 0)
     }

@@ -43,8 +43,8 @@ struct FragmentReassembler {
     private static let copyLimit: Int64 = 2_000_000_000
     private var bytesHeld = 0
 
-    /// How many datagrams may be in progress, how many bytes they may hold, and how long one may take, in nanoseconds of capture time.
-    /// The time is that of Linux (ipfrag_time).
+    /// How many datagrams may be in progress, how many bytes they may hold, and how long one may take, in nanoseconds
+    /// of capture time. The time is that of Linux (ipfrag_time).
     let datagramLimit: Int
     let byteLimit: Int
     let timeLimit: Int64
@@ -65,13 +65,16 @@ struct FragmentReassembler {
     }
 
     /// Inserts a fragment at `offset`. `isLast` marks the final fragment of the datagram.
-    mutating func insert(_ bytes: UnsafeRawBufferPointer, at offset: Int, isLast: Bool, key: Key, time: Int64) -> Outcome {
+    mutating func insert(_ bytes: UnsafeRawBufferPointer, at offset: Int, isLast: Bool, key: Key, time: Int64)
+        -> Outcome
+    {
         while let oldest = unfinished.first, time &- oldest.started > timeLimit { abandonOldest() }
         let range = offset..<offset + bytes.count
         let index: Int
         if let known = unfinished.firstIndex(where: { $0.key == key }) {
             index = known
-        } else if offset > 0, recent.contains(where: { $0.key == key && (time &- $0.time).magnitude < Self.copyLimit }) {
+        } else if offset > 0, recent.contains(where: { $0.key == key && (time &- $0.time).magnitude < Self.copyLimit })
+        {
             return .incomplete
         } else {
             index = start(key, at: time)
@@ -144,7 +147,9 @@ extension FragmentReassembler.Unfinished {
         fragments += 1
         if isLast { total = range.upperBound }
         let before = bytes.count
-        if bytes.count < range.upperBound { bytes.append(contentsOf: repeatElement(0, count: range.upperBound - bytes.count)) }
+        if bytes.count < range.upperBound {
+            bytes.append(contentsOf: repeatElement(0, count: range.upperBound - bytes.count))
+        }
         bytes.withUnsafeMutableBytes { buffer in
             UnsafeMutableRawBufferPointer(rebasing: buffer[range]).copyMemory(from: fragment)
         }

@@ -29,7 +29,9 @@ private struct AnyHeaderSink: FieldSink {
         sink.field(name, value, at: range, format)
     }
 
-    mutating func beginGroup(_ name: StaticString, _ kind: FieldGroup, at offset: Int) { sink.beginGroup(name, kind, at: offset) }
+    mutating func beginGroup(_ name: StaticString, _ kind: FieldGroup, at offset: Int) {
+        sink.beginGroup(name, kind, at: offset)
+    }
 
     mutating func endGroup(at offset: Int) { sink.endGroup(at: offset) }
 
@@ -52,7 +54,8 @@ private struct HeaderDissector {
         case .ethernet: return show(EthernetHeader(), layer) != nil
         case .vlan: return show(VLANTag(), layer) != nil
         case .linuxCooked:
-            return packet.linkType == .linuxCooked2 ? show(LinuxCookedHeader2(), layer) != nil : show(LinuxCookedHeader(), layer) != nil
+            return packet.linkType == .linuxCooked2
+                ? show(LinuxCookedHeader2(), layer) != nil : show(LinuxCookedHeader(), layer) != nil
         case .loopback:
             offset += 4
             return offset <= packet.bytes.count

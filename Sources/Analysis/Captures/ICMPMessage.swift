@@ -34,14 +34,17 @@ public struct ICMPMessage: Sendable {
 
     /// The ICMP message in `packet`, which `content` describes; nil if there is none, or too little of it was captured.
     public init?(_ content: Decapsulation, in packet: CapturedPacket) {
-        guard content.kind == .icmp, let address = content.source, content.rest.count >= ICMPHeader.size else { return nil }
+        guard content.kind == .icmp, let address = content.source, content.rest.count >= ICMPHeader.size else {
+            return nil
+        }
         let bytes = UnsafeRawBufferPointer(rebasing: packet.bytes[content.rest.range])
         var header = ICMPHeader()
         var reader = WireReader(bytes, byteOrder: .big)
         do throws(WireError) { try header.visit(&reader) } catch { return nil }
         type = header.type
         code = header.code
-        (name, failure) = address.family == .ipv4 ? Self.meaning(header.type, header.code) : Self.meaningOf6(header.type, header.code)
+        (name, failure) =
+            address.family == .ipv4 ? Self.meaning(header.type, header.code) : Self.meaningOf6(header.type, header.code)
         guard failure != nil else { return }
         if failure == .tooBig {
             let mtu = Int(address.family == .ipv4 ? header.rest & 0xFFFF : header.rest)

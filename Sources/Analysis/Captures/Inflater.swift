@@ -20,7 +20,8 @@ final class Inflater: FileInflater {
         stream = .allocate(capacity: 1)
         stream.initialize(to: z_stream())
         input = .allocate(byteCount: max(Self.inputSize, beginning.count), alignment: 16)
-        guard inflateInit2_(stream, Self.gzipWindowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK else {
+        guard inflateInit2_(stream, Self.gzipWindowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK
+        else {
             throw CaptureError(path: name, reason: "not enough memory to decompress it")
         }
         input.copyMemory(from: beginning)

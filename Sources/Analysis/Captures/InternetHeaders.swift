@@ -81,8 +81,8 @@ struct LinuxCookedHeader2: WireStructure {
 struct LoopbackHeader: WireStructure {
     var family: UInt32 = 0
 
-    /// Whether an IP packet follows: AF_INET of every system, or AF_INET6 of Linux, NetBSD and OpenBSD, FreeBSD, or Darwin, read in either
-    /// byte order.
+    /// Whether an IP packet follows: AF_INET of every system, or AF_INET6 of Linux, NetBSD and OpenBSD, FreeBSD, or
+    /// Darwin, read in either byte order.
     var isInternet: Bool {
         switch family < 0x100 ? family : family.byteSwapped {
         case 2, 10, 24, 28, 30: true
@@ -178,7 +178,9 @@ package struct IPv6Header: WireStructure {
     }
 
     private static func setHalf(of address: inout InlineArray<16, UInt8>, at offset: Int, _ number: UInt64) {
-        withUnsafeMutableBytes(of: &address) { $0.storeBytes(of: number.bigEndian, toByteOffset: offset, as: UInt64.self) }
+        withUnsafeMutableBytes(of: &address) {
+            $0.storeBytes(of: number.bigEndian, toByteOffset: offset, as: UInt64.self)
+        }
     }
 }
 

@@ -54,7 +54,10 @@ public final class LiveCapture: PacketSource {
             throw CaptureError(path: name, reason: Self.text(message))
         }
         do throws(CaptureError) {
-            pcap_set_snaplen(handle, options.snapLength > 0 ? Int32(clamping: options.snapLength) : Int32(PacketReader.frameLimit))
+            pcap_set_snaplen(
+                handle,
+                options.snapLength > 0 ? Int32(clamping: options.snapLength) : Int32(PacketReader.frameLimit)
+            )
             pcap_set_promisc(handle, options.isPromiscuous ? 1 : 0)
             pcap_set_timeout(handle, Self.batchTime)
             pcap_set_buffer_size(handle, Self.bufferSize)
@@ -65,7 +68,9 @@ public final class LiveCapture: PacketSource {
             // Positive codes are warnings, and the capture still runs.
             guard code >= 0 else { throw CaptureError(path: name, reason: Self.reason(code, handle)) }
             try options.filter.install(on: handle, interface: name)
-            guard pcap_setnonblock(handle, 1, &message) == 0 else { throw CaptureError(path: name, reason: Self.text(message)) }
+            guard pcap_setnonblock(handle, 1, &message) == 0 else {
+                throw CaptureError(path: name, reason: Self.text(message))
+            }
         } catch {
             pcap_close(handle)
             throw error

@@ -22,7 +22,9 @@ public final class LiveCaptures: PacketSource {
     /// Starts to capture on all `interfaces` until one of `stop` is pending.
     public init(interfaces: [String], options: LiveCapture.Options = .init(), stop: StopSignals) throws(CaptureError) {
         var captures: [LiveCapture] = []
-        for interface in interfaces { captures.append(try LiveCapture(interface: interface, options: options, stop: stop)) }
+        for interface in interfaces {
+            captures.append(try LiveCapture(interface: interface, options: options, stop: stop))
+        }
         self.captures = captures
         self.stop = stop
         heads = captures.map { _ in nil }

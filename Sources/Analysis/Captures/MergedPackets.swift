@@ -86,7 +86,8 @@ public final class MergedPackets: PacketSource {
         var place = 0
         while true {
             var first = place
-            for child in [2 * place + 1, 2 * place + 2] where child < heads.count && heads[child].precedes(heads[first]) { first = child }
+            for child in [2 * place + 1, 2 * place + 2] where child < heads.count && heads[child].precedes(heads[first])
+            { first = child }
             guard first != place else { return }
             heads.swapAt(place, first)
             place = first

@@ -65,7 +65,9 @@ public final class MessageInflater {
 
     /// Accepts exactly one frame, as senders produce. libzstd would also accept several frames, and its legacy formats.
     private func inflateFrame(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        guard bytes.starts(with: Self.zstdMagic), ZSTD_findFrameCompressedSize(bytes.baseAddress, bytes.count) == bytes.count else {
+        guard bytes.starts(with: Self.zstdMagic),
+            ZSTD_findFrameCompressedSize(bytes.baseAddress, bytes.count) == bytes.count
+        else {
             return nil
         }
         if zstd == nil { zstd = ZSTD_createDCtx() }

@@ -1,6 +1,7 @@
 import WireFormat
 
-/// Reads the packets of a capture file one after the other: pcap and pcapng, plain or compressed, from a file or a pipe.
+/// Reads the packets of a capture file one after the other: pcap and pcapng, plain or compressed, from a file or a
+/// pipe.
 ///
 /// Memory use does not depend on the size of the file, and reading a packet allocates nothing.
 public final class PacketReader: PacketSource {
@@ -21,7 +22,10 @@ public final class PacketReader: PacketSource {
         self.path = path
         stream = try CaptureStream(path: path)
         guard try stream.hold(CaptureNumber.size) else {
-            throw CaptureError(path: stream.name, reason: stream.held == 0 ? "it is empty" : "it is neither pcap nor pcapng")
+            throw CaptureError(
+                path: stream.name,
+                reason: stream.held == 0 ? "it is empty" : "it is neither pcap nor pcapng"
+            )
         }
         let magic = stream.bytes(CaptureNumber.size)
         if let byteOrder = PcapFormat.byteOrder(of: magic) {

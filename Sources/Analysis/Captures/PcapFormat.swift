@@ -96,14 +96,21 @@ struct PcapFormat {
     private func headerOfWholePacket(in bytes: UnsafeRawBufferPointer, at place: Int) -> PcapPacketHeader? {
         let room = bytes.count &- place &- PcapPacketHeader.size
         guard room >= 0, let start = bytes.baseAddress else { return nil }
-        let header = PcapPacketHeader(UnsafeRawBufferPointer(start: start + place, count: PcapPacketHeader.size), byteOrder)
+        let header = PcapPacketHeader(
+            UnsafeRawBufferPointer(start: start + place, count: PcapPacketHeader.size),
+            byteOrder
+        )
         return Int(header.capturedLength) <= room ? header : nil
     }
 
     /// Passes the packets after number `frame` to `body` and counts them, as long as they are fully buffered and well
     /// formed. Returns false if `body` stopped the iteration.
     @inline(__always)
-    func forEachBufferedPacket(after frame: inout Int, from stream: CaptureStream, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+    func forEachBufferedPacket(
+        after frame: inout Int,
+        from stream: CaptureStream,
+        _ body: (CapturedPacket) throws -> Bool
+    ) rethrows -> Bool {
         let held = stream.bytes(stream.held)
         var place = 0
         // One value is reused for all packets, because each new one would need its comment list destroyed.
@@ -134,7 +141,10 @@ struct PcapFormat {
         let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
         let length = Int(header.capturedLength)
         guard length <= PacketReader.frameLimit else {
-            throw CaptureError(path: stream.name, reason: "a packet of \(length) bytes exceeds the limit of \(PacketReader.frameLimit)")
+            throw CaptureError(
+                path: stream.name,
+                reason: "a packet of \(length) bytes exceeds the limit of \(PacketReader.frameLimit)"
+            )
         }
         guard try stream.hold(PcapPacketHeader.size + length) else {
             throw CaptureError(path: stream.name, reason: "the file ends inside a packet")
@@ -143,7 +153,13 @@ struct PcapFormat {
         let bytes = stream.bytes(length)
         stream.advance(length)
         let original = Int(header.originalLength)
-        return CapturedPacket(frame: frame, time: time(of: header), linkType: linkType, originalLength: original, bytes: bytes)
+        return CapturedPacket(
+            frame: frame,
+            time: time(of: header),
+            linkType: linkType,
+            originalLength: original,
+            bytes: bytes
+        )
     }
 
     /// In nanoseconds since 1970. Two 32-bit numbers cannot overflow the result.

@@ -53,7 +53,10 @@ final class PcapngFormat {
     var hasNext: Bool {
         let start = blockLength > 0 ? rest + CaptureNumber.size : 0
         guard stream.held >= start + PcapngBlockHeader.size else { return false }
-        let header = PcapngBlockHeader(UnsafeRawBufferPointer(rebasing: stream.bytes(start + PcapngBlockHeader.size)[start...]), byteOrder)
+        let header = PcapngBlockHeader(
+            UnsafeRawBufferPointer(rebasing: stream.bytes(start + PcapngBlockHeader.size)[start...]),
+            byteOrder
+        )
         return stream.held >= start + Int(header.totalLength)
     }
 
@@ -76,12 +79,22 @@ final class PcapngFormat {
                 let packet = try readBody(PcapngEnhancedPacket.self, size: PcapngEnhancedPacket.size)
                 let interface = try interface(Int(packet.interface))
                 lastTime = interface.time.nanoseconds(high: packet.timeHigh, low: packet.timeLow)
-                return try self.packet(frame, interface, captured: packet.capturedLength, original: packet.originalLength)
+                return try self.packet(
+                    frame,
+                    interface,
+                    captured: packet.capturedLength,
+                    original: packet.originalLength
+                )
             case PcapngBlockType.packet:
                 let packet = try readBody(PcapngPacket.self, size: PcapngPacket.size)
                 let interface = try interface(Int(packet.interface))
                 lastTime = interface.time.nanoseconds(high: packet.timeHigh, low: packet.timeLow)
-                return try self.packet(frame, interface, captured: packet.capturedLength, original: packet.originalLength)
+                return try self.packet(
+                    frame,
+                    interface,
+                    captured: packet.capturedLength,
+                    original: packet.originalLength
+                )
             case PcapngBlockType.simplePacket:
                 let original = try readBody(CaptureNumber.self, size: CaptureNumber.size).value
                 let interface = try interface(0)
@@ -109,7 +122,8 @@ final class PcapngFormat {
         var place = 0
         if blockLength > 0 {
             place = rest + CaptureNumber.size
-            guard place <= held.count, (read(at: rest, size: CaptureNumber.size) as CaptureNumber).value == blockLength else { return true }
+            guard place <= held.count, (read(at: rest, size: CaptureNumber.size) as CaptureNumber).value == blockLength
+            else { return true }
             rest = 0
             blockLength = 0
         }
@@ -126,9 +140,11 @@ final class PcapngFormat {
             let block: PcapngEnhancedPacket = read(at: place &+ PcapngBlockHeader.size, size: PcapngEnhancedPacket.size)
             let length = Int(block.capturedLength)
             let total = Int(header.totalLength)
-            guard header.type == PcapngBlockType.enhancedPacket, total == overhead + (length + 3) & ~3, total <= held.count &- place,
+            guard header.type == PcapngBlockType.enhancedPacket, total == overhead + (length + 3) & ~3,
+                total <= held.count &- place,
                 length <= PacketReader.frameLimit, Int(block.interface) < section.count,
-                (read(at: place &+ total &- CaptureNumber.size, size: CaptureNumber.size) as CaptureNumber).value == header.totalLength
+                (read(at: place &+ total &- CaptureNumber.size, size: CaptureNumber.size) as CaptureNumber).value
+                    == header.totalLength
             else { break }
             let interface = section[Int(block.interface)]
             let start = place &+ PcapngBlockHeader.size &+ PcapngEnhancedPacket.size
@@ -180,7 +196,11 @@ final class PcapngFormat {
         let size = PcapngBlockHeader.size + CaptureNumber.size
         guard try hold(size) else { throw error("the file ends inside a section header") }
         let magic = UnsafeRawBufferPointer(rebasing: stream.bytes(size)[PcapngBlockHeader.size...])
-        guard let order = [ByteOrder.little, .big].first(where: { CaptureNumber(magic, $0).value == PcapngSectionHeader.magic }) else {
+        guard
+            let order = [ByteOrder.little, .big].first(where: {
+                CaptureNumber(magic, $0).value == PcapngSectionHeader.magic
+            })
+        else {
             throw error("a section header without the magic number of either byte order")
         }
         byteOrder = order
@@ -224,7 +244,9 @@ final class PcapngFormat {
             interfaces.append(interface)
             indexOfInterface[interface] = index
         }
-        section.append(SectionInterface(index: index, linkType: interface.linkType, snapLength: interface.snapLength, time: time))
+        section.append(
+            SectionInterface(index: index, linkType: interface.linkType, snapLength: interface.snapLength, time: time)
+        )
     }
 
     private func read(
@@ -237,7 +259,9 @@ final class PcapngFormat {
         case PcapngInterfaceOption.name: interface.name = String(decoding: value, as: UTF8.self)
         case PcapngInterfaceOption.description: interface.description = String(decoding: value, as: UTF8.self)
         case PcapngInterfaceOption.timeResolution:
-            guard value.count == 1, time.setResolution(value[0]) else { throw error("an interface with an invalid time resolution") }
+            guard value.count == 1, time.setResolution(value[0]) else {
+                throw error("an interface with an invalid time resolution")
+            }
         case PcapngInterfaceOption.timeOffset:
             guard value.count == 8 else { throw error("an interface whose time offset has \(value.count) bytes") }
             let raw = value.loadUnaligned(as: Int64.self)
@@ -248,7 +272,9 @@ final class PcapngFormat {
 
     private func interface(_ number: Int) throws(CaptureError) -> SectionInterface {
         guard number < section.count else {
-            throw error("a packet of interface \(number), but \(section.isEmpty ? "none" : "only \(section.count)") was described before")
+            throw error(
+                "a packet of interface \(number), but \(section.isEmpty ? "none" : "only \(section.count)") was described before"
+            )
         }
         return section[number]
     }

@@ -45,7 +45,9 @@ public final class PcapngWriter {
             block.append(contentsOf: packet.bytes)
             guard let comments = packet.commentList else { return }
             block.fillWord()
-            for comment in comments { block.append(option: PcapngInterfaceOption.comment, Array(comment.utf8.prefix(Int(UInt16.max)))) }
+            for comment in comments {
+                block.append(option: PcapngInterfaceOption.comment, Array(comment.utf8.prefix(Int(UInt16.max))))
+            }
             block.append(option: PcapngInterfaceOption.end, [])
         }
     }
@@ -62,10 +64,15 @@ public final class PcapngWriter {
         to destination: Endpoint,
         time: Int64
     ) throws(CaptureError) {
-        if let reason = frame.make(payload, from: source, to: destination, on: .rawIP) { throw CaptureError(path: path, reason: reason) }
+        if let reason = frame.make(payload, from: source, to: destination, on: .rawIP) {
+            throw CaptureError(path: path, reason: reason)
+        }
         let result = frame.bytes.withUnsafeBytes { bytes in
             Result { () throws(CaptureError) in
-                try write(CapturedPacket(frame: 0, time: time, linkType: .rawIP, originalLength: bytes.count, bytes: bytes), from: nil)
+                try write(
+                    CapturedPacket(frame: 0, time: time, linkType: .rawIP, originalLength: bytes.count, bytes: bytes),
+                    from: nil
+                )
             }
         }
         try result.get()
@@ -80,7 +87,9 @@ public final class PcapngWriter {
                 snapLength: UInt32(clamping: interface.snapLength)
             )
             block.append(description, PcapngInterfaceDescription.size)
-            if !interface.name.isEmpty { block.append(option: PcapngInterfaceOption.name, Array(interface.name.utf8.prefix(255))) }
+            if !interface.name.isEmpty {
+                block.append(option: PcapngInterfaceOption.name, Array(interface.name.utf8.prefix(255)))
+            }
             block.append(option: PcapngInterfaceOption.timeResolution, Self.resolution)
             block.append(option: PcapngInterfaceOption.end, [])
         }
@@ -98,10 +107,14 @@ public final class PcapngWriter {
         let length = UInt32(block.count + CaptureNumber.size)
         block.append(CaptureNumber(value: length), CaptureNumber.size)
         // Fill in the length in the block's header, which was not known when the header was written.
-        for index in 0..<CaptureNumber.size { block[CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index)) }
+        for index in 0..<CaptureNumber.size {
+            block[CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index))
+        }
         var written = 0
         while written < block.count {
-            let count = block.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress.map { $0 + written }, $0.count - written) }
+            let count = block.withUnsafeBytes {
+                Glibc.write(descriptor, $0.baseAddress.map { $0 + written }, $0.count - written)
+            }
             if count > 0 {
                 written += count
             } else if errno != EINTR {

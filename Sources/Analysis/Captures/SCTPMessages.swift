@@ -62,7 +62,9 @@ package struct SCTPMessages: Sendable {
         clock += 1
         direction.lastUse = clock
         let slot = Int(chunk.sequence) % Self.window
-        guard direction.seen[slot] != chunk.sequence, direction.fragments[chunk.sequence] == nil else { return .repeated }
+        guard direction.seen[slot] != chunk.sequence, direction.fragments[chunk.sequence] == nil else {
+            return .repeated
+        }
         direction.seen[slot] = chunk.sequence
         if chunk.begins, chunk.ends { return .whole }
         direction.fragments[chunk.sequence] = chunk
@@ -78,17 +80,22 @@ package struct SCTPMessages: Sendable {
         return .fragment
     }
 
-    private static func age(_ sequence: UInt32, at chunk: SCTPChunk) -> Int32 { Int32(bitPattern: chunk.sequence &- sequence) }
+    private static func age(_ sequence: UInt32, at chunk: SCTPChunk) -> Int32 {
+        Int32(bitPattern: chunk.sequence &- sequence)
+    }
 
     private mutating func newDirection() -> Direction {
-        if directions.count >= Self.directionLimit, let oldest = directions.min(by: { $0.value.lastUse < $1.value.lastUse }) {
+        if directions.count >= Self.directionLimit,
+            let oldest = directions.min(by: { $0.value.lastUse < $1.value.lastUse })
+        {
             abandoned += oldest.value.fragments.count
             directions[oldest.key] = nil
         }
         return Direction()
     }
 
-    /// The message that the fragment `sequence` belongs to, if all its fragments are there. They have consecutive numbers.
+    /// The message that the fragment `sequence` belongs to, if all its fragments are there. They have consecutive
+    /// numbers.
     private static func removeMessage(around sequence: UInt32, from direction: inout Direction) -> [UInt8]? {
         var first = sequence
         var last = sequence
@@ -101,7 +108,9 @@ package struct SCTPMessages: Sendable {
             guard direction.fragments[last]?.begins == false else { return nil }
         }
         var message: [UInt8] = []
-        for step in 0...(last &- first) { message += direction.fragments.removeValue(forKey: first &+ step)?.value ?? [] }
+        for step in 0...(last &- first) {
+            message += direction.fragments.removeValue(forKey: first &+ step)?.value ?? []
+        }
         direction.bytes -= message.count
         return message
     }

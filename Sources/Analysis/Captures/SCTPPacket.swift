@@ -76,7 +76,9 @@ package struct SCTPChunk: WireStructure {
         let lengthOffset = visitor.offset
         var length = UInt16(truncatingIfNeeded: headerSize + value.count)
         try visitor.field("length", &length, order: .big, .decimal)
-        guard Int(length) >= headerSize else { throw WireError(.invalidValue(UInt64(length)), field: "length", offset: lengthOffset) }
+        guard Int(length) >= headerSize else {
+            throw WireError(.invalidValue(UInt64(length)), field: "length", offset: lengthOffset)
+        }
         if isData {
             try visitor.field("tsn", &sequence, order: .big, .decimal)
             try visitor.field("sid", &stream, order: .big, .decimal)

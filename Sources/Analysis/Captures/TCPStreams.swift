@@ -65,7 +65,8 @@ public struct TCPStreams: Sendable {
     /// Inserts a segment with its payload. A stream starts with the SYN, or else with the first segment that has data.
     ///
     /// Returns nil if the frame is not a segment, or is an empty segment of a stream that is not followed.
-    public mutating func insert(_ content: Decapsulation, _ payload: UnsafeRawBufferPointer, time: Int64) -> TCPArrival? {
+    public mutating func insert(_ content: Decapsulation, _ payload: UnsafeRawBufferPointer, time: Int64) -> TCPArrival?
+    {
         if let number = ended { remove(number) }
         guard content.kind == .segment, let key = TCPStream.Key(content) else { return nil }
         if content.flags.contains(.acknowledge), let other = numbers[key.reversed] {
@@ -74,7 +75,9 @@ public struct TCPStreams: Sendable {
         let opens = content.flags.contains(.synchronise)
         if opens, let known = numbers[key], streams[known]?.opening != content.sequence { remove(known) }
         // A segment too far behind to be a retransmission belongs to another connection between the same ports.
-        if let known = numbers[key], !payload.isEmpty, streams[known]?.isForeign(content.sequence) == true { remove(known) }
+        if let known = numbers[key], !payload.isEmpty, streams[known]?.isForeign(content.sequence) == true {
+            remove(known)
+        }
 
         let number: Int
         var beginning: TCPArrival.Beginning?
@@ -90,7 +93,13 @@ public struct TCPStreams: Sendable {
         let held = streams[number]?.held ?? 0
         var arrival = TCPArrival(stream: number, beginning: beginning, abandonedStreams: abandoned)
         // The SYN consumes one sequence number.
-        streams[number]?.insert(payload, at: opens ? content.sequence &+ 1 : content.sequence, time: time, limits, &arrival)
+        streams[number]?.insert(
+            payload,
+            at: opens ? content.sequence &+ 1 : content.sequence,
+            time: time,
+            limits,
+            &arrival
+        )
         streams[number]?.lastUse = clock
         if content.flags.contains(.finish) || content.flags.contains(.reset) {
             streams[number]?.isFinished = true
@@ -105,7 +114,8 @@ public struct TCPStreams: Sendable {
     }
 
     /// Calls `body` with the bytes of the stream that are in order and not consumed. They are valid during the call.
-    public func withBytes<Result>(of stream: Int, _ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
+    public func withBytes<Result>(of stream: Int, _ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result
+    {
         guard streams.indices.contains(stream), let stream = streams[stream] else {
             return try body(UnsafeRawBufferPointer(start: nil, count: 0))
         }

@@ -18,7 +18,9 @@ struct GREHeader: WireStructure {
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("flags_and_version", &flags, order: .big, .hexadecimal)
         try visitor.field("proto", &type, order: .big, .hexadecimal)
-        if visitor.includes(flags & 0x8000 != 0) { try visitor.field("checksum_offset", &checksum, order: .big, .hexadecimal) }
+        if visitor.includes(flags & 0x8000 != 0) {
+            try visitor.field("checksum_offset", &checksum, order: .big, .hexadecimal)
+        }
         if visitor.includes(flags & 0x2000 != 0) { try visitor.field("key", &key, order: .big, .hexadecimal) }
         if visitor.includes(hasSequence) { try visitor.field("sequence_number", &sequence, order: .big, .decimal) }
     }

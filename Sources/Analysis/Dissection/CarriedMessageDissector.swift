@@ -30,7 +30,13 @@ struct CarriedMessageDissector {
             // (docs/protocol/cman-on-totem.md#the-first-cman).
             dissect(message, in: .cman, position, &carried, into: result)
         } else if let (group, content) = dissectGroupHeader(of: message, position.byteOrder, into: result) {
-            dissect(UnsafeRawBufferPointer(rebasing: message[content.range]), in: group, position, &carried, into: result)
+            dissect(
+                UnsafeRawBufferPointer(rebasing: message[content.range]),
+                in: group,
+                position,
+                &carried,
+                into: result
+            )
         } else {
             carried.contentNodes = first..<result.tree.nodes.count
         }
@@ -141,24 +147,37 @@ struct CarriedMessageDissector {
         into result: Dissection
     ) {
         let byteOrder = position.byteOrder
-        let start = kind == .cpgMulticast ? CPGMulticast.prefixCount : kind == .cman(.data) ? CmanOnTotemHeader.byteCount : message.count
+        let start =
+            kind == .cpgMulticast
+            ? CPGMulticast.prefixCount : kind == .cman(.data) ? CmanOnTotemHeader.byteCount : message.count
         guard message.count > start else { return }
         let content = UnsafeRawBufferPointer(rebasing: message[start...])
         if kind == .cman(.data) {
             guard message[0] == RgmanagerRequest.port, RgmanagerRequest.matches(content) else { return }
-            dissect(RgmanagerRequest(), RgmanagerRequest.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+            dissect(RgmanagerRequest(), RgmanagerRequest.protocolName, message, start, byteOrder, into: result) {
+                $1.append($0)
+            }
         } else if PacemakerMessage.matches(content, byteOrder) {
             dissectPacemaker(message, start, byteOrder, into: result)
         } else if Self.isOfDLMControl(message, position.generation) {
-            dissect(DLMControlMessage(), DLMControlMessage.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+            dissect(DLMControlMessage(), DLMControlMessage.protocolName, message, start, byteOrder, into: result) {
+                $1.append($0)
+            }
         } else if GroupdNotice.matches(content) {
-            dissect(GroupdNotice(), GroupdNotice.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+            dissect(GroupdNotice(), GroupdNotice.protocolName, message, start, byteOrder, into: result) {
+                $1.append($0)
+            }
         }
     }
 
     /// Dissects a Pacemaker message that begins at `start`. Compressed XML follows the other fields as a separate run
     /// of bytes.
-    private func dissectPacemaker(_ message: UnsafeRawBufferPointer, _ start: Int, _ byteOrder: ByteOrder, into result: Dissection) {
+    private func dissectPacemaker(
+        _ message: UnsafeRawBufferPointer,
+        _ start: Int,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) {
         guard result.wantsFields || result.interest.contains(.text) else { return }
         let tree = result.tree
         var content = PacemakerMessage()
@@ -171,7 +190,10 @@ struct CarriedMessageDissector {
             return result.problems.add { $0.append(error.description) }
         }
         if content.isCompressed != 0 {
-            switch inflater.inflate(UnsafeRawBufferPointer(rebasing: message[content.compressed.range]), size: Int(content.textSize)) {
+            switch inflater.inflate(
+                UnsafeRawBufferPointer(rebasing: message[content.compressed.range]),
+                size: Int(content.textSize)
+            ) {
             case .text(let xml):
                 content.text = xml
                 xml.withUnsafeBytes { bytes in
@@ -183,14 +205,18 @@ struct CarriedMessageDissector {
                 }
             case .skipped(let reason): result.notes.add { $0.append(reason) }
             case .damaged:
-                result.problems.add("Pacemaker's XML is not bzip2 data of the announced ", Int(content.textSize), " bytes")
+                result.problems.add(
+                    "Pacemaker's XML is not bzip2 data of the announced ",
+                    Int(content.textSize),
+                    " bytes"
+                )
             }
         }
         if result.interest.contains(.text) { result.notes.add { $0.append(content) } }
     }
 
-    /// Whether a `cpg.mcast` goes to a group of dlm_controld 4. The daemon of RHEL 6 has the same groups, and numbers its messages
-    /// differently.
+    /// Whether a `cpg.mcast` goes to a group of dlm_controld 4. The daemon of RHEL 6 has the same groups, and numbers
+    /// its messages differently.
     @inline(__always)
     private static func isOfDLMControl(_ multicast: UnsafeRawBufferPointer, _ generation: TotemGeneration) -> Bool {
         let name = UnsafeRawBufferPointer(rebasing: multicast[groupName])

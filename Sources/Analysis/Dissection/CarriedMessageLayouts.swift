@@ -18,7 +18,8 @@ public final class CarriedMessageLayouts: Sendable {
     }
 
     /// Reads and reports the fields of `bytes`, with the layout of `row`.
-    func dissect(_ bytes: ServiceMessageBytes, row: Int, _ dissector: inout WireDissector<FieldTree>) throws(WireError) {
+    func dissect(_ bytes: ServiceMessageBytes, row: Int, _ dissector: inout WireDissector<FieldTree>) throws(WireError)
+    {
         if let error = walks[row](bytes, &dissector) { throw error }
     }
 

@@ -65,9 +65,18 @@ struct CmanConversations {
         hasher.combine(bytes: body)
         let digest = hasher.finalize()
         for sent in recent where sent.sequence == header.sequence && sent.source == source {
-            if sent.port == header.targetPort, sent.digest == digest, time &- sent.time < Self.repetitionLimit { return sent.frame }
+            if sent.port == header.targetPort, sent.digest == digest, time &- sent.time < Self.repetitionLimit {
+                return sent.frame
+            }
         }
-        let entry = Sent(source: source, sequence: header.sequence, port: header.targetPort, digest: digest, frame: frame, time: time)
+        let entry = Sent(
+            source: source,
+            sequence: header.sequence,
+            port: header.targetPort,
+            digest: digest,
+            frame: frame,
+            time: time
+        )
         if recent.count < Self.recentLimit {
             recent.append(entry)
         } else {

@@ -8,7 +8,9 @@ struct CmanDissector {
 
     /// Dissects `payload` into `result`. Returns false if it is not a cman packet.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
-        guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else { return false }
+        guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else {
+            return false
+        }
         guard let recognition = CmanRecognition(payload, from: source, to: destination, &conversations) else {
             return dissectShort(payload, port: destination.port, into: result)
         }
@@ -40,7 +42,9 @@ struct CmanDissector {
         }
         if failure == nil, case .data = packet.body { dissectProgram(packet, payload, into: result) }
         result.ownNodes = result.tree.nodes.count
-        if result.interest.contains(.text), result.earlierRecording == nil { noteRepetition(packet, payload, from: source, into: result) }
+        if result.interest.contains(.text), result.earlierRecording == nil {
+            noteRepetition(packet, payload, from: source, into: result)
+        }
         return true
     }
 
@@ -117,7 +121,15 @@ struct CmanDissector {
         let bytes = UnsafeRawBufferPointer(rebasing: payload[packet.payload.range])
         switch packet.header.targetPort {
         case CmanPort.serviceManager where GroupdMessage.matches(bytes):
-            guard let message = dissect(GroupdMessage(), named: GroupdMessage.protocolName, in: packet, payload, into: result) else {
+            guard
+                let message = dissect(
+                    GroupdMessage(),
+                    named: GroupdMessage.protocolName,
+                    in: packet,
+                    payload,
+                    into: result
+                )
+            else {
                 return
             }
             if let kind = message.kind { result.message = kind.name }
@@ -126,7 +138,15 @@ struct CmanDissector {
             result.detail.append(" event ")
             result.detail.append(message.eventID)
         case CmanPort.clvmd where ClvmdMessage.matches(bytes):
-            guard let message = dissect(ClvmdMessage(), named: ClvmdMessage.protocolName, in: packet, payload, into: result) else { return }
+            guard
+                let message = dissect(
+                    ClvmdMessage(),
+                    named: ClvmdMessage.protocolName,
+                    in: packet,
+                    payload,
+                    into: result
+                )
+            else { return }
             result.detail.append(" clvmd ")
             if let kind = message.kind { result.detail.append(kind.name) }
             if !message.lockName.isEmpty {
@@ -139,7 +159,8 @@ struct CmanDissector {
         }
     }
 
-    /// Adds the fields of `message`, which is the payload of `packet`, to the tree; nil when it cannot be read to its end.
+    /// Adds the fields of `message`, which is the payload of `packet`, to the tree; nil when it cannot be read to its
+    /// end.
     private func dissect<Message: WireStructure>(
         _ message: Message,
         named name: StaticString,

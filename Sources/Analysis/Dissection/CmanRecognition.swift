@@ -33,7 +33,8 @@ struct CmanRecognition {
         var memory = found.memory ?? CmanConversations.Memory(possible: found.hasShortHeader ? .short : .long)
         let before = memory.likely
         let candidates =
-            evidence.generations.intersection(before).isEmpty ? evidence.generations : evidence.generations.intersection(before)
+            evidence.generations.intersection(before).isEmpty
+            ? evidence.generations : evidence.generations.intersection(before)
         memory.learn(evidence, from: payload, hasShortHeader: found.hasShortHeader)
 
         guard let generation = candidates.latest else { return nil }
@@ -65,7 +66,11 @@ struct CmanRecognition {
             let headerSize = hasShortHeader ? CmanHeader.shortSize : CmanHeader.size
             guard payload.count >= headerSize else { continue }
             let cluster = cluster(of: payload, hasShortHeader: hasShortHeader)
-            if let memory = conversations.memory(port: destination.port, cluster: cluster, hasShortHeader: hasShortHeader) {
+            if let memory = conversations.memory(
+                port: destination.port,
+                cluster: cluster,
+                hasShortHeader: hasShortHeader
+            ) {
                 return Found(hasShortHeader: hasShortHeader, memory: memory)
             }
         }
@@ -80,7 +85,9 @@ struct CmanRecognition {
 
     /// The header format that fits a packet of an unknown conversation. If both fit, flags that no sender sets count
     /// against the long one.
-    private static func plausible(_ payload: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint) -> Found? {
+    private static func plausible(_ payload: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint)
+        -> Found?
+    {
         let isUsual = source.port == usualPort && destination.port == usualPort
         let long = isPlausible(payload, of: longGeneration(payload), onUsualPorts: isUsual)
         if long == .fits { return Found(hasShortHeader: false) }
@@ -106,10 +113,17 @@ struct CmanRecognition {
     }
 
     /// How likely it is that a packet of an unknown conversation belongs to cman.
-    private static func isPlausible(_ payload: UnsafeRawBufferPointer, of generation: CmanGeneration, onUsualPorts: Bool) -> Plausibility {
-        guard payload.count >= generation.headerSize, let packet = try? CmanPacket(reading: payload, of: generation) else { return .no }
+    private static func isPlausible(
+        _ payload: UnsafeRawBufferPointer,
+        of generation: CmanGeneration,
+        onUsualPorts: Bool
+    ) -> Plausibility {
+        guard payload.count >= generation.headerSize, let packet = try? CmanPacket(reading: payload, of: generation)
+        else { return .no }
         let header = packet.header
-        guard (0...nodeIDLimit).contains(header.sourceID), (0...nodeIDLimit).contains(header.targetID) else { return .no }
+        guard (0...nodeIDLimit).contains(header.sourceID), (0...nodeIDLimit).contains(header.targetID) else {
+            return .no
+        }
         let hasKnownFlags = CmanFlags.known.isSuperset(of: header.flags.meant)
         switch packet.body {
         case .unknown: return .no
@@ -155,7 +169,8 @@ extension CmanConversations.Memory {
         }
         guard !hasShortHeader, payload.count > CmanHeader.size + 1, payload[0] == CmanPort.membership else { return }
         switch payload[CmanHeader.size] {
-        case CmanMessageKind.joinAck.command where payload[CmanHeader.size + 1] == CmanJoinAnswer.nak.rawValue: claim = nil
+        case CmanMessageKind.joinAck.command where payload[CmanHeader.size + 1] == CmanJoinAnswer.nak.rawValue:
+            claim = nil
         // A cluster accepts only nodes with the same version.
         case CmanMessageKind.joinConf.command: possible = claim ?? possible
         default: break

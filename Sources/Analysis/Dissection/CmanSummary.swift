@@ -162,7 +162,9 @@ struct CmanSummary {
     }
 
     private func label(_ name: StaticString, _ text: inout TextBuffer) {
-        guard let (value, format) = tree.firstField(name, from: start), case .unsigned(let number) = value else { return }
+        guard let (value, format) = tree.firstField(name, from: start), case .unsigned(let number) = value else {
+            return
+        }
         text.append(meaningOf: number, format)
     }
 }

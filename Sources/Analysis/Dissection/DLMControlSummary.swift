@@ -5,7 +5,11 @@ extension TextBuffer {
     /// Appends a one-line summary of a dlm_controld message.
     mutating func append(_ message: DLMControlMessage) {
         append("dlm_controld: ")
-        if let name = DLMControlMessage.typeLabel(UInt64(message.type)) { append(name) } else { append("type ", message.type) }
+        if let name = DLMControlMessage.typeLabel(UInt64(message.type)) {
+            append(name)
+        } else {
+            append("type ", message.type)
+        }
         switch message.content {
         case .versions:
             append(" max ", version: message.versions.daemonMax)

@@ -62,7 +62,8 @@ struct DLMDissector {
 
     /// Whether a segment on a non-default port begins with a record of a generation that has a version field.
     static func beginsWithVersion(_ payload: UnsafeRawBufferPointer) -> Bool {
-        guard payload.count >= DLMFraming.longestHeader, case .record(let generation, _) = DLMFraming(startOf: payload) else {
+        guard payload.count >= DLMFraming.longestHeader, case .record(let generation, _) = DLMFraming(startOf: payload)
+        else {
             return false
         }
         return generation.version != nil
@@ -81,7 +82,11 @@ struct DLMDissector {
                 let rest = UnsafeRawBufferPointer(rebasing: bytes[offset...])
                 var framing = Self.framing(of: rest, stream)
                 if case .record(.unversioned, let length) = framing, stream.generation == nil, !stream.isSynchronised,
-                    DLMFraming.hasVersion(in: UnsafeRawBufferPointer(rebasing: rest[..<min(rest.count, length + DLMFraming.longestHeader)]))
+                    DLMFraming.hasVersion(
+                        in: UnsafeRawBufferPointer(
+                            rebasing: rest[..<min(rest.count, length + DLMFraming.longestHeader)]
+                        )
+                    )
                 {
                     framing = .none
                 }
@@ -151,7 +156,9 @@ struct DLMDissector {
             }
         }
         if case .queryReply(let reply) = record.body, reply.isShort {
-            result.notes.add { $0.append("the list of locks lacks its end: the kernel sends 4 bytes too few for each lock") }
+            result.notes.add {
+                $0.append("the list of locks lacks its end: the kernel sends 4 bytes too few for each lock")
+            }
         }
         let isFirst = result.carries.isEmpty
         if isFirst { result.message = name }
@@ -170,14 +177,17 @@ struct DLMDissector {
     // MARK: Notes
 
     private func note(_ arrival: TCPArrival, isWaiting: Bool, into result: Dissection) {
-        if arrival.beginning == .middle { result.notes.add { $0.append("the capture starts in the middle of the connection") } }
+        if arrival.beginning == .middle {
+            result.notes.add { $0.append("the capture starts in the middle of the connection") }
+        }
         if arrival.isRepeated { result.notes.add { $0.append("repeats bytes of the stream") } }
         if arrival.missing > 0, isWaiting {
             result.notes.add {
                 $0.append(arrival.missing)
                 $0.append(
                     arrival.isRefused
-                        ? " bytes before it are missing, and the reassembly buffer is full" : " bytes before it are missing so far"
+                        ? " bytes before it are missing, and the reassembly buffer is full"
+                        : " bytes before it are missing so far"
                 )
             }
         } else if arrival.isRefused {

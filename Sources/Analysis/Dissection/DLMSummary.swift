@@ -77,7 +77,11 @@ enum DLMSummary {
             text.append(" node ", message.nodeID)
             return text.append(" pid ", message.pid)
         }
-        if message.isRefusal { lock(" remid ", message.remoteLockID, to: &text) } else { lock(" lkid ", message.lockID, to: &text) }
+        if message.isRefusal {
+            lock(" remid ", message.remoteLockID, to: &text)
+        } else {
+            lock(" lkid ", message.lockID, to: &text)
+        }
         switch kind {
         case .messageRequest, .messageConvert, .messageLookup: mode(message.requestedMode, to: &text)
         case .messageGrant: mode(message.grantedMode, to: &text)
@@ -88,7 +92,8 @@ enum DLMSummary {
             } else if !message.isRefusal, message.requestedMode >= 0 {
                 mode(message.requestedMode, to: &text)
             }
-        case .messageLookupReply where message.result == 0 || message.result == DLMError.exists: text.append(" master ", message.nodeID)
+        case .messageLookupReply where message.result == 0 || message.result == DLMError.exists:
+            text.append(" master ", message.nodeID)
         default: break
         }
         if message.result != 0 { text.append(" result ", result: message.result) }
@@ -124,7 +129,11 @@ enum DLMSummary {
 
     private static func mode(_ number: some BinaryInteger, to text: inout TextBuffer) {
         text.append(" mode ")
-        if let name = DLMLabels.mode(UInt64(truncatingIfNeeded: number)) { text.append(name) } else { text.append(number) }
+        if let name = DLMLabels.mode(UInt64(truncatingIfNeeded: number)) {
+            text.append(name)
+        } else {
+            text.append(number)
+        }
     }
 }
 

@@ -133,7 +133,9 @@ public final class Dissection {
     /// The other generations with identical bytes. For a packet without a dialect, the candidates.
     public internal(set) var alternatives = DialectSequence()
     /// The evidence for the dialect of a Totem packet.
-    public var recognition: Recognition? { recognisedBy.map { Recognition(form: $0.form.text, choice: $0.evidence?.text) } }
+    public var recognition: Recognition? {
+        recognisedBy.map { Recognition(form: $0.form.text, choice: $0.evidence?.text) }
+    }
     /// `recognition` in two bytes, because it is set for every packet but rarely read.
     var recognisedBy: (form: RecognisedForm, evidence: GenerationEvidence?)?
     /// The packet's security envelope.
@@ -211,7 +213,9 @@ public final class Dissection {
 
     /// The packet's interface, if the source names it.
     var interfaceName: String? {
-        guard let interface, interfaceNames.indices.contains(interface), !interfaceNames[interface].isEmpty else { return nil }
+        guard let interface, interfaceNames.indices.contains(interface), !interfaceNames[interface].isEmpty else {
+            return nil
+        }
         return interfaceNames[interface]
     }
 

@@ -35,7 +35,9 @@ final class EndpointNames {
         let number = endpoint.address.bits ^ UInt64(endpoint.port) << 40
         // An index below `size`: the upper eight bits of the product, which depend on all input bits.
         let entry = entries + Int((number &* 0x9E37_79B9_7F4A_7C15) >> 56)
-        if _slowPath(endpoint.address.family != .ipv4 || entry.pointee.number != number) { fill(entry, endpoint, number) }
+        if _slowPath(endpoint.address.family != .ipv4 || entry.pointee.number != number) {
+            fill(entry, endpoint, number)
+        }
         withUnsafePointer(to: &entry.pointee.text) {
             UnsafeMutableRawPointer(writer.place).copyMemory(from: $0, byteCount: Self.room)
         }

@@ -105,7 +105,9 @@ public final class FieldTree: FieldSink {
     private var uncopied = UnsafeRawBufferPointer(start: nil, count: 0)
 
     /// The formats without associated values, which have fixed indices.
-    private static let plainFormats: [FieldFormat] = [.decimal, .hexadecimal, .text, .ipAddress, .hardwareAddress, .padding]
+    private static let plainFormats: [FieldFormat] = [
+        .decimal, .hexadecimal, .text, .ipAddress, .hardwareAddress, .padding,
+    ]
     private static let plainFormatCount = 6
 
     /// The indices of the plain formats.
@@ -198,7 +200,8 @@ public final class FieldTree: FieldSink {
         body(bytes.bytes(runs[index].range))
     }
 
-    /// Calls `body` with all the bytes that the node at `index` and its neighbours were read from: a datagram, or a carried message.
+    /// Calls `body` with all the bytes that the node at `index` and its neighbours were read from: a datagram, or a
+    /// carried message.
     @inline(__always)
     public func withBytes<Result>(ofNode index: Int, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         withBytes(ofRun: runIndex(ofNode: index), body)
@@ -230,7 +233,13 @@ public final class FieldTree: FieldSink {
     }
 
     @inline(__always)
-    private func append(_ kind: FieldNode.Kind, _ name: StaticString, _ range: ByteRange, format: Int32 = 0, enclosing: Int = -1) {
+    private func append(
+        _ kind: FieldNode.Kind,
+        _ name: StaticString,
+        _ range: ByteRange,
+        format: Int32 = 0,
+        enclosing: Int = -1
+    ) {
         entries.append(
             FieldNode(
                 kind: kind,
@@ -259,9 +268,15 @@ public final class FieldTree: FieldSink {
     public func field(_ name: StaticString, _ value: FieldValue, at range: ByteRange, _ format: FieldFormat) {
         let format = number(of: format)
         switch value {
-        case .unsigned(let number): keep(name, number, at: range.start, Shape(width: range.count, isSigned: false, format: format))
+        case .unsigned(let number):
+            keep(name, number, at: range.start, Shape(width: range.count, isSigned: false, format: format))
         case .signed(let number):
-            keep(name, UInt64(bitPattern: number), at: range.start, Shape(width: range.count, isSigned: true, format: format))
+            keep(
+                name,
+                UInt64(bitPattern: number),
+                at: range.start,
+                Shape(width: range.count, isSigned: true, format: format)
+            )
         case .bytes(let bytes): keep(name, bytes, at: range, format)
         }
     }
@@ -393,7 +408,8 @@ public final class FieldTree: FieldSink {
 
     /// Marks the fields called `name` that begin at one of `offsets`, among the packet's first `count` nodes.
     func markAsDissected(fields name: StaticString, at offsets: Set<Int>, among count: Int) {
-        for index in 0..<count where entries.base[index].name.isEqual(to: name) && offsets.contains(entries.base[index].range.start) {
+        for index in 0..<count
+        where entries.base[index].name.isEqual(to: name) && offsets.contains(entries.base[index].range.start) {
             entries.base[index].isTakenApart = true
         }
     }
@@ -401,7 +417,9 @@ public final class FieldTree: FieldSink {
     /// The first field called `name` at or after the node `start`.
     func firstField(_ name: StaticString, from start: Int = 0) -> (value: FieldValue, format: FieldFormat)? {
         for index in nodes[start...].indices {
-            if case .field(let value) = nodes[index].kind, nodes[index].name.isEqual(to: name) { return (value, format(ofNode: index)) }
+            if case .field(let value) = nodes[index].kind, nodes[index].name.isEqual(to: name) {
+                return (value, format(ofNode: index))
+            }
         }
         return nil
     }

@@ -1,7 +1,7 @@
 import CBzip2
 
-/// Decompresses the XML of Pacemaker's large messages. A few bytes of bzip2 can stand for megabytes, so both the size of a message and the
-/// work for a whole capture are limited.
+/// Decompresses the XML of Pacemaker's large messages. A few bytes of bzip2 can stand for megabytes, so both the size
+/// of a message and the work for a whole capture are limited.
 final class PacemakerInflater {
     enum Outcome {
         case text([UInt8])
@@ -22,7 +22,9 @@ final class PacemakerInflater {
     /// Decompresses `compressed` to `size` bytes.
     func inflate(_ compressed: UnsafeRawBufferPointer, size: Int) -> Outcome {
         guard size <= Self.sizeLimit else { return .skipped("XML of more than 8 MiB is not decompressed") }
-        guard size > 0, let source = compressed.baseAddress, let sourceCount = UInt32(exactly: compressed.count) else { return .damaged }
+        guard size > 0, let source = compressed.baseAddress, let sourceCount = UInt32(exactly: compressed.count) else {
+            return .damaged
+        }
         credit = min(credit + compressed.count * Self.creditPerByte, Self.creditLimit)
         let cost = max(size, Self.leastCost)
         guard cost <= credit else { return .skipped("not decompressed: too many highly compressed messages in a row") }

@@ -6,7 +6,8 @@ extension TextBuffer {
     /// The attributes that summarise a Pacemaker message, in the order in which they are shown: the operation, and its
     /// target.
     private static let attributes: [StaticString] = [
-        " crm_task=\"", " cib_op=\"", " cib_section=\"", " st_op=\"", " st_target=\"", " st_device_action=\"", " st_delegate=\"",
+        " crm_task=\"", " cib_op=\"", " cib_section=\"", " st_op=\"", " st_target=\"", " st_device_action=\"",
+        " st_delegate=\"",
         " task=\"",
         " attr_name=\"", " attr_value=\"",
     ]
@@ -31,7 +32,9 @@ extension TextBuffer {
             for attribute in Self.attributes {
                 guard let value = PacemakerMessage.value(of: attribute, in: text) else { continue }
                 // Without the quotation mark.
-                append(foreign: UnsafeRawBufferPointer(start: attribute.utf8Start, count: attribute.utf8CodeUnitCount - 1))
+                append(
+                    foreign: UnsafeRawBufferPointer(start: attribute.utf8Start, count: attribute.utf8CodeUnitCount - 1)
+                )
                 append(foreign: value)
             }
         }
@@ -39,7 +42,8 @@ extension TextBuffer {
 }
 
 extension PacemakerMessage {
-    /// The value of the first attribute in `text` that begins with `attribute`, which is a blank, the name, `=` and a quotation mark.
+    /// The value of the first attribute in `text` that begins with `attribute`, which is a blank, the name, `=` and a
+    /// quotation mark.
     package static func value(of attribute: StaticString, in text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard let base = text.baseAddress else { return nil }
         let count = attribute.utf8CodeUnitCount

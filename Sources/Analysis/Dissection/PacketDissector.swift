@@ -19,7 +19,8 @@ public struct PacketDissector {
 
     /// `source` supplies the names of files and interfaces. `keys` are tried on encrypted packets, and the empty key
     /// always is. `layouts` defines the known messages above totempg.
-    public init(source: (any PacketSource)? = nil, keys: [SecurityKey] = [], layouts: CarriedMessageLayouts = .standard) {
+    public init(source: (any PacketSource)? = nil, keys: [SecurityKey] = [], layouts: CarriedMessageLayouts = .standard)
+    {
         self.source = source
         totem = TotemDissector(keys: keys, layouts: layouts)
     }
@@ -44,7 +45,9 @@ public struct PacketDissector {
         let start = firstTime ?? packet.time
         firstTime = start
         result.begin(packet, firstTime: start)
-        if result.inputCount <= result.input || result.interfaceCount <= result.interface ?? -1 { Self.nameOrigin(of: result, by: source) }
+        if result.inputCount <= result.input || result.interfaceCount <= result.interface ?? -1 {
+            Self.nameOrigin(of: result, by: source)
+        }
         if result.extent !== extent { result.adopt(extent) }
         if extent.readsHeaders { Self.readHeaders(of: packet, into: result) }
         guard !result.interest.isEmpty else { return }
@@ -111,7 +114,11 @@ public struct PacketDissector {
     }
 
     @inline(never)
-    private mutating func dissect(noTotem payload: UnsafeRawBufferPointer, _ outcome: TotemDissector.Outcome, into result: Dissection) {
+    private mutating func dissect(
+        noTotem payload: UnsafeRawBufferPointer,
+        _ outcome: TotemDissector.Outcome,
+        into result: Dissection
+    ) {
         if cman.dissect(payload, into: result) { return }
         if case .encrypted(let suspicion) = outcome, totem.describe(suspicion, into: result) { return }
         result.detail.append(result.content.length)
@@ -165,7 +172,8 @@ public struct PacketDissector {
 
     /// Adds the bytes that no protocol claims.
     @inline(never)
-    private static func appendUnclaimed(_ packet: CapturedPacket, _ decapsulator: Decapsulator, into result: Dissection) {
+    private static func appendUnclaimed(_ packet: CapturedPacket, _ decapsulator: Decapsulator, into result: Dissection)
+    {
         if result.content.kind == .datagram || result.content.kind == .segment {
             decapsulator.withPayload(of: result.content, in: packet) { appendData($0, into: result) }
         } else if result.content.rest.count > 0 {
@@ -178,7 +186,9 @@ public struct PacketDissector {
     private static func nameOrigin(of result: Dissection, by source: (any PacketSource)?) {
         guard let source else { return }
         if result.inputCount <= result.input { result.inputNames = source.inputs }
-        if let interface = result.interface, result.interfaceCount <= interface { result.interfaceNames = source.interfaces.map(\.name) }
+        if let interface = result.interface, result.interfaceCount <= interface {
+            result.interfaceNames = source.interfaces.map(\.name)
+        }
     }
 
     /// Bytes that no protocol claims, as a field, so that they are in every listing.

@@ -91,7 +91,8 @@ public struct PacketFacts: Sendable {
     mutating func record(_ ping: KnetPing) {
         link = ping.link
         pingTime = withUnsafeBytes(of: ping.time) { bytes in
-            bytes.loadUnaligned(as: UInt64.self) &* 1_000_000_007 ^ bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)
+            bytes.loadUnaligned(as: UInt64.self) &* 1_000_000_007
+                ^ bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)
         }
     }
 }

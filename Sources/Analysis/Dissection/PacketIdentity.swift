@@ -17,7 +17,8 @@ public struct PacketIdentity: Sendable {
     /// The hash of addresses, ports, IP identification and payload.
     @inline(__always)
     func digest(of content: Decapsulation, _ payload: UnsafeRawBufferPointer) -> UInt64 {
-        let ports = UInt64(content.sourcePort) << 32 | UInt64(content.destinationPort) << 16 | UInt64(content.identification)
+        let ports =
+            UInt64(content.sourcePort) << 32 | UInt64(content.destinationPort) << 16 | UInt64(content.identification)
         return digest.digest(of: payload, with: content.source?.bits ?? 0, content.destination?.bits ?? 0, ports)
     }
 

@@ -1,6 +1,8 @@
 /// Hashes payloads. The seeds are random for each run, so an attacker cannot prepare collisions.
 struct PayloadDigest: Sendable {
-    private let seeds = (UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max))
+    private let seeds = (
+        UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max)
+    )
 
     func digest(of bytes: UnsafeRawBufferPointer) -> UInt64 { digest(of: bytes, with: 0, 0, 0) }
 

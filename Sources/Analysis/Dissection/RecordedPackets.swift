@@ -111,12 +111,22 @@ struct RecordedPackets {
         if let entry = search.entry?.pointee, Self.isSame(packet.content, payload, packet.time &- entry.time) {
             return EarlierRecording(frame: entry.frame, input: Int(entry.input), delay: packet.time &- entry.time)
         }
-        append(Entry(digest: digest, frame: packet.frame, time: packet.time, input: UInt32(truncatingIfNeeded: packet.input)), to: chain)
+        append(
+            Entry(
+                digest: digest,
+                frame: packet.frame,
+                time: packet.time,
+                input: UInt32(truncatingIfNeeded: packet.input)
+            ),
+            to: chain
+        )
         return nil
     }
 
     @inline(__always)
-    private func entry(_ number: Int) -> UnsafeMutablePointer<Entry> { tables.entries + (number & (Self.entryCount - 1)) }
+    private func entry(_ number: Int) -> UnsafeMutablePointer<Entry> {
+        tables.entries + (number & (Self.entryCount - 1))
+    }
 
     @inline(__always)
     private func chain(of number: UInt64) -> UnsafeMutablePointer<Chain> {

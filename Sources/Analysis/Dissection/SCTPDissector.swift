@@ -18,7 +18,9 @@ struct SCTPDissector {
         for chunk in data {
             switch messages.insert(chunk, of: packet) {
             case .whole:
-                let message = UnsafeRawBufferPointer(rebasing: bytes[chunk.valueOffset..<chunk.valueOffset + chunk.value.count])
+                let message = UnsafeRawBufferPointer(
+                    rebasing: bytes[chunk.valueOffset..<chunk.valueOffset + chunk.value.count]
+                )
                 if Self.dissectRecords(of: message, into: result) { takenApart.insert(chunk.valueOffset) }
             case .completed(let message): _ = message.withUnsafeBytes { Self.dissectRecords(of: $0, into: result) }
             case .fragment: break
@@ -32,7 +34,9 @@ struct SCTPDissector {
             result.detail.append(" bytes")
         }
         if isRepeated { result.notes.add { $0.append("repeats an earlier chunk") } }
-        if messages.abandoned > abandoned { result.notes.add("", messages.abandoned - abandoned, " SCTP fragments discarded") }
+        if messages.abandoned > abandoned {
+            result.notes.add("", messages.abandoned - abandoned, " SCTP fragments discarded")
+        }
     }
 
     private static func read(_ bytes: UnsafeRawBufferPointer, into result: Dissection) -> SCTPPacket {
@@ -54,7 +58,8 @@ struct SCTPDissector {
 
     private func isOfDLM(_ packet: SCTPPacket, _ data: [SCTPChunk]) -> Bool {
         guard !data.isEmpty else { return false }
-        return packet.sourcePort == DLMGeneration.usualPort || packet.destinationPort == DLMGeneration.usualPort || messages.follows(packet)
+        return packet.sourcePort == DLMGeneration.usualPort || packet.destinationPort == DLMGeneration.usualPort
+            || messages.follows(packet)
             || data.contains { $0.begins && $0.value.withUnsafeBytes(DLMDissector.beginsWithVersion) }
     }
 

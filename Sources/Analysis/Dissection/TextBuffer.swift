@@ -262,7 +262,9 @@ public struct TextBuffer: Sendable {
             let backslashes = word ^ (ones &* UInt64(UInt8(ascii: "\\")))
             return ((word &- (ones &* 0x20)) | (quotes &- ones) | (backslashes &- ones)) & ~word
         }
-        guard text.count >= 8 else { return text.contains { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") } }
+        guard text.count >= 8 else {
+            return text.contains { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") }
+        }
         // The last eight bytes may overlap the previous word.
         var found = marks(at: text.count &- 8)
         for word in 0..<text.count / 8 { found |= marks(at: 8 &* word) }

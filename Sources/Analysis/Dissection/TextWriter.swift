@@ -275,8 +275,11 @@ struct TextWriter {
         let pairs = UnsafeRawPointer(Self.hexadecimalPairs.utf8Start)
         var done = 0
         while done &+ 8 <= run.count {
-            let bytes = SIMD8<UInt16>(truncatingIfNeeded: run.loadUnaligned(fromByteOffset: done, as: SIMD8<UInt8>.self))
-            let nibbles = UInt16(1).littleEndian == 1 ? bytes &>> 4 | (bytes & 15) &<< 8 : (bytes &>> 4) &<< 8 | bytes & 15
+            let bytes = SIMD8<UInt16>(
+                truncatingIfNeeded: run.loadUnaligned(fromByteOffset: done, as: SIMD8<UInt8>.self)
+            )
+            let nibbles =
+                UInt16(1).littleEndian == 1 ? bytes &>> 4 | (bytes & 15) &<< 8 : (bytes &>> 4) &<< 8 | bytes & 15
             // Adding six sets the fifth bit of a nibble of ten or more, which becomes a letter.
             let letters = ((nibbles &+ 0x0606) &>> 4) & 0x0101
             UnsafeMutableRawPointer(place).storeBytes(of: nibbles &+ 0x3030 &+ letters &* 39, as: SIMD8<UInt16>.self)

@@ -67,7 +67,8 @@ struct LuaLayouts {
         let space = String(repeating: "  ", count: indent)
         for step in steps {
             switch step {
-            case .choice(let path, let cases, let otherwise) where cases.count == 1 && FlagChoice(cases[0].values) != nil:
+            case .choice(let path, let cases, let otherwise)
+            where cases.count == 1 && FlagChoice(cases[0].values) != nil:
                 guard let flag = FlagChoice(cases[0].values) else { continue }
                 text += "\(space)where_set(\(Self.arguments(path)), \(flag.bit), {\n"
                 write(flag.isSet ? cases[0].steps : otherwise, indent: indent + 1)
@@ -77,7 +78,9 @@ struct LuaLayouts {
             case .choice(let path, let cases, let otherwise):
                 text += "\(space)choose(\(Self.arguments(path)), {\n"
                 for found in cases {
-                    for value in found.values.dropLast() { text += "\(space)  [\(value)] = \(found.values.last ?? 0),\n" }
+                    for value in found.values.dropLast() {
+                        text += "\(space)  [\(value)] = \(found.values.last ?? 0),\n"
+                    }
                     text += "\(space)  [\(found.values.last ?? 0)] = {\n"
                     write(found.steps, indent: indent + 2)
                     text += "\(space)  },\n"
@@ -100,7 +103,8 @@ struct LuaLayouts {
         switch step {
         case .number(let name, let type, let order, let style):
             "\(type)(\(Self.quoted(name))\(Self.argument(order))\(argument(style)))"
-        case .bytes(let name, let length, let style): "bytes(\(Self.quoted(name)), \(Self.rule(length))\(argument(style)))"
+        case .bytes(let name, let length, let style):
+            "bytes(\(Self.quoted(name)), \(Self.rule(length))\(argument(style)))"
         case .terminated(let name, let limit): "text(\(Self.quoted(name)), \(limit))"
         case .payload(let name): "payload(\(Self.quoted(name)))"
         case .structure(let name, let layout): "group(\(Self.quoted(name)), layouts.\(names[layout]))"
@@ -108,9 +112,11 @@ struct LuaLayouts {
             "list(\(Self.quoted(name)), layouts.\(names[layout])\(length.map { ", " + Self.rule($0) } ?? ""))"
         case .numbers(let name, let type, let order, let length, let style):
             "numbers(\(type)(\(Self.quoted(name))\(Self.argument(order))\(argument(style))), \(Self.quoted(name)), \(Self.rule(length)))"
-        case .repeated(let step, let length): "again(\(line(step)), \(Self.quoted(step.name ?? "")), \(Self.rule(length)))"
+        case .repeated(let step, let length):
+            "again(\(line(step)), \(Self.quoted(step.name ?? "")), \(Self.rule(length)))"
         case .check(let path, .atMost(let limit)): "at_most(\(limit), \(Self.arguments(path)))"
-        case .check(let path, .oneOf(let values)): "one_of({ \(values.map(String.init).joined(separator: ", ")) }, \(Self.arguments(path)))"
+        case .check(let path, .oneOf(let values)):
+            "one_of({ \(values.map(String.init).joined(separator: ", ")) }, \(Self.arguments(path)))"
         case .choice, .whereMore: ""
         }
     }
@@ -175,7 +181,8 @@ struct LuaLayouts {
             if let meaning { line += ", labels.\(meaning)" }
             text += line + ")\n"
         }
-        text += "\n-- What Wireshark's own dissectors call the same fields, in which message, for filters that people have.\n"
+        text +=
+            "\n-- What Wireshark's own dissectors call the same fields, in which message, for filters that people have.\n"
         for twin in WiresharkTwin.all {
             text += "also(\(Self.quoted(twin.name)), \(Self.quoted(twin.message)), \(Self.quoted(twin.theirs)))\n"
         }
@@ -184,9 +191,12 @@ struct LuaLayouts {
     private mutating func writeMessages() {
         text += "\n-- Every message: protocol, name, layout, and what the info column says behind the name.\n"
         for (number, message) in messages.messages.enumerated() {
-            text += "messages[\(number + 1)] = { protocol = \(Self.quoted(message.protocolName)), name = \(Self.quoted(message.name)),"
+            text +=
+                "messages[\(number + 1)] = { protocol = \(Self.quoted(message.protocolName)), name = \(Self.quoted(message.name)),"
             text += " layout = layouts.\(names[message.layout])"
-            if !message.summary.isEmpty { text += ",\n  summary = { \(message.summary.map(Self.part).joined(separator: ", ")) }" }
+            if !message.summary.isEmpty {
+                text += ",\n  summary = { \(message.summary.map(Self.part).joined(separator: ", ")) }"
+            }
             text += " }\n"
         }
         text += "\n-- Which message it is, by dialect or group and by the number that it begins with.\n"

@@ -22,8 +22,10 @@ struct PluginFields {
             case (.group, _): return other
             case (_, .group): return self
             case (.unsigned, .wideUnsigned), (.wideUnsigned, .unsigned): return .wideUnsigned
-            case (.unsigned, .signed), (.signed, .unsigned), (.wideSigned, .unsigned), (.unsigned, .wideSigned), (.signed, .wideSigned),
-                (.wideSigned, .signed), (.wideSigned, .wideUnsigned), (.wideUnsigned, .wideSigned), (.signed, .wideUnsigned),
+            case (.unsigned, .signed), (.signed, .unsigned), (.wideSigned, .unsigned), (.unsigned, .wideSigned),
+                (.signed, .wideSigned),
+                (.wideSigned, .signed), (.wideSigned, .wideUnsigned), (.wideUnsigned, .wideSigned),
+                (.signed, .wideUnsigned),
                 (.wideUnsigned, .signed):
                 return .wideSigned
             // The field is an address in one dialect, and a node id in another.
@@ -61,7 +63,8 @@ struct PluginFields {
         layouts = messages.learner.layouts
         for message in messages.messages { add(layouts[message.layout].steps, message.protocolName) }
         // A recovering ring encapsulates the messages of the old ring.
-        for message in messages.messages where message.protocolName == "totem" && message.name == TotemMessageKind.mcast.name.description {
+        for message in messages.messages
+        where message.protocolName == "totem" && message.name == TotemMessageKind.mcast.name.description {
             add(layouts[message.layout].steps, "totem.recovered")
         }
         // Trailing bytes after the known fields.
@@ -72,7 +75,8 @@ struct PluginFields {
     /// Fields that no learned layout has.
     private static let others: [(String, Kind)] = [
         ("totem.recovered", .group), ("security.cipher_type", .unsigned), ("security.hash_type", .unsigned),
-        ("security.pad0", .unsigned), ("security.pad1", .unsigned), ("security.data", .bytes), ("security.hmac", .bytes),
+        ("security.pad0", .unsigned), ("security.pad1", .unsigned), ("security.data", .bytes),
+        ("security.hmac", .bytes),
     ]
 
     private mutating func add(_ steps: [LayoutStep], _ prefix: String) {
@@ -116,7 +120,9 @@ struct PluginFields {
         if case .labels(let found) = style { labels = found }
         guard let number = numbers[name] else {
             numbers[name] = fields.count
-            fields.append(Field(name: name, kind: kind, width: width, isHexadecimal: style == .hexadecimal, labels: labels))
+            fields.append(
+                Field(name: name, kind: kind, width: width, isHexadecimal: style == .hexadecimal, labels: labels)
+            )
             return
         }
         fields[number].kind = fields[number].kind.union(kind)

@@ -46,10 +46,16 @@ struct PluginMessages {
         _ walk: @escaping LayoutLearner.Walk
     ) -> Int {
         let layout = learner.layout(named: layoutName, walk)
-        let message = Message(name: name.description, protocolName: protocolName.description, layout: layout, summary: summary)
+        let message = Message(
+            name: name.description,
+            protocolName: protocolName.description,
+            layout: layout,
+            summary: summary
+        )
         // Most messages are the same in several generations.
         let known = messages.firstIndex {
-            $0.name == message.name && $0.protocolName == message.protocolName && $0.layout == layout && "\($0.summary)" == "\(summary)"
+            $0.name == message.name && $0.protocolName == message.protocolName && $0.layout == layout
+                && "\($0.summary)" == "\(summary)"
         }
         if let known { return known }
         messages.append(message)
@@ -158,7 +164,8 @@ struct PluginMessages {
                 }
                 guard let row else { continue }
                 let found = index.rows[row]
-                let message = add(found.name, of: found.protocolName, "\(found.name)", found.summary) { prober throws(WireError) in
+                let message = add(found.name, of: found.protocolName, "\(found.name)", found.summary) {
+                    prober throws(WireError) in
                     var message = collector.makers[row](ServiceMessageBytes(noneOf: generation))
                     try message.visit(&prober)
                 }

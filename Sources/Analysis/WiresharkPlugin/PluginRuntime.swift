@@ -6,7 +6,8 @@ enum PluginRuntime {
     /// The code that uses the layouts.
     static var afterLayouts: String {
         text([
-            PackageResources.recognition_lua, PackageResources.services_lua, PackageResources.rings_lua, PackageResources.totem_lua,
+            PackageResources.recognition_lua, PackageResources.services_lua, PackageResources.rings_lua,
+            PackageResources.totem_lua,
             PackageResources.knet_lua, PackageResources.cman_lua, PackageResources.entry_lua,
         ])
     }

@@ -2,6 +2,8 @@
 public enum WiresharkPlugin {
     /// The text of the file, which is deterministic.
     public static func lua() -> String {
-        [PluginRuntime.beforeLayouts, LuaLayouts(PluginMessages()).text, PluginRuntime.afterLayouts].joined(separator: "\n\n") + "\n"
+        [PluginRuntime.beforeLayouts, LuaLayouts(PluginMessages()).text, PluginRuntime.afterLayouts].joined(
+            separator: "\n\n"
+        ) + "\n"
     }
 }

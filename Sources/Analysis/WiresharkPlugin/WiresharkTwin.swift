@@ -21,7 +21,9 @@ struct WiresharkTwin {
     ]
 
     /// The twins of numeric fields, sorted by name.
-    static let all: [WiresharkTwin] = WiresharkNames.names.sorted { $0.key < $1.key }.flatMap { theirs, ours -> [WiresharkTwin] in
+    static let all: [WiresharkTwin] = WiresharkNames.names.sorted { $0.key < $1.key }.flatMap {
+        theirs,
+        ours -> [WiresharkTwin] in
         let parts = theirs.split(separator: ".").map(String.init)
         guard parts.count == 3, parts[0] == "corosync_totemsrp", !others.contains("\(parts[1]).\(parts[2])") else {
             return []

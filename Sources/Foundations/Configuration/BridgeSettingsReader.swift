@@ -17,16 +17,20 @@ struct BridgeSettingsReader {
 
     mutating func read() throws(ConfigurationError) -> BridgeSettings {
         try root.allowOnly([
-            "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture", "captureDirection",
+            "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture",
+            "captureDirection",
             "recordings",
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
         try legacy.allowOnly([
-            "clusterConf", "interface", "addresses", "ids", "port", "group", "timers", "obeyStrangers", "allowUnsafeSizes",
+            "clusterConf", "interface", "addresses", "ids", "port", "group", "timers", "obeyStrangers",
+            "allowUnsafeSizes",
         ])
         let totem = try root.requiredSection("totem")
-        try totem.allowOnly(["corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses"])
+        try totem.allowOnly([
+            "corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses",
+        ])
 
         let clusterPath = FilePaths.resolve(try legacy.requiredText("clusterConf"), from: directory)
         let files = try Self.both(
@@ -104,7 +108,9 @@ struct BridgeSettingsReader {
     ) throws(ConfigurationError) -> (First, Second) {
         let one: First
         do throws(ConfigurationError) { one = try first() } catch {
-            do throws(ConfigurationError) { _ = try second() } catch let other { throw ConfigurationError([error, other]) ?? error }
+            do throws(ConfigurationError) { _ = try second() } catch let other {
+                throw ConfigurationError([error, other]) ?? error
+            }
             throw error
         }
         return (one, try second())
@@ -116,7 +122,8 @@ struct BridgeSettingsReader {
             throw ConfigurationError(
                 corosyncConf.place,
                 "auto_tie_breaker without wait_for_all gives quorum to a half of the ring that never had it",
-                remedy: "set wait_for_all: 1, or remove auto_tie_breaker, until the last node is upgraded and the bridge is stopped"
+                remedy:
+                    "set wait_for_all: 1, or remove auto_tie_breaker, until the last node is upgraded and the bridge is stopped"
             )
         }
         if let node = corosyncConf.nodes.first(where: { !$0.hasOwnID }) {
@@ -155,7 +162,9 @@ struct BridgeSettingsReader {
         for member in clusterConf.nodes {
             let id = try ids?.number(member.name, 1...4096) ?? member.id
             // Match by name if cluster.conf leaves the ids to the running cluster.
-            guard let counterpart = corosyncConf.nodes.first(where: { id == nil ? $0.name == member.name : $0.id == id }) else {
+            guard
+                let counterpart = corosyncConf.nodes.first(where: { id == nil ? $0.name == member.name : $0.id == id })
+            else {
                 throw ConfigurationError(
                     member.place,
                     "\(member.name)\(id.map { " (id \($0))" } ?? "") has no counterpart in the nodelist of \(corosyncConf.place.file)",
@@ -193,7 +202,9 @@ struct BridgeSettingsReader {
         }
         try refuseSharedAddresses(nodes, legacy)
         // Loopback addresses are accepted if all nodes have one, as in a demonstration.
-        try LoopbackNames.check(zip(clusterConf.nodes, nodes).map { (name: $0.name, address: $1.legacyAddress, place: $0.place) })
+        try LoopbackNames.check(
+            zip(clusterConf.nodes, nodes).map { (name: $0.name, address: $1.legacyAddress, place: $0.place) }
+        )
         return nodes.sorted { $0.id < $1.id }
     }
 
@@ -206,7 +217,10 @@ struct BridgeSettingsReader {
         var further: [UInt32: IPAddress] = [:]
         for node in corosyncConf.nodes where !nodes.contains(where: { $0.id == node.id }) {
             warnings.append(
-                ConfigurationWarning(node.place, "node \(node.id) is not in \(clusterConf.place.file): it never has a proxy")
+                ConfigurationWarning(
+                    node.place,
+                    "node \(node.id) is not in \(clusterConf.place.file): it never has a proxy"
+                )
             )
             further[node.id] = try corosyncConf.resolvedAddress(of: node)
         }
@@ -214,14 +228,16 @@ struct BridgeSettingsReader {
     }
 
     /// The nodes' addresses on the second network of a redundant ring.
-    private func readSecondAddresses(_ conf: CorosyncConf, besides nodes: [BridgeSettings.Node]) throws(ConfigurationError) -> [UInt32:
+    private func readSecondAddresses(_ conf: CorosyncConf, besides nodes: [BridgeSettings.Node])
+        throws(ConfigurationError) -> [UInt32:
         IPAddress]
     {
         guard conf.knet == nil, conf.networks.count > 1 else { return [:] }
         var taken = Set(nodes.flatMap { [$0.legacyAddress, $0.totemAddress] })
         var result: [UInt32: IPAddress] = [:]
         for node in conf.nodes {
-            guard let address = try conf.resolvedAddresses(of: node).dropFirst().first, taken.insert(address).inserted else {
+            guard let address = try conf.resolvedAddresses(of: node).dropFirst().first, taken.insert(address).inserted
+            else {
                 throw ConfigurationError(
                     node.place,
                     "the ring has two networks, and \(node.name) has no address of its own on the second one",
@@ -233,7 +249,9 @@ struct BridgeSettingsReader {
         return result
     }
 
-    private func legacyAddress(of member: ClusterConf.Node, _ addresses: YAMLSection?) throws(ConfigurationError) -> IPAddress {
+    private func legacyAddress(of member: ClusterConf.Node, _ addresses: YAMLSection?) throws(ConfigurationError)
+        -> IPAddress
+    {
         if let address = try addresses?.address(member.name) { return address }
         guard let address = NameResolver.address(of: member.name, .ipv4First) else {
             throw ConfigurationError(
@@ -246,7 +264,8 @@ struct BridgeSettingsReader {
     }
 
     /// The upgrade depends on each node having two distinct addresses.
-    private func refuseSharedAddresses(_ nodes: [BridgeSettings.Node], _ legacy: YAMLSection) throws(ConfigurationError) {
+    private func refuseSharedAddresses(_ nodes: [BridgeSettings.Node], _ legacy: YAMLSection) throws(ConfigurationError)
+    {
         var owners: [IPAddress: String] = [:]
         for node in nodes {
             for address in [node.legacyAddress, node.totemAddress] {
@@ -278,11 +297,19 @@ struct BridgeSettingsReader {
             try port.allowOnly(["group", "mapping"])
             let text = try port.text("mapping") ?? "cman"
             guard let mapping = BridgeSettings.Mapping(rawValue: text) else {
-                throw ConfigurationError(port.place(of: "mapping"), "mapping: \(text) is unknown", remedy: "write cman or raw")
+                throw ConfigurationError(
+                    port.place(of: "mapping"),
+                    "mapping: \(text) is unknown",
+                    remedy: "write cman or raw"
+                )
             }
             let group = try port.text("group") ?? "cman.\(number)"
             guard (1...127).contains(group.utf8.count) else {
-                throw ConfigurationError(port.place(of: "group"), "a group name must be 1 to 127 bytes long", remedy: "shorten it")
+                throw ConfigurationError(
+                    port.place(of: "group"),
+                    "a group name must be 1 to 127 bytes long",
+                    remedy: "shorten it"
+                )
             }
             if let other = ports.first(where: { $0.group == group }) {
                 throw ConfigurationError(

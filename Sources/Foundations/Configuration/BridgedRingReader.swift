@@ -21,11 +21,15 @@ struct BridgedRingReader {
             throw ConfigurationError(
                 section.place(of: "clusterConf"),
                 "totem has both corosyncConf and clusterConf",
-                remedy: "name the file that the members of the ring read: cluster.conf for cman, otherwise corosync.conf"
+                remedy:
+                    "name the file that the members of the ring read: cluster.conf for cman, otherwise corosync.conf"
             )
         }
         let dialect = try readDialect(hasCman: hasCman)
-        let path = FilePaths.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: directory)
+        let path = FilePaths.resolve(
+            try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"),
+            from: directory
+        )
         var ring: Ring
         if hasCman {
             let clusterConf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true)
@@ -52,8 +56,11 @@ struct BridgedRingReader {
     /// Reads the dialect, which the configuration file itself does not state.
     private func readDialect(hasCman: Bool) throws(ConfigurationError) -> RingDialect {
         // In every cluster upgraded from legacy cman, daemons before corosync 2 ran with cman on top.
-        let names = RingDialect.names.filter { name in RingDialect(name: name).map { ($0.generation < .corosync2) == hasCman } ?? false }
-        guard let name = try section.text("dialect") ?? (hasCman ? nil : TotemGeneration.corosync3.name.description) else {
+        let names = RingDialect.names.filter { name in
+            RingDialect(name: name).map { ($0.generation < .corosync2) == hasCman } ?? false
+        }
+        guard let name = try section.text("dialect") ?? (hasCman ? nil : TotemGeneration.corosync3.name.description)
+        else {
             throw ConfigurationError(
                 section.place(of: "clusterConf"),
                 "cluster.conf does not specify which Totem version its cman uses",
@@ -64,7 +71,8 @@ struct BridgedRingReader {
             throw ConfigurationError(
                 section.place(of: "dialect"),
                 "totem.dialect: \(name) cannot be used with \(hasCman ? "clusterConf" : "corosyncConf")",
-                remedy: "write one of \(names.joined(separator: ", ")), or name a \(hasCman ? "corosyncConf" : "clusterConf")"
+                remedy:
+                    "write one of \(names.joined(separator: ", ")), or name a \(hasCman ? "corosyncConf" : "clusterConf")"
             )
         }
         return dialect

@@ -40,11 +40,14 @@ final class ClusterConfParser: XMLElementHandler {
     ]
 
     /// Unknown children of these elements cause a warning. The content of fence, rm and similar elements is ignored.
-    private static let strict: Set<String> = ["cluster", "cluster/cman", "cluster/clusternodes", "cluster/clusternodes/clusternode"]
+    private static let strict: Set<String> = [
+        "cluster", "cluster/cman", "cluster/clusternodes", "cluster/clusternodes/clusternode",
+    ]
 
     /// Elements that belong to other daemons.
     private static let foreign: Set<String> = [
-        "cluster/quorumd", "cluster/fence_daemon", "cluster/fence_devices", "cluster/fencedevices", "cluster/rm", "cluster/dlm",
+        "cluster/quorumd", "cluster/fence_daemon", "cluster/fence_devices", "cluster/fencedevices", "cluster/rm",
+        "cluster/dlm",
         "cluster/lock_dlm",
         "cluster/logging", "cluster/clusternodes/clusternode/fence", "cluster/clusternodes/clusternode/com_info",
         "cluster/clusternodes/clusternode/altname",
@@ -75,7 +78,11 @@ final class ClusterConfParser: XMLElementHandler {
             )
         }
         guard !result.nodes.isEmpty else {
-            throw ConfigurationError(result.place, "has no <clusternode>", remedy: "list the nodes under <clusternodes>")
+            throw ConfigurationError(
+                result.place,
+                "has no <clusternode>",
+                remedy: "list the nodes under <clusternodes>"
+            )
         }
         // Only the cman_tool of RHEL 4 looks at expected_votes (docs/protocol/cman-membership.md#quorum).
         let hasTwoNodes = result.nodes.count == 2 && result.nodes.allSatisfy { $0.votes == 1 }
@@ -127,11 +134,17 @@ final class ClusterConfParser: XMLElementHandler {
             result?.quorumDiskVotes = attributes["votes"].flatMap { UInt32($0) } ?? 0
         }
         if name == "cluster/fence_daemon" { result?.postJoinDelay = attributes["post_join_delay"].flatMap { Int($0) } }
-        if !isOnTotem, Self.knownOnTotem[name] != nil, Self.known[name] == nil { result?.signsOfTotem.append("<\(element)>") }
+        if !isOnTotem, Self.knownOnTotem[name] != nil, Self.known[name] == nil {
+            result?.signsOfTotem.append("<\(element)>")
+        }
         guard let known = knownAttributes(of: name) else {
             path.append("")
-            if parent == nil { return fail("the outermost element is <\(element)>", remedy: "pass the cluster's cluster.conf") }
-            if name == "cluster/gulm" { return fail("the cluster is managed by gulm", remedy: "Ringbridge supports only cman clusters") }
+            if parent == nil {
+                return fail("the outermost element is <\(element)>", remedy: "pass the cluster's cluster.conf")
+            }
+            if name == "cluster/gulm" {
+                return fail("the cluster is managed by gulm", remedy: "Ringbridge supports only cman clusters")
+            }
             if let parent, Self.strict.contains(parent), !Self.foreign.contains(name), Self.knownOnTotem[name] == nil {
                 result?.warnings.append(ConfigurationWarning(here, "<\(element)> is unknown and has no effect"))
             }
@@ -142,7 +155,9 @@ final class ClusterConfParser: XMLElementHandler {
         if name == "cluster/totem" { return beginTotem(attributes) }
         for unknown in attributes.keys.sorted()
         where !known.contains(unknown) && Self.signsOfTotem[name]?.contains(unknown) != true {
-            result?.warnings.append(ConfigurationWarning(here, "\(unknown)=\"\(attributes[unknown] ?? "")\" of <\(element)> has no effect"))
+            result?.warnings.append(
+                ConfigurationWarning(here, "\(unknown)=\"\(attributes[unknown] ?? "")\" of <\(element)> has no effect")
+            )
         }
         read(name, attributes)
     }
@@ -170,10 +185,16 @@ final class ClusterConfParser: XMLElementHandler {
 
     private func beginCluster(_ attributes: [String: String]) {
         guard let name = attributes["name"], (1...15).contains(name.utf8.count) else {
-            return fail("the cluster's name must have 1 to 15 bytes", remedy: "give <cluster> the name the running cluster has")
+            return fail(
+                "the cluster's name must have 1 to 15 bytes",
+                remedy: "give <cluster> the name the running cluster has"
+            )
         }
         guard let version = number(attributes["config_version"], 0...UInt32.max) else {
-            return fail("config_version is not a number", remedy: "give <cluster> the config_version the running cluster has")
+            return fail(
+                "config_version is not a number",
+                remedy: "give <cluster> the config_version the running cluster has"
+            )
         }
         result = ClusterConf(name: name, version: version, place: here)
     }
@@ -187,11 +208,15 @@ final class ClusterConfParser: XMLElementHandler {
         }
         if isOnTotem { readRing(attributes) }
         if let text = attributes["two_node"] {
-            guard let flag = number(text, 0...1) else { return fail("two_node=\"\(text)\" is neither 0 nor 1", remedy: "write 0 or 1") }
+            guard let flag = number(text, 0...1) else {
+                return fail("two_node=\"\(text)\" is neither 0 nor 1", remedy: "write 0 or 1")
+            }
             result?.twoNode = flag == 1
         }
         if let text = attributes["port"] {
-            guard let port = number(text, 1...65_535) else { return fail("port=\"\(text)\" is not a UDP port", remedy: "write 1 to 65535") }
+            guard let port = number(text, 1...65_535) else {
+                return fail("port=\"\(text)\" is not a UDP port", remedy: "write 1 to 65535")
+            }
             result?.configuredPort = UInt16(port)
         }
     }
@@ -213,10 +238,16 @@ final class ClusterConfParser: XMLElementHandler {
             return
         }
         guard ["udp", "udpb", "udpu"].contains(transport) else {
-            return fail("transport=\"\(transport)\" of <cman> is not supported by Ringbridge", remedy: "use udp, udpb or udpu")
+            return fail(
+                "transport=\"\(transport)\" of <cman> is not supported by Ringbridge",
+                remedy: "use udp, udpb or udpu"
+            )
         }
         guard !isBroadcast || transport != "udpu" else {
-            return fail("broadcast=\"yes\" and transport=\"udpu\" are mutually exclusive", remedy: "remove one; cman itself refuses it too")
+            return fail(
+                "broadcast=\"yes\" and transport=\"udpu\" are mutually exclusive",
+                remedy: "remove one; cman itself refuses it too"
+            )
         }
         result?.ring.transport = isBroadcast ? "udpb" : transport
     }
@@ -241,7 +272,11 @@ final class ClusterConfParser: XMLElementHandler {
         guard node?.alternate == nil else {
             return fail("a node has a second <altname>", remedy: "remove one: Totem has two networks at most")
         }
-        node?.alternate = ClusterConf.AlternateName(name: name, multicast: multicast(attributes, address: "mcast"), place: here)
+        node?.alternate = ClusterConf.AlternateName(
+            name: name,
+            multicast: multicast(attributes, address: "mcast"),
+            place: here
+        )
     }
 
     private func beginTotem(_ attributes: [String: String]) {
@@ -260,15 +295,24 @@ final class ClusterConfParser: XMLElementHandler {
         }
         let votesText = attributes["votes"] ?? "1"
         guard let votes = number(votesText, 0...255) else {
-            return fail("votes=\"\(votesText)\" of \(name) is not within 0 to 255", remedy: "use a number in that range")
+            return fail(
+                "votes=\"\(votesText)\" of \(name) is not within 0 to 255",
+                remedy: "use a number in that range"
+            )
         }
         var id: UInt32?
         if let text = attributes["nodeid"] {
             guard let number = number(text, 1...4096) else {
-                return fail("nodeid=\"\(text)\" of \(name) is not within 1 to 4096", remedy: "use a number in that range")
+                return fail(
+                    "nodeid=\"\(text)\" of \(name) is not within 1 to 4096",
+                    remedy: "use a number in that range"
+                )
             }
             guard result?.nodes.contains(where: { $0.id == number }) != true else {
-                return fail("nodeid \(number) is used twice", remedy: "give \(name) the id it has in the running cluster")
+                return fail(
+                    "nodeid \(number) is used twice",
+                    remedy: "give \(name) the id it has in the running cluster"
+                )
             }
             id = number
         }

@@ -16,7 +16,8 @@ extension ClusterConf {
             throw ConfigurationError(
                 ConfigurationPlace(file: place.file),
                 "describes a cman cluster, but \(generation.name) has no cman",
-                remedy: "pass --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
+                remedy:
+                    "pass --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
             )
         }
         var conf = try CorosyncConfReader.read(try ringSections(of: generation), generation)
@@ -25,14 +26,16 @@ extension ClusterConf {
         conf.security.clusterName = name
         conf.warnings = warnings + conf.warnings
         if generation < .corosync1, hasNewerSettings {
-            let message = "every ttl, transport, the port of <multicast>, and <altmulticast> have no effect: only cman of RHEL 6 reads them"
+            let message =
+                "every ttl, transport, the port of <multicast>, and <altmulticast> have no effect: only cman of RHEL 6 reads them"
             conf.warnings.append(ConfigurationWarning(place, message))
         }
         return conf
     }
 
     private var hasNewerSettings: Bool {
-        ring.transport == "udpu" || ring.multicast.port != nil || ring.multicast.hops != nil || ring.alternateMulticast != Multicast()
+        ring.transport == "udpu" || ring.multicast.port != nil || ring.multicast.hops != nil
+            || ring.alternateMulticast != Multicast()
             || nodes.contains { $0.alternate?.multicast.hops != nil }
     }
 
@@ -40,7 +43,9 @@ extension ClusterConf {
 
     private func ringSections(of generation: TotemGeneration) throws(ConfigurationError) -> CorosyncSection {
         var totem = section("totem", ["version": "2", "cluster_name": name, "config_version": "\(version)"])
-        if generation == .corosync1 { totem.entries += entries(["transport": ring.transport == "udpu" ? "udpu" : "udp"]) }
+        if generation == .corosync1 {
+            totem.entries += entries(["transport": ring.transport == "udpu" ? "udpu" : "udp"])
+        }
         totem.sections = try networks(of: generation)
         totem.entries += entries(timers(of: generation))
         totem.entries += entries(redundantRing(of: generation, networks: totem.sections.count)) + ring.totem
@@ -55,7 +60,10 @@ extension ClusterConf {
                     remedy: "add it: cman on Totem requires one for every node"
                 )
             }
-            var section = section("node", ["nodeid": "\(id)", "name": node.name, "ring0_addr": node.name, "quorum_votes": "\(node.votes)"])
+            var section = section(
+                "node",
+                ["nodeid": "\(id)", "name": node.name, "ring0_addr": node.name, "quorum_votes": "\(node.votes)"]
+            )
             if let alternate = node.alternate { section.entries += entries(["ring1_addr": alternate.name]) }
             section.place = node.place
             list.sections.append(section)
@@ -69,7 +77,8 @@ extension ClusterConf {
     private func timers(of generation: TotemGeneration) -> KeyValuePairs<String, String> {
         let cman = TotemTimers.cman
         // A number that is out of range is rejected later, when the settings are read.
-        let token = ring.totem.last { $0.key == "token" }.flatMap { Int32($0.value) }.map(Int64.init) ?? cman.token.milliseconds
+        let token =
+            ring.totem.last { $0.key == "token" }.flatMap { Int32($0.value) }.map(Int64.init) ?? cman.token.milliseconds
         let join = "\(cman.join.milliseconds)"
         switch generation {
         case .totem2005: return [:]
@@ -79,14 +88,18 @@ extension ClusterConf {
         default:
             let retransmits = "\(TotemTimers.cmanRetransmitsBeforeLoss)"
             let consensus = "\(cman.consensus.milliseconds)"
-            return ["token": "\(token)", "join": join, "token_retransmits_before_loss_const": retransmits, "consensus": consensus]
+            return [
+                "token": "\(token)", "join": join, "token_retransmits_before_loss_const": retransmits,
+                "consensus": consensus,
+            ]
         }
     }
 
     /// The settings that cman adds for two networks. `<totem>` overrides these too.
     private func redundantRing(of generation: TotemGeneration, networks: Int) -> KeyValuePairs<String, String> {
         guard networks > 1 else { return [:] }
-        return generation < .corosync1 ? ["rrp_mode": "active"] : ["rrp_mode": "passive", "rrp_problem_count_threshold": "3"]
+        return generation < .corosync1
+            ? ["rrp_mode": "active"] : ["rrp_mode": "passive", "rrp_problem_count_threshold": "3"]
     }
 
     /// An `interface` section for each network.
@@ -97,7 +110,9 @@ extension ClusterConf {
         first.port = configuredPort ?? first.port ?? defaultPort
         // Broadcast is older than the other transports.
         let isBroadcast = ring.transport == "udpb" && generation > .totem2005
-        guard let alternate = nodes.lazy.compactMap(\.alternate).first else { return [interface(0, first, isBroadcast, place)] }
+        guard let alternate = nodes.lazy.compactMap(\.alternate).first else {
+            return [interface(0, first, isBroadcast, place)]
+        }
         // Each node reads only its own `<altname>`, so they must all agree.
         if let other = nodes.lazy.compactMap(\.alternate).first(where: { $0.multicast != alternate.multicast }) {
             throw ConfigurationError(

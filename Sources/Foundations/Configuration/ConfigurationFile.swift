@@ -16,10 +16,12 @@ package enum ConfigurationFile {
     }
 
     /// The same for a file of up to `limit` bytes.
-    package static func text(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError) -> String {
+    package static func text(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError) -> String
+    {
         let bytes = try bytes(of: path, limit: limit, ifLarger: remedy)
         let place = ConfigurationPlace(file: path)
-        guard !bytes.starts(with: [0xFF, 0xFE]), !bytes.starts(with: [0xFE, 0xFF]), memchr(bytes, 0, bytes.count) == nil else {
+        guard !bytes.starts(with: [0xFF, 0xFE]), !bytes.starts(with: [0xFE, 0xFF]), memchr(bytes, 0, bytes.count) == nil
+        else {
             throw ConfigurationError(place, "is not UTF-8 text", remedy: "save it as UTF-8")
         }
         let isXML = bytes.first { ![0x20, 0x09, 0x0A, 0x0D].contains($0) } == UInt8(ascii: "<")
@@ -37,11 +39,14 @@ package enum ConfigurationFile {
 
     /// Whether the XML declaration names a single-byte encoding.
     private static func declaresLatin1(_ bytes: [UInt8]) -> Bool {
-        let declaration = String(decoding: bytes.prefix(200).prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self).lowercased()
+        let declaration = String(decoding: bytes.prefix(200).prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self)
+            .lowercased()
         return ["iso-8859-", "latin1", "latin-1", "windows-125"].contains { declaration.contains($0) }
     }
 
-    private static func bytes(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError) -> [UInt8] {
+    private static func bytes(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError)
+        -> [UInt8]
+    {
         let place = ConfigurationPlace(file: path)
         guard let file = fopen(path, "rbe") else {
             throw ConfigurationError(

@@ -6,7 +6,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// A corosync.conf or openais.conf: the values that its daemon runs with, defaults included, and the lines that they come from.
+/// A corosync.conf or openais.conf: the values that its daemon runs with, defaults included, and the lines that they
+/// come from.
 public struct CorosyncConf: Sendable, Hashable {
     /// A `key: value` line and its place.
     package typealias Entry = CorosyncSection.Entry
@@ -133,7 +134,11 @@ public struct CorosyncConf: Sendable, Hashable {
         generation: TotemGeneration,
         knownIDs: [String: UInt32]? = nil
     ) throws(ConfigurationError) {
-        self = try CorosyncConfReader.read(try CorosyncSection.parse(text, file: file, generation: generation), generation, knownIDs)
+        self = try CorosyncConfReader.read(
+            try CorosyncSection.parse(text, file: file, generation: generation),
+            generation,
+            knownIDs
+        )
     }
 
     /// The defaults of `generation`, without nodes.
@@ -146,10 +151,16 @@ public struct CorosyncConf: Sendable, Hashable {
         let timers = TotemTimers(generation, nodes: 0)
         self.timers = timers
         baseToken = timers.token
-        redundantRing = RedundantRingConfiguration(nodeID: 0, mode: .none, generation: generation, tokenRetransmit: timers.tokenRetransmit)
+        redundantRing = RedundantRingConfiguration(
+            nodeID: 0,
+            mode: .none,
+            generation: generation,
+            tokenRetransmit: timers.tokenRetransmit
+        )
     }
 
-    static let defaultTokenCoefficient = TotemTimers(.corosync2, nodes: 3).token - TotemTimers(.corosync2, nodes: 2).token
+    static let defaultTokenCoefficient =
+        TotemTimers(.corosync2, nodes: 3).token - TotemTimers(.corosync2, nodes: 2).token
 
     /// Why the file cannot be used; empty unless it was read with `init(tolerating:)`.
     package var faults: [ConfigurationError] { unread + quorumConflicts + conflicts }
@@ -170,7 +181,9 @@ public struct CorosyncConf: Sendable, Hashable {
     /// The quorum section as it was written, by path below `quorum.`, e.g. `device.net.algorithm`.
     package var quorumSection: [String: Entry] {
         let prefix = "quorum."
-        let pairs = entries.filter { $0.key.hasPrefix(prefix) }.map { (String($0.key.dropFirst(prefix.count)), $0.value) }
+        let pairs = entries.filter { $0.key.hasPrefix(prefix) }.map {
+            (String($0.key.dropFirst(prefix.count)), $0.value)
+        }
         return Dictionary(pairs) { first, _ in first }
     }
 
@@ -193,7 +206,9 @@ public struct CorosyncConf: Sendable, Hashable {
     package var usesIPv6: Bool { addressOrder == .ipv6 || addressEntries.contains { $0.value.contains(":") } }
 
     /// The cipher and hash of the ring; nil if packets are neither encrypted nor authenticated.
-    package var protection: SecurityScheme? { security.scheme(of: generation, over: transport).flatMap { $0.needsKey ? $0 : nil } }
+    package var protection: SecurityScheme? {
+        security.scheme(of: generation, over: transport).flatMap { $0.needsKey ? $0 : nil }
+    }
 
     /// Where the daemon looks for its key, if it needs one.
     package var keyPath: String { security.keyPath(of: generation) }

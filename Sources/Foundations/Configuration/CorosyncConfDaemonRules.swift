@@ -49,7 +49,8 @@ extension CorosyncConfReader {
         }
         // With udp the default is IPv4 only (totemconfig.c:915@cs3, totem_config_get_ip_version).
         let order = conf.addressOrder
-        guard let node = conf.nodes.first(where: { IPAddress($0.address).map { !order.allows($0.family) } ?? false }) else { return }
+        guard let node = conf.nodes.first(where: { IPAddress($0.address).map { !order.allows($0.family) } ?? false })
+        else { return }
         let origin = totem.value("ip_version") == nil ? ", the default for udp" : ""
         refuse(
             node.place,

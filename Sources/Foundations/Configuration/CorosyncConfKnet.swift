@@ -40,7 +40,11 @@ public struct KnetSettings: Sendable, Hashable {
     /// The link settings for one host. `interfaces` has the MTU of the local interface of each link, by link number.
     package func hostLinks(interfaces: [Int]) -> [KnetLinkSettings] {
         zip(links, interfaces).map { link, interface in
-            KnetLinkSettings(priority: link.priority, timers: link.timers, interfaceMTU: packetLimit(interface: interface))
+            KnetLinkSettings(
+                priority: link.priority,
+                timers: link.timers,
+                interfaceMTU: packetLimit(interface: interface)
+            )
         }
     }
 
@@ -54,23 +58,33 @@ public struct KnetSettings: Sendable, Hashable {
     /// Rejects node ids that knet cannot use.
     func check(_ nodes: [UInt32]) throws(ConfigurationError) {
         guard let id = nodes.first(where: { $0 > Self.largestNodeID }) else { return }
-        throw ConfigurationError(place, "node id \(id) is too large for knet", remedy: "use ids up to \(Self.largestNodeID)")
+        throw ConfigurationError(
+            place,
+            "node id \(id) is too large for knet",
+            remedy: "use ids up to \(Self.largestNodeID)"
+        )
     }
 }
 
 extension CorosyncConfReader {
     /// Keys that have no effect on the wire, or are read here.
     static let knetKeys: Set<String> = [
-        "keyfile", "crypto_model", "link_mode", "knet_pmtud_interval", "knet_mtu", "knet_compression_model", "knet_compression_threshold",
-        "knet_compression_level", "knet_transport", "knet_link_priority", "knet_ping_interval", "knet_ping_timeout", "knet_ping_precision",
+        "keyfile", "crypto_model", "link_mode", "knet_pmtud_interval", "knet_mtu", "knet_compression_model",
+        "knet_compression_threshold",
+        "knet_compression_level", "knet_transport", "knet_link_priority", "knet_ping_interval", "knet_ping_timeout",
+        "knet_ping_precision",
         "knet_pong_count",
     ]
 
     /// Reads the knet settings (corosync.conf.5). Call it after reading the networks, which are knet's links.
     mutating func readKnet() {
         var settings = KnetSettings(token: conf.timers.token, links: conf.networks.count, place: totem.place)
-        if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"]) { settings.isCompressed = model != "none" }
-        if let name = choice("link_mode", in: totem, ["passive", "active", "rr"]), let mode = KnetLinkMode(rawValue: name) {
+        if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"]) {
+            settings.isCompressed = model != "none"
+        }
+        if let name = choice("link_mode", in: totem, ["passive", "active", "rr"]),
+            let mode = KnetLinkMode(rawValue: name)
+        {
             settings.linkMode = mode
         }
         let interval = number("knet_pmtud_interval", in: totem, 1...86_400)

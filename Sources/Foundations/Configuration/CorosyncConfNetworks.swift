@@ -8,7 +8,8 @@ import WireFormat
 extension CorosyncConf {
     /// The keys that tune redundant rings before corosync 3.
     package static let redundantRingKeys = [
-        "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold", "rrp_problem_count_mcast_threshold",
+        "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
+        "rrp_problem_count_mcast_threshold",
         "rrp_autorecovery_check_timeout",
     ]
 
@@ -35,13 +36,17 @@ extension CorosyncConfReader {
             guard let ring = ringNumber(of: section) else { continue }
             conf.interfaces[ring, default: []].append(section)
             if isOverKnet, ring >= count {
-                warn(section.place, "the interface section of link \(ring) has no effect, because no node has ring\(ring)_addr")
+                warn(
+                    section.place,
+                    "the interface section of link \(ring) has no effect, because no node has ring\(ring)_addr"
+                )
                 continue
             }
             while conf.networks.count <= ring { conf.networks.append(defaultNetwork(conf.networks.count)) }
             readNetwork(ring, from: section)
         }
-        let family: IPAddress.Family = conf.addressOrder == .ipv6 || conf.nodes.contains { $0.address.contains(":") } ? .ipv6 : .ipv4
+        let family: IPAddress.Family =
+            conf.addressOrder == .ipv6 || conf.nodes.contains { $0.address.contains(":") } ? .ipv6 : .ipv4
         let cluster = CmanOnTotemConfiguration.clusterID(of: conf.clusterName ?? "")
         for (ring, network) in conf.networks.enumerated() {
             let group = network.group ?? Self.multicastAddress(ofCluster: cluster &+ UInt16(ring), family: family)
@@ -50,9 +55,14 @@ extension CorosyncConfReader {
     }
 
     private mutating func ringNumber(of section: CorosyncSection) -> Int? {
-        guard let entry = section.value("linknumber") ?? section.value("ringnumber"), entry.value != "0" else { return 0 }
+        guard let entry = section.value("linknumber") ?? section.value("ringnumber"), entry.value != "0" else {
+            return 0
+        }
         if generation == .corosync3, entry.key == "ringnumber" {
-            warn(entry.place, "corosync 3 ignores ringnumber and applies this interface section to link 0; write linknumber")
+            warn(
+                entry.place,
+                "corosync 3 ignores ringnumber and applies this interface section to link 0; write linknumber"
+            )
             return 0
         }
         guard networkLimit > 1 else {
@@ -77,7 +87,11 @@ extension CorosyncConfReader {
             if let address = IPAddress(entry.value), address.isMulticast {
                 network.group = address
             } else {
-                conflict(entry.place, "\(entry.line) is not a multicast address\(entry.hint())", "write one such as 239.192.1.1")
+                conflict(
+                    entry.place,
+                    "\(entry.line) is not a multicast address\(entry.hint())",
+                    "write one such as 239.192.1.1"
+                )
             }
         }
         // `broadcast` overrides mcastaddr. All rings then have one address, and need different ports
@@ -87,7 +101,11 @@ extension CorosyncConfReader {
         if let port = number("mcastport", in: section, 1...65_535) { network.port = UInt16(port) }
         if let hops = number("ttl", in: section, 0...255) { network.hops = Int(hops) }
         conf.networks[ring] = network
-        warnOfKeys(in: section, path: "totem.interface.", besides: CorosyncConf.interfaceKeys.union(isOverKnet ? Self.knetKeys : []))
+        warnOfKeys(
+            in: section,
+            path: "totem.interface.",
+            besides: CorosyncConf.interfaceKeys.union(isOverKnet ? Self.knetKeys : [])
+        )
     }
 
     /// The address that cman and corosync derive from the number of a cluster; a second ring has the next number's
@@ -104,16 +122,27 @@ extension CorosyncConfReader {
         let mode: RedundantRingMode = name.flatMap { RedundantRingMode(rawValue: $0) } ?? RedundantRingMode.none
         let entry = totem.value("rrp_mode")
         if conf.networks.count > 1, !isOverKnet, entry?.value ?? "none" == "none" {
-            conflict(entry?.place ?? totem.place, "the file has two rings, but rrp_mode is none", "set rrp_mode to passive or active")
+            conflict(
+                entry?.place ?? totem.place,
+                "the file has two rings, but rrp_mode is none",
+                "set rrp_mode to passive or active"
+            )
         }
-        var ring = RedundantRingConfiguration(nodeID: 0, mode: mode, generation: generation, tokenRetransmit: conf.timers.tokenRetransmit)
+        var ring = RedundantRingConfiguration(
+            nodeID: 0,
+            mode: mode,
+            generation: generation,
+            tokenRetransmit: conf.timers.tokenRetransmit
+        )
         ring.interfaceCount = conf.networks.count
         let lowest = Int64(RedundantRingConfiguration.lowestThreshold(of: generation))
         if let threshold = number("rrp_problem_count_threshold", in: totem, lowest...1_000_000) {
             ring.problemCountThreshold = Int(threshold)
             ring.multicastProblemCountThreshold = ring.problemCountThreshold * (generation <= .openais080 ? 1 : 10)
         }
-        if generation > .openais080, let threshold = number("rrp_problem_count_mcast_threshold", in: totem, lowest...10_000_000) {
+        if generation > .openais080,
+            let threshold = number("rrp_problem_count_mcast_threshold", in: totem, lowest...10_000_000)
+        {
             ring.multicastProblemCountThreshold = Int(threshold)
         }
         if let time = milliseconds("rrp_token_expired_timeout", in: totem) { ring.tokenExpired = time }

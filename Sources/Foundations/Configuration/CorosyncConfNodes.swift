@@ -15,7 +15,9 @@ extension CorosyncConfReader {
 
         func id(name: String, address: String) -> UInt32? {
             if let id = known?[name] ?? known?[address] { return id }
-            guard derives, let number = (known == nil ? NameResolver.address(of: address, .ipv4) : IPAddress(address))?.ipv4Number else {
+            guard derives,
+                let number = (known == nil ? NameResolver.address(of: address, .ipv4) : IPAddress(address))?.ipv4Number
+            else {
                 return nil
             }
             return clearsHighBit ? number & 0x7FFF_FFFF : number
@@ -36,7 +38,9 @@ extension CorosyncConfReader {
         if let list { warnOfSections(in: list, path: "nodelist.", besides: ["node"]) }
         guard !conf.nodeSections.isEmpty else {
             let remedy = "add a node section with nodeid, name and ring0_addr for every node"
-            guard generation < .corosync3 else { return unread(list?.place ?? conf.file, "has no nodes in a nodelist", remedy) }
+            guard generation < .corosync3 else {
+                return unread(list?.place ?? conf.file, "has no nodes in a nodelist", remedy)
+            }
             if let list { conflict(list.place, "the nodelist is empty", remedy) }
             return readMembers(rules)
         }
@@ -47,9 +51,15 @@ extension CorosyncConfReader {
             let addresses = readAddresses(section)
             guard let first = addresses.first, let node = readNode(section, addresses, rules) else { continue }
             if let other = ids.updateValue(node.place, forKey: node.id) {
-                duplicate("nodeid \(node.id)", at: node.hasOwnID ? section.value("nodeid")?.place ?? first.place : first.place, other)
+                duplicate(
+                    "nodeid \(node.id)",
+                    at: node.hasOwnID ? section.value("nodeid")?.place ?? first.place : first.place,
+                    other
+                )
             }
-            if let other = firstAddresses.updateValue(node.place, forKey: first.value) { duplicate(first.line, at: first.place, other) }
+            if let other = firstAddresses.updateValue(node.place, forKey: first.value) {
+                duplicate(first.line, at: first.place, other)
+            }
             for entry in addresses.dropFirst() where isOverKnet {
                 if let other = allAddresses[entry.value] { duplicate(entry.line, at: entry.place, other) }
             }
@@ -65,12 +75,17 @@ extension CorosyncConfReader {
     /// By ring or link number; empty without `ring0_addr`.
     private mutating func readAddresses(_ section: CorosyncSection) -> [Entry] {
         let keys = Self.addressKeys.prefix(isOverKnet ? Self.addressKeys.count : generation == .corosync3 ? 1 : 2)
-        for entry in section.entries where !keys.contains(entry.key) && !["nodeid", "name", "quorum_votes"].contains(entry.key) {
+        for entry in section.entries
+        where !keys.contains(entry.key) && !["nodeid", "name", "quorum_votes"].contains(entry.key) {
             if !entry.key.hasPrefix("ring") || !entry.key.hasSuffix("_addr") {
                 warn(entry.place, "nodelist.node.\(entry.key) is unknown to Ringbridge and has no effect")
             } else if !isOverKnet {
                 let limit = generation == .corosync3 ? "only one with udp and udpu" : "two at most"
-                unread(entry.place, "\(entry.key) is an additional ring, but \(generation.name) has \(limit)", "remove it from every node")
+                unread(
+                    entry.place,
+                    "\(entry.key) is an additional ring, but \(generation.name) has \(limit)",
+                    "remove it from every node"
+                )
             }
         }
         let addresses = keys.compactMap { section.value($0) }
@@ -80,11 +95,17 @@ extension CorosyncConfReader {
             return []
         }
         guard let (entry, key) = zip(addresses, keys).first(where: { $0.key != $1 }) else { return addresses }
-        unread(entry.place, "this node has \(entry.key) but no \(key)", "number the links from 0 without gaps, the same way for every node")
+        unread(
+            entry.place,
+            "this node has \(entry.key) but no \(key)",
+            "number the links from 0 without gaps, the same way for every node"
+        )
         return addresses
     }
 
-    private mutating func readNode(_ section: CorosyncSection, _ addresses: [Entry], _ rules: IDRules) -> CorosyncConf.Node? {
+    private mutating func readNode(_ section: CorosyncSection, _ addresses: [Entry], _ rules: IDRules) -> CorosyncConf
+        .Node?
+    {
         let address = addresses[0].value
         let name = section.value("name")?.value
         let votes = number("quorum_votes", in: section, 0...65_535)
@@ -92,7 +113,8 @@ extension CorosyncConfReader {
         let hasOwnID = section.value("nodeid").map { $0.value != "0" } ?? false
         let found =
             hasOwnID
-            ? number("nodeid", in: section, 1...Int64(UInt32.max)).map { UInt32($0) } : missingID(name ?? address, addresses[0], rules)
+            ? number("nodeid", in: section, 1...Int64(UInt32.max)).map { UInt32($0) }
+            : missingID(name ?? address, addresses[0], rules)
         guard let id = found else { return nil }
         var node = CorosyncConf.Node(
             id: id,
@@ -121,7 +143,9 @@ extension CorosyncConfReader {
     /// determines the order of the nodes.
     private mutating func readMembers(_ rules: IDRules) {
         let lists: [[Entry]] = totem.sections.filter { $0.name == "interface" }
-            .map { $0.sections.filter { $0.name == "member" }.compactMap { $0.value("memberaddr") } }.filter { !$0.isEmpty }
+            .map { $0.sections.filter { $0.name == "member" }.compactMap { $0.value("memberaddr") } }.filter {
+                !$0.isEmpty
+            }
         guard let first = lists.first, generation > .openais080 else { return }
         conf.addressEntries = lists.flatMap { $0 }
         if let other = lists.first(where: { $0.count != first.count }) {
@@ -133,7 +157,15 @@ extension CorosyncConfReader {
             guard let id = missingID(member.value, member, rules) else { continue }
             if let other = ids.updateValue(member.place, forKey: id) { duplicate(member.line, at: member.place, other) }
             let addresses = lists.map { $0[index].value }
-            conf.nodes.append(CorosyncConf.Node(id: id, name: member.value, addresses: addresses, hasOwnID: false, place: member.place))
+            conf.nodes.append(
+                CorosyncConf.Node(
+                    id: id,
+                    name: member.value,
+                    addresses: addresses,
+                    hasOwnID: false,
+                    place: member.place
+                )
+            )
         }
     }
 }

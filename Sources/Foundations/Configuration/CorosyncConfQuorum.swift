@@ -5,19 +5,24 @@ import TotemWire
 
 /// The quorum section (votequorum.5).
 extension CorosyncConfReader {
-    /// The daemons keep quorum, half of the expected votes plus one, in 8 bits (votequorum.c:197@cs3). With one more vote it wraps to 0,
-    /// and every node is quorate alone.
+    /// The daemons keep quorum, half of the expected votes plus one, in 8 bits (votequorum.c:197@cs3). With one more
+    /// vote it wraps to 0, and every node is quorate alone.
     private static let mostVotes: UInt32 = 509
 
     private static let quorumKeys: Set<String> = ["provider", "expected_votes", "votes", "two_node"]
     private static let quorumKeysSinceCorosync2 = quorumKeys.union([
-        "wait_for_all", "last_man_standing", "last_man_standing_window", "allow_downscale", "expected_votes_tracking", "auto_tie_breaker",
+        "wait_for_all", "last_man_standing", "last_man_standing_window", "allow_downscale", "expected_votes_tracking",
+        "auto_tie_breaker",
         "auto_tie_breaker_node",
     ])
 
     mutating func readQuorum() {
         guard let section = root.section("quorum") else { return }
-        warnOfKeys(in: section, path: "quorum.", besides: generation < .corosync2 ? Self.quorumKeys : Self.quorumKeysSinceCorosync2)
+        warnOfKeys(
+            in: section,
+            path: "quorum.",
+            besides: generation < .corosync2 ? Self.quorumKeys : Self.quorumKeysSinceCorosync2
+        )
         conf.hasVoteQuorum = choice("provider", in: section, ["corosync_votequorum"]) != nil
         conf.configuredExpectedVotes = number("expected_votes", in: section, 1...65_535).map { UInt32($0) }
         conf.ownVotes = number("votes", in: section, 0...65_535).map { UInt32($0) }
@@ -25,11 +30,16 @@ extension CorosyncConfReader {
             warn(entry.place, "quorum.votes has no effect with a nodelist; quorum_votes of each node counts")
         }
         var options = readOptions(section)
-        if options.allowDownscale || options.tracksExpectedVotes, conf.configuredExpectedVotes != nil, !conf.nodes.isEmpty {
+        if options.allowDownscale || options.tracksExpectedVotes, conf.configuredExpectedVotes != nil,
+            !conf.nodes.isEmpty
+        {
             // The setting is overridden by the highest votes ever seen, or else by the nodelist
             // (docs/protocol/votequorum.md#quorum).
             conf.configuredExpectedVotes = nil
-            warn(section.place, "quorum.expected_votes has no effect with expected_votes_tracking, which allow_downscale implies")
+            warn(
+                section.place,
+                "quorum.expected_votes has no effect with expected_votes_tracking, which allow_downscale implies"
+            )
         }
         let expected = max(conf.expectedVotes, conf.votesOfNodes)
         if generation >= .corosync2, expected > Self.mostVotes {
@@ -65,19 +75,24 @@ extension CorosyncConfReader {
         }
         options.tieBreaker = .lowest
         do throws(ConfigurationError) {
-            if let node { options.tieBreaker = try VoteQuorumOptions.TieBreaker(node.value, key: node.key, place: node.place) }
+            if let node {
+                options.tieBreaker = try VoteQuorumOptions.TieBreaker(node.value, key: node.key, place: node.place)
+            }
         } catch {
             conf.conflicts.append(error)
         }
         return options
     }
 
-    private mutating func flag(_ key: String, in section: CorosyncSection) -> Bool? { number(key, in: section, 0...1).map { $0 == 1 } }
+    private mutating func flag(_ key: String, in section: CorosyncSection) -> Bool? {
+        number(key, in: section, 0...1).map { $0 == 1 }
+    }
 
     /// The daemons do not start with a quorum device and one of these (docs/protocol/votequorum.md#quorum).
     private mutating func checkDevice(of section: CorosyncSection, _ options: VoteQuorumOptions) {
         let others = [
-            ("two_node", options.twoNode), ("last_man_standing", options.lastManStanding), ("auto_tie_breaker", options.tieBreaker != nil),
+            ("two_node", options.twoNode), ("last_man_standing", options.lastManStanding),
+            ("auto_tie_breaker", options.tieBreaker != nil),
             ("allow_downscale", options.allowDownscale),
         ]
         for inner in section.sections {
@@ -85,7 +100,10 @@ extension CorosyncConfReader {
                 let problem = "corosync does not start with both a quorum device and \(other)"
                 conf.quorumConflicts.append(ConfigurationError(inner.place, problem, remedy: "remove one of them"))
             }
-            warn(inner.place, "section quorum.\(inner.name) has no effect on ring members that Ringbridge runs: they have no quorum device")
+            warn(
+                inner.place,
+                "section quorum.\(inner.name) has no effect on ring members that Ringbridge runs: they have no quorum device"
+            )
         }
     }
 }
@@ -93,14 +111,18 @@ extension CorosyncConfReader {
 extension VoteQuorumOptions {
     /// Resolves conflicting options as the daemons do (docs/protocol/votequorum.md#quorum). `votes` is the total of all
     /// nodes, or 0 if the configuration does not list them. `place` is the position of the options.
-    mutating func settle(votes: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> [ConfigurationWarning] {
+    mutating func settle(votes: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> [ConfigurationWarning]
+    {
         guard tieBreaker != nil else { return [] }
         var warnings: [ConfigurationWarning] = []
         if twoNode {
             waitForAll = waitForAll ?? true
             twoNode = false
             warnings.append(
-                ConfigurationWarning(place, "two_node has no effect with auto_tie_breaker, except that it enables wait_for_all")
+                ConfigurationWarning(
+                    place,
+                    "two_node has no effect with auto_tie_breaker, except that it enables wait_for_all"
+                )
             )
         }
         // A majority of the votes without the tie-breaker node could form a second quorate partition.
@@ -113,7 +135,12 @@ extension VoteQuorumOptions {
             )
         }
         tieBreaker = nil
-        warnings.append(ConfigurationWarning(place, "auto_tie_breaker has no effect without wait_for_all when the number of votes is odd"))
+        warnings.append(
+            ConfigurationWarning(
+                place,
+                "auto_tie_breaker has no effect without wait_for_all when the number of votes is odd"
+            )
+        )
         return warnings
     }
 }

@@ -16,7 +16,8 @@ struct CorosyncConfReader {
     private var isMalformed = false
 
     private static let knownSections: Set<String> = [
-        "totem", "nodelist", "quorum", "logging", "system", "resources", "uidgid", "nozzle", "service", "aisexec", "amf", "event",
+        "totem", "nodelist", "quorum", "logging", "system", "resources", "uidgid", "nozzle", "service", "aisexec",
+        "amf", "event",
     ]
 
     static func read(
@@ -61,7 +62,9 @@ struct CorosyncConfReader {
 
     var isOverKnet: Bool { conf.transport == .knet }
 
-    private static func transport(_ entry: Entry?, _ generation: TotemGeneration) -> (CorosyncConf.Transport, ConfigurationError?) {
+    private static func transport(_ entry: Entry?, _ generation: TotemGeneration) -> (
+        CorosyncConf.Transport, ConfigurationError?
+    ) {
         guard let entry else { return (generation == .corosync3 ? .knet : .udp, nil) }
         let known: [CorosyncConf.Transport] =
             generation == .corosync3 ? [.knet, .udpu, .udp] : generation > .openais080 ? [.udpu, .udp] : [.udp]
@@ -73,18 +76,26 @@ struct CorosyncConfReader {
             problem = "transport: iba (RDMA) is not supported by Ringbridge"
             remedy += "; changing the transport needs a restart of corosync on all nodes together"
         } else if entry.value == "knet" {
-            problem = "transport: knet exists only in corosync 3, but this is expected to be a file of \(generation.name)"
+            problem =
+                "transport: knet exists only in corosync 3, but this is expected to be a file of \(generation.name)"
             remedy = "pass the file of the nodes that run \(generation.name)"
         } else if generation == .corosync2 {
             // The daemon silently falls back to multicast (totemconfig.c:1279@ne).
             problem += ", so running nodes use multicast"
-            remedy = "write transport: udp, which is what they use; changing to udpu needs a restart of corosync on all nodes together"
+            remedy =
+                "write transport: udp, which is what they use; changing to udpu needs a restart of corosync on all nodes together"
         }
         return (.udpu, ConfigurationError(entry.place, problem, remedy: remedy))
     }
 
-    /// The number of `key`; nil if it is missing or faulty. As in the daemons, every line must hold a number, and the last one counts.
-    mutating func number(_ key: String, in section: CorosyncSection, _ range: ClosedRange<Int64>, zeroIsDefault: Bool = false) -> Int64? {
+    /// The number of `key`; nil if it is missing or faulty. As in the daemons, every line must hold a number, and the
+    /// last one counts.
+    mutating func number(
+        _ key: String,
+        in section: CorosyncSection,
+        _ range: ClosedRange<Int64>,
+        zeroIsDefault: Bool = false
+    ) -> Int64? {
         let entries = section.entries.filter { $0.key == key }
         let malformed = entries.first { UInt64($0.value) == nil && Int64($0.value) != 0 }
         guard let entry = malformed ?? entries.last, !zeroIsDefault || entry.value != "0" else { return nil }
@@ -104,7 +115,11 @@ struct CorosyncConfReader {
     mutating func choice(_ key: String, in section: CorosyncSection, _ values: [String]) -> String? {
         guard let entry = section.value(key) else { return nil }
         if values.contains(entry.value) { return entry.value }
-        unread(entry.place, "\(entry.line) is not a supported value\(entry.hint(values))", "use \(Phrase.list(values, conjunction: "or"))")
+        unread(
+            entry.place,
+            "\(entry.line) is not a supported value\(entry.hint(values))",
+            "use \(Phrase.list(values, conjunction: "or"))"
+        )
         return nil
     }
 
@@ -118,7 +133,9 @@ struct CorosyncConfReader {
         conf.conflicts.append(ConfigurationError(place, problem, remedy: remedy))
     }
 
-    mutating func warn(_ place: ConfigurationPlace, _ message: String) { conf.warnings.append(ConfigurationWarning(place, message)) }
+    mutating func warn(_ place: ConfigurationPlace, _ message: String) {
+        conf.warnings.append(ConfigurationWarning(place, message))
+    }
 
     /// Never quotes a value, which could be a secret.
     mutating func warnOfKeys(in section: CorosyncSection, path: String, besides known: Set<String>) {

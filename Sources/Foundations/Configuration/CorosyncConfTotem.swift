@@ -8,9 +8,12 @@ extension CorosyncConfReader {
     /// Keys that are read here, or that do not concern the ring.
     private var totemKeys: Set<String> {
         var keys: Set<String> = [
-            "version", "cluster_name", "ip_version", "transport", "crypto_cipher", "crypto_hash", "secauth", "netmtu", "config_version",
-            "token", "token_coefficient", "token_retransmits_before_loss_const", "token_retransmit", "hold", "join", "consensus", "merge",
-            "fail_recv_const", "seqno_unchanged_const", "window_size", "max_messages", "miss_count_const", "rrp_mode", "threads",
+            "version", "cluster_name", "ip_version", "transport", "crypto_cipher", "crypto_hash", "secauth", "netmtu",
+            "config_version",
+            "token", "token_coefficient", "token_retransmits_before_loss_const", "token_retransmit", "hold", "join",
+            "consensus", "merge",
+            "fail_recv_const", "seqno_unchanged_const", "window_size", "max_messages", "miss_count_const", "rrp_mode",
+            "threads",
             "block_unlisted_ips", "cluster_uuid", "vsftype", "clear_node_high_bit",
         ]
         if generation > .totem2005 { keys.formUnion(["heartbeat_failures_allowed", "max_network_delay"]) }
@@ -34,7 +37,9 @@ extension CorosyncConfReader {
 
     private mutating func readTimers() {
         if let token = count("token", 30...3_600_000) { conf.baseToken = .milliseconds(token) }
-        if let coefficient = number("token_coefficient", in: totem, 0...600_000) { conf.tokenCoefficient = .milliseconds(coefficient) }
+        if let coefficient = number("token_coefficient", in: totem, 0...600_000) {
+            conf.tokenCoefficient = .milliseconds(coefficient)
+        }
         let retransmits = count("token_retransmits_before_loss_const", 1...1000).map { Int($0) }
         let added = conf.tokenCoefficient * Int64(generation >= .corosync2 ? max(0, conf.nodes.count - 2) : 0)
         var timers = Self.timers(generation, token: conf.baseToken + added, retransmits: retransmits)
@@ -62,7 +67,9 @@ extension CorosyncConfReader {
             }
         }
         if generation > .totem2005 {
-            if let limit = number("heartbeat_failures_allowed", in: totem, 0...1000) { timers.heartbeatFailuresAllowed = Int(limit) }
+            if let limit = number("heartbeat_failures_allowed", in: totem, 0...1000) {
+                timers.heartbeatFailuresAllowed = Int(limit)
+            }
             if let time = timeout("max_network_delay") { timers.maxNetworkDelay = time }
         }
         if generation >= .corosync2, let entry = totem.value("cancel_token_hold_on_retransmit") {
@@ -79,14 +86,17 @@ extension CorosyncConfReader {
     }
 
     /// 0 selects the default (totemconfig.c:311@cs3, totem_volatile_config_read).
-    private mutating func count(_ key: String, _ range: ClosedRange<Int64>) -> Int64? { number(key, in: totem, range, zeroIsDefault: true) }
+    private mutating func count(_ key: String, _ range: ClosedRange<Int64>) -> Int64? {
+        number(key, in: totem, range, zeroIsDefault: true)
+    }
 
     private mutating func timeout(_ key: String) -> Interval? { milliseconds(key, in: totem, zeroIsDefault: true) }
 
     /// The timers that follow from the effective token timeout (docs/protocol/totem-ring.md#timers).
     static func timers(_ generation: TotemGeneration, token: Interval, retransmits: Int? = nil) -> TotemTimers {
         var timers = TotemTimers(generation, nodes: 0)
-        let derived = retransmits.map { TotemTimers(token: token, retransmitsBeforeLoss: $0) } ?? TotemTimers(token: token)
+        let derived =
+            retransmits.map { TotemTimers(token: token, retransmitsBeforeLoss: $0) } ?? TotemTimers(token: token)
         timers.token = token
         // Retransmit and hold were fixed in 2005, and consensus in openais too.
         if generation > .totem2005 {

@@ -100,11 +100,13 @@ package struct CorosyncSection: Sendable, Hashable {
         return try parse(name: "", pathSize: 0, from: &lines)
     }
 
-    /// Whether `text` is meant to be a corosync.conf, even a malformed one. None of these lines is valid in Ringbridge's YAML files.
+    /// Whether `text` is meant to be a corosync.conf, even a malformed one. None of these lines is valid in
+    /// Ringbridge's YAML files.
     static func isCorosyncConf(_ text: String) -> Bool {
         text.split(whereSeparator: \.isNewline).contains { line in
             let words = line.lowercased().filter { !$0.isWhitespace && $0 != "\u{FEFF}" }
-            return words == "totem" || ["totem{", "nodelist{", "quorum{", "logging{", "ring0_addr:"].contains { words.hasPrefix($0) }
+            return words == "totem"
+                || ["totem{", "nodelist{", "quorum{", "logging{", "ring0_addr:"].contains { words.hasPrefix($0) }
         }
     }
 
@@ -142,7 +144,11 @@ package struct CorosyncSection: Sendable, Hashable {
         from lines: inout Lines
     ) throws(ConfigurationError) -> CorosyncSection {
         guard pathSize < pathLimit else {
-            throw ConfigurationError(lines.place, "sections are nested too deeply", remedy: "add the missing closing braces")
+            throw ConfigurationError(
+                lines.place,
+                "sections are nested too deeply",
+                remedy: "add the missing closing braces"
+            )
         }
         var section = CorosyncSection(name: name, place: lines.place)
         while let line = lines.next() {
@@ -152,7 +158,11 @@ package struct CorosyncSection: Sendable, Hashable {
                 section.sections.append(try parse(name: inner, pathSize: pathSize + inner.utf8.count + 1, from: &lines))
             } else if let colon = line.firstIndex(of: ":") {
                 section.entries.append(
-                    Entry(key: trimmed(line[..<colon]), value: trimmed(line[line.index(after: colon)...]), place: lines.place)
+                    Entry(
+                        key: trimmed(line[..<colon]),
+                        value: trimmed(line[line.index(after: colon)...]),
+                        place: lines.place
+                    )
                 )
             } else if line == "}" || lines.skips && line.contains("}") {
                 guard !name.isEmpty else {
@@ -175,7 +185,11 @@ package struct CorosyncSection: Sendable, Hashable {
             }
         }
         guard name.isEmpty else {
-            throw ConfigurationError(section.place, "section \(name) is not closed", remedy: "add the missing closing brace")
+            throw ConfigurationError(
+                section.place,
+                "section \(name) is not closed",
+                remedy: "add the missing closing brace"
+            )
         }
         section.end = lines.number
         return section

@@ -58,7 +58,8 @@ enum NameResolver {
 
     private static func address(in entry: addrinfo) -> IPAddress? {
         var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-        guard getnameinfo(entry.ai_addr, entry.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) == 0 else { return nil }
+        guard getnameinfo(entry.ai_addr, entry.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) == 0
+        else { return nil }
         return IPAddress(String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self))
     }
 }
@@ -106,7 +107,9 @@ extension CorosyncConf {
 /// `127.0.1.1` in /etc/hosts.
 enum LoopbackNames {
     /// Throws if a host name in `nodes` resolved to a loopback address while another node has a non-loopback address.
-    static func check(_ nodes: [(name: String, address: IPAddress, place: ConfigurationPlace)]) throws(ConfigurationError) {
+    static func check(_ nodes: [(name: String, address: IPAddress, place: ConfigurationPlace)])
+        throws(ConfigurationError)
+    {
         guard nodes.contains(where: { !$0.address.isLoopback }),
             let node = nodes.first(where: { IPAddress($0.name) == nil && $0.address.isLoopback })
         else { return }

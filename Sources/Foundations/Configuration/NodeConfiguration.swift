@@ -182,7 +182,9 @@ public struct NodeConfiguration: Sendable {
         self.place = place
     }
 
-    private static func legacyMember(of conf: ClusterConf, name: String?) throws(ConfigurationError) -> NodeConfiguration {
+    private static func legacyMember(of conf: ClusterConf, name: String?) throws(ConfigurationError)
+        -> NodeConfiguration
+    {
         guard let name, let node = conf.nodes.first(where: { $0.name == name }) else {
             throw noSuchNode(name, conf.place, conf.nodes.map(\.name))
         }
@@ -196,7 +198,9 @@ public struct NodeConfiguration: Sendable {
         if address.isLoopback {
             try LoopbackNames.check(
                 conf.nodes.compactMap { each in
-                    NameResolver.address(of: each.name, .ipv4First).map { (name: each.name, address: $0, place: each.place) }
+                    NameResolver.address(of: each.name, .ipv4First).map {
+                        (name: each.name, address: $0, place: each.place)
+                    }
                 }
             )
         }
@@ -212,7 +216,9 @@ public struct NodeConfiguration: Sendable {
             group = parsed
         }
         var result = NodeConfiguration(
-            side: .legacy(Legacy(group: group, configVersion: conf.version, twoNode: conf.twoNode, timers: CmanTimers())),
+            side: .legacy(
+                Legacy(group: group, configVersion: conf.version, twoNode: conf.twoNode, timers: CmanTimers())
+            ),
             cluster: conf.name,
             name: name,
             id: node.id ?? 0,
@@ -236,7 +242,8 @@ public struct NodeConfiguration: Sendable {
         return result
     }
 
-    private static func processor(of conf: CorosyncConf, name: String?) throws(ConfigurationError) -> NodeConfiguration {
+    private static func processor(of conf: CorosyncConf, name: String?) throws(ConfigurationError) -> NodeConfiguration
+    {
         guard !conf.nodes.isEmpty else {
             throw ConfigurationError(
                 ConfigurationPlace(file: conf.place.file),
@@ -254,12 +261,15 @@ public struct NodeConfiguration: Sendable {
                 throw ConfigurationError(
                     each.place,
                     "node \(each.id) has \(addresses.count) addresses, but there are \(conf.networks.count) interface sections",
-                    remedy: addresses.count < conf.networks.count ? "write ring1_addr for every node" : "write a second interface section"
+                    remedy: addresses.count < conf.networks.count
+                        ? "write ring1_addr for every node" : "write a second interface section"
                 )
             }
             peers.append(Peer(id: each.id, name: each.name, addresses: addresses, votes: each.votes))
         }
-        try LoopbackNames.check(zip(conf.nodes, peers).map { (name: $0.address, address: $1.addresses[0], place: $0.place) })
+        try LoopbackNames.check(
+            zip(conf.nodes, peers).map { (name: $0.address, address: $1.addresses[0], place: $0.place) }
+        )
         return try processor(node.id, name: name, peers: peers, conf: conf)
     }
 
@@ -272,14 +282,21 @@ public struct NodeConfiguration: Sendable {
     ) throws(ConfigurationError) -> NodeConfiguration {
         var warnings = conf.warnings
         // In 2005 there were no node ids, so processors are identified by their addresses.
-        func ringID(of peer: Peer) -> UInt32 { conf.generation == .totem2005 ? peer.addresses.first?.ipv4Number ?? peer.id : peer.id }
+        func ringID(of peer: Peer) -> UInt32 {
+            conf.generation == .totem2005 ? peer.addresses.first?.ipv4Number ?? peer.id : peer.id
+        }
         let id = givenPeers.first { $0.id == givenID }.map { ringID(of: $0) } ?? givenID
         let peers = givenPeers.map { Peer(id: ringID(of: $0), name: $0.name, addresses: $0.addresses, votes: $0.votes) }
         var totem = Totem(
             generation: conf.generation,
             networks: conf.networks,
             redundantRing: conf.redundantRing,
-            security: try conf.security.security(of: conf.generation, over: conf.transport, place: conf.place, warnings: &warnings),
+            security: try conf.security.security(
+                of: conf.generation,
+                over: conf.transport,
+                place: conf.place,
+                warnings: &warnings
+            ),
             peers: peers.sorted { $0.id < $1.id },
             timers: conf.timers,
             networkMTU: conf.networkMTU,
@@ -315,7 +332,9 @@ public struct NodeConfiguration: Sendable {
         return result
     }
 
-    private static func noSuchNode(_ name: String?, _ place: ConfigurationPlace, _ names: [String]) -> ConfigurationError {
+    private static func noSuchNode(_ name: String?, _ place: ConfigurationPlace, _ names: [String])
+        -> ConfigurationError
+    {
         ConfigurationError(
             ConfigurationPlace(file: place.file),
             name.map { "has no node \($0)" } ?? "does not specify which node this is",

@@ -11,7 +11,8 @@ struct NodeConfigurationReader {
 
     func read() throws(ConfigurationError) -> NodeConfiguration {
         let common: Set<String> = [
-            "protocol", "cluster", "name", "id", "votes", "expectedVotes", "address", "port", "timers", "capture", "captureDirection",
+            "protocol", "cluster", "name", "id", "votes", "expectedVotes", "address", "port", "timers", "capture",
+            "captureDirection",
             "configVersion", "twoNode",
         ]
         let name = try root.requiredText("protocol")
@@ -24,7 +25,11 @@ struct NodeConfigurationReader {
             try root.allowOnly(common.union(TotemMemberReader.keys))
             result = try TotemMemberReader(root: root, directory: directory).read()
         default:
-            throw ConfigurationError(root.place(of: "protocol"), "protocol: \(name) is unknown", remedy: "write cman or corosync")
+            throw ConfigurationError(
+                root.place(of: "protocol"),
+                "protocol: \(name) is unknown",
+                remedy: "write cman or corosync"
+            )
         }
         result.capture = try root.text("capture").map { FilePaths.resolve($0, from: directory) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
@@ -36,7 +41,11 @@ struct NodeConfigurationReader {
         try TimerOverrides.apply(try root.section("timers"), to: &timers)
         let cluster = try root.requiredText("cluster")
         guard cluster.utf8.count <= 15 else {
-            throw ConfigurationError(root.place(of: "cluster"), "a legacy cluster's name has at most 15 bytes", remedy: "shorten it")
+            throw ConfigurationError(
+                root.place(of: "cluster"),
+                "a legacy cluster's name has at most 15 bytes",
+                remedy: "shorten it"
+            )
         }
         let votes = UInt32(try root.number("votes", UInt8(0)...255) ?? 1)
         return NodeConfiguration(

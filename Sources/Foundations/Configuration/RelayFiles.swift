@@ -25,7 +25,8 @@ package struct RelayFiles: Sendable {
     /// Whether all values of both files are known. Otherwise the files are not compared, and no key is read.
     package var areComparable: Bool { old.unread.isEmpty && new.unread.isEmpty }
 
-    /// Addresses and keys that `inputs` lacks are looked up, and added to it; with `isRehearsal` they are not. Throws only for broken syntax.
+    /// Addresses and keys that `inputs` lacks are looked up, and added to it; with `isRehearsal` they are not. Throws
+    /// only for broken syntax.
     package init(_ inputs: inout RelayInputs, isRehearsal: Bool) throws(ConfigurationError) {
         let old = try CorosyncConf(tolerating: inputs.old.text, file: inputs.old.path, generation: .corosync2)
         let new = try CorosyncConf(tolerating: inputs.new.text, file: inputs.new.path, generation: .corosync3)
@@ -67,13 +68,23 @@ package struct RelayFiles: Sendable {
             objections[.relay, default: []].append(error)
         }
         do throws(ConfigurationError) {
-            if let security = try old.security.security(of: .corosync2, over: .udpu, place: old.place, warnings: &keyWarnings) {
+            if let security = try old.security.security(
+                of: .corosync2,
+                over: .udpu,
+                place: old.place,
+                warnings: &keyWarnings
+            ) {
                 oldSecurity = security
             }
             if oldSecurity.key.isFromFile, old.keyPath == new.keyPath, new.security.knownKey == nil {
                 new.security.knownKey = oldSecurity.key
             }
-            newSecurity = try new.security.security(of: .corosync3, over: new.transport, place: new.place, warnings: &keyWarnings)
+            newSecurity = try new.security.security(
+                of: .corosync3,
+                over: new.transport,
+                place: new.place,
+                warnings: &keyWarnings
+            )
             inputs.old.remember(oldSecurity, of: old)
             inputs.new.remember(newSecurity, of: new)
         } catch {
@@ -96,7 +107,13 @@ package struct RelayFiles: Sendable {
         let errors = Subject.allCases.filter { !differences.contains($0) }.flatMap { objections[$0] ?? [] }
         if let error = ConfigurationError(errors) { throw error }
         let warnings = old.warnings + new.warnings + keyWarnings
-        var settings = RelaySettings(old: old, new: new, oldSecurity: oldSecurity, newSecurity: newSecurity, warnings: warnings)
+        var settings = RelaySettings(
+            old: old,
+            new: new,
+            oldSecurity: oldSecurity,
+            newSecurity: newSecurity,
+            warnings: warnings
+        )
         settings.difference = differences.flatMap { objections[$0] ?? [] }.first
         return settings
     }

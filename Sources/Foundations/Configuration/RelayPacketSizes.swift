@@ -18,17 +18,20 @@ extension CorosyncConf {
     /// The least `netmtu` that Ringbridge accepts.
     static let smallestMTU = 576
 
-    /// The largest `netmtu` of corosync 3 with which no translated packet is larger than those of this ring of corosync 2, so that it
-    /// needs IP fragments only where this ring did.
+    /// The largest `netmtu` of corosync 3 with which no translated packet is larger than those of this ring of corosync
+    /// 2, so that it needs IP fragments only where this ring did.
     ///
-    /// corosync 3 sends up to `netmtu` bytes of UDP payload, whatever its transport. corosync 2 first subtracts the IP and UDP headers
-    /// and its envelope, once for each ring. Datagrams between relays are smaller: knet adds 110 bytes at most, less than `packetGrowth`.
+    /// corosync 3 sends up to `netmtu` bytes of UDP payload, whatever its transport. corosync 2 first subtracts the IP
+    /// and UDP headers and its envelope, once for each ring. Datagrams between relays are smaller: knet adds 110 bytes
+    /// at most, less than `packetGrowth`.
     package var unfragmentedMTU: Int {
-        let size = networkMTU - networks.count * ((usesIPv6 ? 48 : 28) + reservedForEnvelope) - RelaySettings.packetGrowth
+        let size =
+            networkMTU - networks.count * ((usesIPv6 ? 48 : 28) + reservedForEnvelope) - RelaySettings.packetGrowth
         return max(Self.smallestMTU, min(size, RelaySettings.largestPacket))
     }
 
-    /// What corosync 2 reserves for its envelope: a prefix, the digest, and with a cipher a salt and two blocks (totemcrypto.c:801@ne).
+    /// What corosync 2 reserves for its envelope: a prefix, the digest, and with a cipher a salt and two blocks
+    /// (totemcrypto.c:801@ne).
     private var reservedForEnvelope: Int {
         guard let protection else { return 4 }
         // corosync 2 does not know the block size of 3DES, and falls back to 64 bytes.

@@ -45,14 +45,28 @@ enum RelayRules {
         var errors: [ConfigurationError] = []
         for node in old.nodes {
             guard let upgraded = newNodes[node.id] else {
-                errors.append(ConfigurationError(node.place, "node \(node.id) (\(node.name)) is not in \(new.file)", remedy: remedy))
+                errors.append(
+                    ConfigurationError(
+                        node.place,
+                        "node \(node.id) (\(node.name)) is not in \(new.file)",
+                        remedy: remedy
+                    )
+                )
                 continue
             }
             func differs(_ key: String, _ newValue: String, _ oldValue: String, _ remedy: String? = nil) {
                 let problem = "node \(node.id) has \(key): \(newValue), but \(oldValue) in \(node.place)"
-                errors.append(ConfigurationError(upgraded.place, problem, remedy: remedy ?? "set \(key): \(oldValue) in the new file"))
+                errors.append(
+                    ConfigurationError(
+                        upgraded.place,
+                        problem,
+                        remedy: remedy ?? "set \(key): \(oldValue) in the new file"
+                    )
+                )
             }
-            if let before = old.knownAddresses(of: node)[0], let after = new.knownAddresses(of: upgraded)[0], before != after {
+            if let before = old.knownAddresses(of: node)[0], let after = new.knownAddresses(of: upgraded)[0],
+                before != after
+            {
                 func described(_ node: CorosyncConf.Node, _ address: IPAddress) -> String {
                     node.hostName.map { "\($0) (\(address))" } ?? node.address
                 }
@@ -62,7 +76,9 @@ enum RelayRules {
                 differs("ring0_addr", described(upgraded, after), described(node, before), remedy)
             }
             // Under Pacemaker 1.1 the node is known by its host name, which the new file must then give as `name`.
-            if node.name != node.address, node.name != upgraded.name, node.hostName == nil || node.hostName != upgraded.givenName {
+            if node.name != node.address, node.name != upgraded.name,
+                node.hostName == nil || node.hostName != upgraded.givenName
+            {
                 let remedy =
                     "give the node the name that `crm_node -l` shows, in both files; under another name it is a new node to Pacemaker"
                 differs("name", upgraded.givenName ?? "(none)", node.name, remedy)
@@ -84,23 +100,32 @@ enum RelayRules {
         } else if new.relayPort == 0 {
             problem = "the relay uses the port above the highest mcastport, and there is none above 65535"
         } else if taken.contains(new.relayPort) {
-            problem = "the relay would use UDP port \(new.relayPort), one above the highest mcastport, which the old nodes use"
+            problem =
+                "the relay would use UDP port \(new.relayPort), one above the highest mcastport, which the old nodes use"
         } else {
             return []
         }
-        return [ConfigurationError(new.placeOfPort, problem, remedy: "set mcastport: \(old.freePort) for each link in the new file")]
+        return [
+            ConfigurationError(
+                new.placeOfPort,
+                problem,
+                remedy: "set mcastport: \(old.freePort) for each link in the new file"
+            )
+        ]
     }
 
     /// With different timeouts the ring re-forms again and again.
     static func token(_ old: CorosyncConf, _ new: CorosyncConf) -> [ConfigurationError] {
         guard old.timers.token != new.timers.token else { return [] }
         let coefficient = old.nodes.isEmpty ? 0 : old.tokenCoefficient.milliseconds
-        let hint = old["totem.token"] == nil ? "; if the old nodes run corosync 3, add their token to \(old.file) instead" : ""
+        let hint =
+            old["totem.token"] == nil ? "; if the old nodes run corosync 3, add their token to \(old.file) instead" : ""
         return [
             ConfigurationError(
                 new.place(of: "totem.token"),
                 "the effective token timeout is \(new.timers.token.milliseconds) ms, but \(old.timers.token.milliseconds) ms on the old nodes",
-                remedy: "set token: \(old.baseToken.milliseconds) and token_coefficient: \(coefficient) in the new file\(hint)"
+                remedy:
+                    "set token: \(old.baseToken.milliseconds) and token_coefficient: \(coefficient) in the new file\(hint)"
             )
         ]
     }

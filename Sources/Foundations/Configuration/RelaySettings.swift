@@ -86,14 +86,27 @@ public struct RelaySettings: Sendable, Hashable {
     }
 
     /// The settings for two files that meet the relay's requirements.
-    init(old: CorosyncConf, new: CorosyncConf, oldSecurity: RingSecurity, newSecurity: RingSecurity?, warnings: [ConfigurationWarning]) {
+    init(
+        old: CorosyncConf,
+        new: CorosyncConf,
+        oldSecurity: RingSecurity,
+        newSecurity: RingSecurity?,
+        warnings: [ConfigurationWarning]
+    ) {
         let oldNodes = Dictionary(old.nodes.map { ($0.id, $0) }) { first, _ in first }
         let networks = old.networksInUse
         nodes = new.nodes.sorted { $0.id < $1.id }.map { node in
             let links = new.knownAddresses(of: node).compactMap(\.self)
-            // With multicast the old file needs no nodelist. A file with members can list them more often than there are rings.
+            // With multicast the old file needs no nodelist. A file with members can list them more often than there
+            // are rings.
             let addresses = oldNodes[node.id].map { old.knownAddresses(of: $0).compactMap(\.self) } ?? links
-            return Node(id: node.id, name: node.name, addresses: Array(addresses.prefix(networks.count)), links: links, votes: node.votes)
+            return Node(
+                id: node.id,
+                name: node.name,
+                addresses: Array(addresses.prefix(networks.count)),
+                links: links,
+                votes: node.votes
+            )
         }
         cluster = new.clusterName
         oldNetworks = networks

@@ -7,7 +7,8 @@ public struct RingDialect: Sendable, Hashable {
     /// The security envelope of corosync 2. It changed in 2.2 and in 2.3, and nothing else did.
     public var envelope = SecurityEnvelope.corosync23
 
-    /// The dialect called `name`: that of a generation, e.g. `corosync-2` for 2.3 and later, or `corosync-2.0` (and 2.1) and `corosync-2.2`.
+    /// The dialect called `name`: that of a generation, e.g. `corosync-2` for 2.3 and later, or `corosync-2.0` (and
+    /// 2.1) and `corosync-2.2`.
     public init?(name: String) {
         if let generation = TotemGeneration.allCases.first(where: { $0.name.description == name }) {
             self.generation = generation
@@ -22,5 +23,7 @@ public struct RingDialect: Sendable, Hashable {
     private static let earlierEnvelopes: [SecurityEnvelope] = [.corosync20, .corosync22]
 
     /// All valid names.
-    public static var names: [String] { TotemGeneration.allCases.map(\.name.description) + earlierEnvelopes.map(\.name.description) }
+    public static var names: [String] {
+        TotemGeneration.allCases.map(\.name.description) + earlierEnvelopes.map(\.name.description)
+    }
 }

@@ -9,7 +9,8 @@ enum TimerOverrides {
     static func apply(_ section: YAMLSection?, to timers: inout CmanTimers) throws(ConfigurationError) {
         guard let section else { return }
         try section.allowOnly([
-            "joinWait", "newCluster", "join", "joinConf", "hello", "deadNode", "transition", "retransmit", "duplicateJoin",
+            "joinWait", "newCluster", "join", "joinConf", "hello", "deadNode", "transition", "retransmit",
+            "duplicateJoin",
             "generationGrace",
             "maxRetries",
         ])
@@ -31,13 +32,16 @@ enum TimerOverrides {
             throw ConfigurationError(
                 section.place(of: key),
                 "deadNode (\(timers.deadNode)) is not longer than hello (\(timers.hello)), so every member would be declared dead",
-                remedy: "write the unit: cman's deadnode_timeout of 21 is `deadNode: 21 s`; a number alone is milliseconds"
+                remedy:
+                    "write the unit: cman's deadnode_timeout of 21 is `deadNode: 21 s`; a number alone is milliseconds"
             )
         }
     }
 
     /// The timers of a Totem processor of `generation` among `nodes`; a changed token changes what is derived from it.
-    static func timers(_ section: YAMLSection?, of generation: TotemGeneration, nodes: Int) throws(ConfigurationError) -> TotemTimers {
+    static func timers(_ section: YAMLSection?, of generation: TotemGeneration, nodes: Int) throws(ConfigurationError)
+        -> TotemTimers
+    {
         // A token timeout that is given here is used as it is, without a coefficient for the number of nodes.
         let token = try section?.interval("token") ?? TotemTimers(generation, nodes: nodes).token
         var timers = CorosyncConfReader.timers(generation, token: token)

@@ -14,31 +14,40 @@ struct TotemMemberReader {
 
     /// Keys that only a Totem processor has.
     static let keys = quorumKeys.union([
-        "dialect", "corosyncConf", "clusterConf", "transport", "multicast", "hops", "nodes", "networkMTU", "rrpMode", "linkMode",
+        "dialect", "corosyncConf", "clusterConf", "transport", "multicast", "hops", "nodes", "networkMTU", "rrpMode",
+        "linkMode",
         "security", "state",
     ])
 
     /// How votes are counted, besides `twoNode`.
     private static let quorumKeys: Set<String> = [
-        "waitForAll", "lastManStanding", "lastManStandingWindow", "allowDownscale", "autoTieBreaker", "expectedVotesTracking",
+        "waitForAll", "lastManStanding", "lastManStandingWindow", "allowDownscale", "autoTieBreaker",
+        "expectedVotesTracking",
     ]
 
     func read() throws(ConfigurationError) -> NodeConfiguration {
         let name = try root.text("dialect") ?? TotemGeneration.corosync3.name.description
         guard let dialect = RingDialect(name: name) else {
             let names = RingDialect.names.joined(separator: ", ")
-            throw ConfigurationError(root.place(of: "dialect"), "dialect: \(name) is unknown", remedy: "write one of \(names)")
+            throw ConfigurationError(
+                root.place(of: "dialect"),
+                "dialect: \(name) is unknown",
+                remedy: "write one of \(names)"
+            )
         }
         let generation = dialect.generation
         let peers = try readPeers(generation)
-        guard let id: UInt32 = try root.number("id", 1...UInt32.max), let own = peers.first(where: { $0.id == id }) else {
+        guard let id: UInt32 = try root.number("id", 1...UInt32.max), let own = peers.first(where: { $0.id == id })
+        else {
             throw ConfigurationError(root.place(of: "id"), "id is not listed under nodes", remedy: "list this node too")
         }
         var conf: CorosyncConf
         if let path = try fileOfRing("corosyncConf") {
             conf = try CorosyncConf(contentsOf: path, generation: generation)
         } else if let path = try fileOfRing("clusterConf") {
-            conf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true).corosyncConf(of: generation)
+            conf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true).corosyncConf(
+                of: generation
+            )
         } else {
             conf = try readRing(generation, peers)
         }
@@ -67,7 +76,8 @@ struct TotemMemberReader {
         guard let file = try root.text(name) else { return nil }
         let keys =
             [
-                "corosyncConf", "clusterConf", "transport", "multicast", "hops", "port", "networkMTU", "rrpMode", "linkMode", "timers",
+                "corosyncConf", "clusterConf", "transport", "multicast", "hops", "port", "networkMTU", "rrpMode",
+                "linkMode", "timers",
                 "twoNode",
             ]
             + Self.quorumKeys.sorted()
@@ -79,7 +89,11 @@ struct TotemMemberReader {
 
     private func readPeers(_ generation: TotemGeneration) throws(ConfigurationError) -> [NodeConfiguration.Peer] {
         guard let sections = try root.sections("nodes"), !sections.isEmpty else {
-            throw ConfigurationError(root.place, "nodes is missing", remedy: "list every node of the ring with id and address")
+            throw ConfigurationError(
+                root.place,
+                "nodes is missing",
+                remedy: "list every node of the ring with id and address"
+            )
         }
         var peers: [NodeConfiguration.Peer] = []
         for section in sections {
@@ -88,7 +102,11 @@ struct TotemMemberReader {
                 throw ConfigurationError(section.place, "a node has no id", remedy: "add it")
             }
             guard !peers.contains(where: { $0.id == id }) else {
-                throw ConfigurationError(section.place(of: "id"), "id \(id) is used twice", remedy: "give each node its own")
+                throw ConfigurationError(
+                    section.place(of: "id"),
+                    "id \(id) is used twice",
+                    remedy: "give each node its own"
+                )
             }
             let addresses = try readAddresses(section)
             peers.append(
@@ -139,10 +157,18 @@ struct TotemMemberReader {
             transport != .knet || generation == .corosync3
         else {
             let names = generation == .corosync3 ? "knet, udpu, udp or broadcast" : "udpu, udp or broadcast"
-            throw ConfigurationError(root.place(of: "transport"), "transport: \(name) is unknown", remedy: "write \(names)")
+            throw ConfigurationError(
+                root.place(of: "transport"),
+                "transport: \(name) is unknown",
+                remedy: "write \(names)"
+            )
         }
         guard generation > .openais080 || transport == .udp else {
-            throw ConfigurationError(root.place(of: "transport"), "\(generation.name) has no udpu", remedy: "write udp or broadcast")
+            throw ConfigurationError(
+                root.place(of: "transport"),
+                "\(generation.name) has no udpu",
+                remedy: "write udp or broadcast"
+            )
         }
         let (options, warnings) = try readQuorumOptions(generation, peers)
         var conf = CorosyncConf(generation: generation, transport: transport, place: root.place)
@@ -168,7 +194,11 @@ struct TotemMemberReader {
         if let name = try root.text("linkMode") {
             guard let mode = KnetLinkMode(rawValue: name), transport == .knet else {
                 let remedy = transport == .knet ? "write passive, active or rr" : "remove it, or use transport: knet"
-                throw ConfigurationError(root.place(of: "linkMode"), "linkMode: \(name) is not supported", remedy: remedy)
+                throw ConfigurationError(
+                    root.place(of: "linkMode"),
+                    "linkMode: \(name) is not supported",
+                    remedy: remedy
+                )
             }
             conf.knet?.linkMode = mode
         }
@@ -246,7 +276,11 @@ struct TotemMemberReader {
                 case .multicast: number == 0 ? given ?? derived : derived
                 }
             // All networks have one broadcast address.
-            return TotemNetwork(port: group == .broadcast ? port + 2 * UInt16(number) : port, group: address, hops: hops)
+            return TotemNetwork(
+                port: group == .broadcast ? port + 2 * UInt16(number) : port,
+                group: address,
+                hops: hops
+            )
         }
     }
 
@@ -256,7 +290,8 @@ struct TotemMemberReader {
         settings.keyFile = try section.text("keyFile").map { FilePaths.resolve($0, from: directory) }
         settings.usesNSS = try section.flag("nss") ?? false
         if let name = try section.text("cipher") {
-            guard let cipher = SecurityCipher.allCases.first(where: { $0.name.description == name && $0 != .sober128 }) else {
+            guard let cipher = SecurityCipher.allCases.first(where: { $0.name.description == name && $0 != .sober128 })
+            else {
                 throw ConfigurationError(
                     section.place(of: "cipher"),
                     "cipher: \(name) is unknown",
@@ -267,7 +302,11 @@ struct TotemMemberReader {
         }
         if let name = try section.text("hash") {
             guard let hash = SecurityHash.allCases.first(where: { $0.name.description == name }) else {
-                throw ConfigurationError(section.place(of: "hash"), "hash: \(name) is unknown", remedy: "write none, md5, sha1 or sha256")
+                throw ConfigurationError(
+                    section.place(of: "hash"),
+                    "hash: \(name) is unknown",
+                    remedy: "write none, md5, sha1 or sha256"
+                )
             }
             settings.hash = hash
         }

@@ -49,8 +49,9 @@ struct SecuritySettings: Sendable, Hashable {
     /// The security envelope of corosync 2.
     var envelope = SecurityEnvelope.corosync23
 
-    /// The scheme of a daemon of `generation` with these settings and `transport`, nil for none. Packets of 2005 are always encrypted, and those of
-    /// corosync 2 have an envelope even when they are not (docs/protocol/totem-security.md).
+    /// The scheme of a daemon of `generation` with these settings and `transport`, nil for none. Packets of 2005 are
+    /// always encrypted, and those of corosync 2 have an envelope even when they are not
+    /// (docs/protocol/totem-security.md).
     func scheme(of generation: TotemGeneration, over transport: CorosyncConf.Transport = .udpu) -> SecurityScheme? {
         switch generation {
         case .totem2005: return .openais
@@ -66,7 +67,11 @@ struct SecuritySettings: Sendable, Hashable {
         case .corosync3:
             // Off by default, and available only with knet.
             let isOn = isOn ?? false
-            let scheme = SecurityScheme(.knet, cipher: cipher ?? (isOn ? .aes256 : .none), hash: hash ?? (isOn ? .sha256 : .none))
+            let scheme = SecurityScheme(
+                .knet,
+                cipher: cipher ?? (isOn ? .aes256 : .none),
+                hash: hash ?? (isOn ? .sha256 : .none)
+            )
             return transport == .knet && scheme.needsKey ? scheme : nil
         }
     }
@@ -90,10 +95,17 @@ struct SecuritySettings: Sendable, Hashable {
         // In 2005 the key was empty.
         guard scheme.needsKey, generation != .totem2005 else { return RingSecurity(scheme: scheme, key: .empty) }
         guard scheme.envelope != .corosync20 || [.none, .aes256].contains(scheme.cipher) else {
-            throw ConfigurationError(place, "corosync 2.0 and 2.1 have no \(scheme.cipher.name)", remedy: "use aes256 or none")
+            throw ConfigurationError(
+                place,
+                "corosync 2.0 and 2.1 have no \(scheme.cipher.name)",
+                remedy: "use aes256 or none"
+            )
         }
         if keyFile == nil, let clusterName {
-            return try Self.checked(RingSecurity(scheme: scheme, key: SecurityKey(clusterName: clusterName)), place: place)
+            return try Self.checked(
+                RingSecurity(scheme: scheme, key: SecurityKey(clusterName: clusterName)),
+                place: place
+            )
         }
         if let knownKey { return try Self.checked(RingSecurity(scheme: scheme, key: knownKey), place: place) }
         let loaded: SecurityKeyFile.Loaded
@@ -107,7 +119,8 @@ struct SecuritySettings: Sendable, Hashable {
     }
 
     /// Returns `security` if it can be used to encrypt and authenticate packets, and throws otherwise.
-    static func checked(_ security: RingSecurity, place: ConfigurationPlace) throws(ConfigurationError) -> RingSecurity {
+    static func checked(_ security: RingSecurity, place: ConfigurationPlace) throws(ConfigurationError) -> RingSecurity
+    {
         do throws(EnvelopeSealer.Failure) {
             _ = try EnvelopeSealer(security.scheme, key: security.key)
         } catch {

@@ -8,19 +8,27 @@ import WireFormat
 package enum UpgradeCautions {
     /// A caution as a warning for the log.
     package static func warning(_ caution: Finding) -> ConfigurationWarning {
-        ConfigurationWarning(caution.place ?? ConfigurationPlace(file: ""), "\(caution.summary): \(caution.remedy ?? "")")
+        ConfigurationWarning(
+            caution.place ?? ConfigurationPlace(file: ""),
+            "\(caution.summary): \(caution.remedy ?? "")"
+        )
     }
 
     /// The seconds that fenced must wait, because the bridge starts the proxies one at a time.
     private static let longEnough = 120
 
-    /// Whether the list of all nodes, which a kernel sends in one packet as JOINCONF and MASTERVIEW, can crash the other kernels.
+    /// Whether the list of all nodes, which a kernel sends in one packet as JOINCONF and MASTERVIEW, can crash the
+    /// other kernels.
     package static func viewSize(of settings: BridgeSettings) -> Finding {
-        let size = CmanNode.viewSize(of: settings.nodes.map { ($0.name, Endpoint($0.legacyAddress, settings.clusterConf.port)) })
+        let size = CmanNode.viewSize(
+            of: settings.nodes.map { ($0.name, Endpoint($0.legacyAddress, settings.clusterConf.port)) }
+        )
         let safe = CmanNode.unsafePayloads.lowerBound - 1
         let found = "the list of \(settings.nodes.count) nodes in cman's membership messages takes \(size) bytes"
         if size <= safe { return .ok("\(found); kernel cman accepts \(safe) safely", about: "views") }
-        if settings.legacyAllowsUnsafeSizes { return .ok("\(found), which legacy.allowUnsafeSizes permits", about: "views") }
+        if settings.legacyAllowsUnsafeSizes {
+            return .ok("\(found), which legacy.allowUnsafeSizes permits", about: "views")
+        }
         // A longer list passes through the unsafe sizes while its nodes join.
         return Finding(
             .critical,
@@ -36,9 +44,21 @@ package enum UpgradeCautions {
     /// All cautions for the files of both sides.
     package static func all(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) -> [Finding] {
         var cautions: [Finding] = []
-        func add(_ subject: String, isGrave: Bool = false, at place: ConfigurationPlace? = nil, _ finding: String, _ remedy: String) {
+        func add(
+            _ subject: String,
+            isGrave: Bool = false,
+            at place: ConfigurationPlace? = nil,
+            _ finding: String,
+            _ remedy: String
+        ) {
             cautions.append(
-                Finding(isGrave ? .critical : .warning, about: subject, at: place ?? clusterConf.place, finding, remedy: remedy)
+                Finding(
+                    isGrave ? .critical : .warning,
+                    about: subject,
+                    at: place ?? clusterConf.place,
+                    finding,
+                    remedy: remedy
+                )
             )
         }
         if !clusterConf.signsOfTotem.isEmpty {

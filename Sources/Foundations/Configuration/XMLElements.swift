@@ -22,7 +22,9 @@ package enum XMLElements {
     /// Passes the elements of `text` to `handler`, which may stop the parser early.
     package static func read(_ text: String, _ handler: some XMLElementHandler) throws(XMLProblem) {
         // Ignore the declared encoding, because a Swift string is always UTF-8.
-        guard let parser = XML_ParserCreate("UTF-8") else { throw XMLProblem(line: 1, reason: "cannot be read: out of memory") }
+        guard let parser = XML_ParserCreate("UTF-8") else {
+            throw XMLProblem(line: 1, reason: "cannot be read: out of memory")
+        }
         defer { XML_ParserFree(parser) }
         let context = Context(parser: parser, handler: handler)
         var text = text
@@ -30,7 +32,9 @@ package enum XMLElements {
             XML_SetUserData(parser, Unmanaged.passUnretained(context).toOpaque())
             XML_SetElementHandler(parser, elementBegins, elementEnds)
             return text.withUTF8 { bytes in
-                bytes.withMemoryRebound(to: CChar.self) { XML_Parse(parser, $0.baseAddress, Int32($0.count), 1) == XML_STATUS_OK }
+                bytes.withMemoryRebound(to: CChar.self) {
+                    XML_Parse(parser, $0.baseAddress, Int32($0.count), 1) == XML_STATUS_OK
+                }
             }
         }
         if let line = context.depthExceeded {

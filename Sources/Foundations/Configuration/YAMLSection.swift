@@ -18,11 +18,19 @@ package struct YAMLSection {
         do throws(YAMLProblem) {
             root = try YAMLNode.document(text)
         } catch {
-            throw ConfigurationError(ConfigurationPlace(file: file, line: error.line), error.reason, remedy: error.remedy)
+            throw ConfigurationError(
+                ConfigurationPlace(file: file, line: error.line),
+                error.reason,
+                remedy: error.remedy
+            )
         }
         let place = ConfigurationPlace(file: file, line: 1)
         guard let root, root.mapping != nil else {
-            throw ConfigurationError(place, "is not a mapping of keys to values", remedy: "see \(Documentation.path("docs/reference/configuration.md")) for the keys")
+            throw ConfigurationError(
+                place,
+                "is not a mapping of keys to values",
+                remedy: "see \(Documentation.path("docs/reference/configuration.md")) for the keys"
+            )
         }
         self.init(node: root, file: file, path: "", place: place)
     }
@@ -33,7 +41,8 @@ package struct YAMLSection {
             throw ConfigurationError(
                 ConfigurationPlace(file: file),
                 "is a corosync.conf, but the bridge needs its own bridge.yaml",
-                remedy: "pass a bridge.yaml that names this file as totem.corosyncConf; for an upgrade with the relay, use --old and --new"
+                remedy:
+                    "pass a bridge.yaml that names this file as totem.corosyncConf; for an upgrade with the relay, use --old and --new"
             )
         }
         for (index, line) in CorosyncSection.lines(of: text).enumerated() {
@@ -114,7 +123,11 @@ package struct YAMLSection {
         case "true", "yes", "on": return true
         case "false", "no", "off": return false
         default:
-            throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is neither true nor false", remedy: "write true or false")
+            throw ConfigurationError(
+                place(of: key),
+                "\(qualified(key)): \(text) is neither true nor false",
+                remedy: "write true or false"
+            )
         }
     }
 
@@ -122,7 +135,11 @@ package struct YAMLSection {
     func address(_ key: String) throws(ConfigurationError) -> IPAddress? {
         guard let text = try text(key) else { return nil }
         guard let address = IPAddress(text) else {
-            throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is not an IP address", remedy: "use a numeric address")
+            throw ConfigurationError(
+                place(of: key),
+                "\(qualified(key)): \(text) is not an IP address",
+                remedy: "use a numeric address"
+            )
         }
         return address
     }
@@ -146,7 +163,11 @@ package struct YAMLSection {
     package func section(_ key: String) throws(ConfigurationError) -> YAMLSection? {
         guard let value = node[key] else { return nil }
         guard value.mapping != nil else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is not a mapping", remedy: "write its keys below it, indented")
+            throw ConfigurationError(
+                at(value),
+                "\(qualified(key)) is not a mapping",
+                remedy: "write its keys below it, indented"
+            )
         }
         return YAMLSection(node: value, file: file, path: qualified(key), place: at(value))
     }
@@ -163,14 +184,24 @@ package struct YAMLSection {
     package func sections(_ key: String) throws(ConfigurationError) -> [YAMLSection]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is not a list", remedy: "write its elements with leading dashes")
+            throw ConfigurationError(
+                at(value),
+                "\(qualified(key)) is not a list",
+                remedy: "write its elements with leading dashes"
+            )
         }
         var result: [YAMLSection] = []
         for (index, element) in sequence.enumerated() {
             guard element.mapping != nil else {
-                throw ConfigurationError(at(element), "\(qualified(key))[\(index)] is not a mapping", remedy: "write its keys and values")
+                throw ConfigurationError(
+                    at(element),
+                    "\(qualified(key))[\(index)] is not a mapping",
+                    remedy: "write its keys and values"
+                )
             }
-            result.append(YAMLSection(node: element, file: file, path: "\(qualified(key))[\(index)]", place: at(element)))
+            result.append(
+                YAMLSection(node: element, file: file, path: "\(qualified(key))[\(index)]", place: at(element))
+            )
         }
         return result
     }
@@ -188,7 +219,11 @@ package struct YAMLSection {
     func captureDirection() throws(ConfigurationError) -> CaptureDirection? {
         guard let text = try text("captureDirection") else { return nil }
         guard let direction = CaptureDirection(rawValue: text) else {
-            throw ConfigurationError(place(of: "captureDirection"), "captureDirection: \(text) is unknown", remedy: "write all or sent")
+            throw ConfigurationError(
+                place(of: "captureDirection"),
+                "captureDirection: \(text) is unknown",
+                remedy: "write all or sent"
+            )
         }
         return direction
     }

@@ -44,7 +44,9 @@ public struct Effects<Destination: Sendable, Event: Sendable>: Sendable {
 
     /// Calls `body` with the bytes of a datagram or payload; they are valid during the call only.
     @inlinable
-    public func withBytes<Result>(_ range: ByteRange, _ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
+    public func withBytes<Result>(_ range: ByteRange, _ body: (UnsafeRawBufferPointer) throws -> Result) rethrows
+        -> Result
+    {
         precondition(range.end <= used)
         return try store.withUnsafeBytes { try body(UnsafeRawBufferPointer(rebasing: $0[range.range])) }
     }
@@ -67,7 +69,9 @@ public struct Effects<Destination: Sendable, Event: Sendable>: Sendable {
     public mutating func keep(_ bytes: UnsafeRawBufferPointer) -> ByteRange {
         makeRoom(bytes.count)
         let range = ByteRange(start: used, count: bytes.count)
-        store.withUnsafeMutableBytes { UnsafeMutableRawBufferPointer(rebasing: $0[range.range]).copyMemory(from: bytes) }
+        store.withUnsafeMutableBytes {
+            UnsafeMutableRawBufferPointer(rebasing: $0[range.range]).copyMemory(from: bytes)
+        }
         used = range.end
         return range
     }

@@ -19,11 +19,17 @@ public struct Instant: Hashable, Comparable, Sendable {
     public static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
     @inlinable
-    public static func + (instant: Instant, span: Interval) -> Instant { Instant(nanoseconds: instant.nanoseconds &+ span.nanoseconds) }
+    public static func + (instant: Instant, span: Interval) -> Instant {
+        Instant(nanoseconds: instant.nanoseconds &+ span.nanoseconds)
+    }
 
     @inlinable
-    public static func - (instant: Instant, span: Interval) -> Instant { Instant(nanoseconds: instant.nanoseconds &- span.nanoseconds) }
+    public static func - (instant: Instant, span: Interval) -> Instant {
+        Instant(nanoseconds: instant.nanoseconds &- span.nanoseconds)
+    }
 
     @inlinable
-    public static func - (left: Instant, right: Instant) -> Interval { Interval(nanoseconds: left.nanoseconds &- right.nanoseconds) }
+    public static func - (left: Instant, right: Instant) -> Interval {
+        Interval(nanoseconds: left.nanoseconds &- right.nanoseconds)
+    }
 }

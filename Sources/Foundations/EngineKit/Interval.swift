@@ -30,10 +30,14 @@ public struct Interval: Hashable, Comparable, Sendable {
     public static func < (left: Interval, right: Interval) -> Bool { left.nanoseconds < right.nanoseconds }
 
     @inlinable
-    public static func + (left: Interval, right: Interval) -> Interval { Interval(nanoseconds: left.nanoseconds + right.nanoseconds) }
+    public static func + (left: Interval, right: Interval) -> Interval {
+        Interval(nanoseconds: left.nanoseconds + right.nanoseconds)
+    }
 
     @inlinable
-    public static func - (left: Interval, right: Interval) -> Interval { Interval(nanoseconds: left.nanoseconds - right.nanoseconds) }
+    public static func - (left: Interval, right: Interval) -> Interval {
+        Interval(nanoseconds: left.nanoseconds - right.nanoseconds)
+    }
 
     @inlinable
     public static func * (left: Interval, right: Int64) -> Interval { Interval(nanoseconds: left.nanoseconds * right) }

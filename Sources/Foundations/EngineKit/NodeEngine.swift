@@ -49,4 +49,6 @@ public protocol NodeEngine: Sendable {
 /// references.
 @inlinable
 @inline(__always)
-public func ask<Engine, Answer>(_ engine: inout Engine, _ question: (inout Engine) -> Answer) -> Answer { question(&engine) }
+public func ask<Engine, Answer>(_ engine: inout Engine, _ question: (inout Engine) -> Answer) -> Answer {
+    question(&engine)
+}

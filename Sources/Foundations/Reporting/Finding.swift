@@ -55,7 +55,9 @@ public struct Finding: Sendable, Hashable {
 
 /// The four results of a check.
 extension Finding {
-    package static func ok(_ summary: String, about subject: String = "") -> Finding { Finding(.passed, about: subject, summary) }
+    package static func ok(_ summary: String, about subject: String = "") -> Finding {
+        Finding(.passed, about: subject, summary)
+    }
 
     package static func note(_ place: ConfigurationPlace?, _ summary: String, remedy: String? = nil) -> Finding {
         Finding(.notice, at: place, summary, remedy: remedy)

@@ -1,7 +1,7 @@
 /// Rows of text in aligned columns. Every cell is escaped for a terminal.
 package enum TextTable {
-    /// A line for each row, with two spaces between columns. Columns after the first `keeping` are dropped from the right until the
-    /// lines fit into `width`.
+    /// A line for each row, with two spaces between columns. Columns after the first `keeping` are dropped from the
+    /// right until the lines fit into `width`.
     package static func lines(_ rows: [[String]], width: Int = .max, keeping: Int = 1) -> [String] {
         let rows = rows.map { $0.map(\.visible) }
         var widths = [Int](repeating: 0, count: rows.map(\.count).max() ?? 0)

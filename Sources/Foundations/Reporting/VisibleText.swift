@@ -19,6 +19,7 @@ extension String {
     /// Whether a terminal would do more than print `scalar` or advance the cursor. Format characters count because some
     /// of them reverse the text direction.
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
-        scalar != "\t" && [.control, .format, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
+        scalar != "\t"
+            && [.control, .format, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
     }
 }

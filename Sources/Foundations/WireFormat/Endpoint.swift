@@ -21,7 +21,9 @@ extension Endpoint: LosslessStringConvertible {
     /// Reads `address:port`, IPv6 as `[address]:port`.
     @inlinable
     public init?(_ description: String) {
-        guard let colon = description.lastIndex(of: ":"), let port = UInt16(description[description.index(after: colon)...]) else {
+        guard let colon = description.lastIndex(of: ":"),
+            let port = UInt16(description[description.index(after: colon)...])
+        else {
             return nil
         }
         var host = description[..<colon]

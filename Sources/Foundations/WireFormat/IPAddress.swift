@@ -115,14 +115,17 @@ extension IPAddress: LosslessStringConvertible {
                     guard let number = IPAddress(String(piece))?.ipv4Number else { return nil }
                     result += [UInt16(number >> 16), UInt16(number & 0xFFFF)]
                 } else {
-                    guard piece.count <= 4, !piece.isEmpty, let value = UInt16(piece, radix: 16), piece.first != "+" else { return nil }
+                    guard piece.count <= 4, !piece.isEmpty, let value = UInt16(piece, radix: 16), piece.first != "+"
+                    else { return nil }
                     result.append(value)
                 }
             }
             return result
         }
         let bytes = Array(text.utf8)
-        let gap = bytes.indices.dropLast().first { bytes[$0] == UInt8(ascii: ":") && bytes[$0 + 1] == UInt8(ascii: ":") }
+        let gap = bytes.indices.dropLast().first {
+            bytes[$0] == UInt8(ascii: ":") && bytes[$0 + 1] == UInt8(ascii: ":")
+        }
         var all: [UInt16]
         if let gap {
             let scalars = text.utf8
@@ -144,7 +147,9 @@ extension IPAddress: LosslessStringConvertible {
     /// Dotted decimal, or the canonical form of RFC 5952.
     @inlinable
     public var description: String {
-        String(unsafeUninitializedCapacity: Self.textLimit) { buffer in buffer.baseAddress.map { writeText(to: $0) } ?? 0 }
+        String(unsafeUninitializedCapacity: Self.textLimit) { buffer in
+            buffer.baseAddress.map { writeText(to: $0) } ?? 0
+        }
     }
 
     /// The maximum length of the text form, in bytes.

@@ -77,7 +77,9 @@ public struct WireDescriber<Sink: LayoutSink>: WireVisitor {
     }
 
     @inlinable
-    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
+    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int)
+        throws(WireError)
+    {
         sink.beginGroup(name, isList: true)
         var element = S()
         try element.visit(&self)

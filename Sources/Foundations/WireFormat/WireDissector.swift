@@ -85,7 +85,12 @@ public struct WireDissector<Sink: FieldSink>: WireVisitor {
         let start = offset
         try reader.field(name, &value, order: order, .decimal)
         guard sink.wantsField(name) else { return }
-        sink.field(name, T.isSigned ? .signed(Int64(value)) : .unsigned(UInt64(value)), at: range(from: start), format())
+        sink.field(
+            name,
+            T.isSigned ? .signed(Int64(value)) : .unsigned(UInt64(value)),
+            at: range(from: start),
+            format()
+        )
     }
 
     @inlinable
@@ -139,7 +144,9 @@ public struct WireDissector<Sink: FieldSink>: WireVisitor {
     }
 
     @inlinable
-    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
+    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int)
+        throws(WireError)
+    {
         guard count >= 0, count <= remaining else {
             throw WireError(.truncated(needed: count, available: remaining), field: name, offset: offset)
         }
@@ -192,7 +199,9 @@ public struct WireDissector<Sink: FieldSink>: WireVisitor {
         count: Int,
         _ format: @autoclosure () -> FieldFormat
     ) throws(WireError) {
-        if !sink.wantsUnusedEntries, case .padding = format() { return try reader.list(name, &elements, count: count, .padding) }
+        if !sink.wantsUnusedEntries, case .padding = format() {
+            return try reader.list(name, &elements, count: count, .padding)
+        }
         guard count >= 0, count <= remaining / MemoryLayout<T>.size else {
             throw WireError(.truncated(needed: count, available: remaining), field: name, offset: offset)
         }

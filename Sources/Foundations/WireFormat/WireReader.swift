@@ -109,7 +109,9 @@ public struct WireReader: WireVisitor {
 
     @inlinable
     @inline(__always)
-    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
+    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int)
+        throws(WireError)
+    {
         // Most tokens have an empty retransmit list. The call gets a copy, so that this reader stays in registers.
         guard count != 0 || !elements.isEmpty else { return }
         var reader = self

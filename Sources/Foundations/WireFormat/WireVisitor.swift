@@ -33,7 +33,12 @@ public protocol WireVisitor {
     ) throws(WireError)
 
     /// A byte string of `count` bytes; a writer writes all of `value` and ignores `count`.
-    mutating func field(_ name: StaticString, _ value: inout [UInt8], count: Int, _ format: @autoclosure () -> FieldFormat)
+    mutating func field(
+        _ name: StaticString,
+        _ value: inout [UInt8],
+        count: Int,
+        _ format: @autoclosure () -> FieldFormat
+    )
         throws(WireError)
 
     /// Text with a terminating NUL, of at most `limit` bytes without it. `value` holds the text without the NUL.
@@ -49,13 +54,19 @@ public protocol WireVisitor {
     mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError)
 
     /// A fixed number of structures one after the other, stored in line.
-    mutating func list<let count: Int, S: WireStructure>(_ name: StaticString, _ elements: inout InlineArray<count, S>) throws(WireError)
+    mutating func list<let count: Int, S: WireStructure>(_ name: StaticString, _ elements: inout InlineArray<count, S>)
+        throws(WireError)
 
     /// Structures one after the other up to the end of the buffer.
     mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S]) throws(WireError)
 
     /// `count` integers one after the other; a writer writes all of `elements` and ignores `count`.
-    mutating func list<T: WireInteger>(_ name: StaticString, _ elements: inout [T], count: Int, _ format: @autoclosure () -> FieldFormat)
+    mutating func list<T: WireInteger>(
+        _ name: StaticString,
+        _ elements: inout [T],
+        count: Int,
+        _ format: @autoclosure () -> FieldFormat
+    )
         throws(WireError)
 }
 

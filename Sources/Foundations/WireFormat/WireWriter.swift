@@ -102,7 +102,9 @@ public struct WireWriter: WireVisitor {
     }
 
     @inlinable
-    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
+    public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int)
+        throws(WireError)
+    {
         for index in elements.indices {
             try elements[index].visit(&self)
         }

@@ -51,7 +51,11 @@ private struct YAMLEvents: ~Copyable {
             _ = try next()
             let end = try next()
             guard end.type == YAML_STREAM_END_EVENT else {
-                throw YAMLProblem(reason: "contains more than one YAML document", remedy: "remove all but one", line: end.line)
+                throw YAMLProblem(
+                    reason: "contains more than one YAML document",
+                    remedy: "remove all but one",
+                    line: end.line
+                )
             }
             return root
         }
@@ -100,10 +104,16 @@ private struct YAMLEvents: ~Copyable {
                 (state.context == nil ? state.problem_mark : state.context_mark).line
             }
         // Tabs cannot indent, and libyaml's message does not always mention the tab.
-        let found = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropFirst(state.problem_mark.line).first
+        let found = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropFirst(
+            state.problem_mark.line
+        ).first
         if state.error == YAML_SCANNER_ERROR, found?.first(where: { $0 != UInt8(ascii: " ") }) == UInt8(ascii: "\t") {
             let line = state.problem_mark.line + 1
-            return YAMLProblem(reason: "is indented with a tab, which YAML does not allow", remedy: "indent with spaces", line: line)
+            return YAMLProblem(
+                reason: "is indented with a tab, which YAML does not allow",
+                remedy: "indent with spaces",
+                line: line
+            )
         }
         return YAMLProblem(
             reason: "is not YAML: \(reason)",

@@ -39,12 +39,15 @@ package struct CIBElement: Equatable {
 
     /// The value of the nvpair `name` in a child element named `set`.
     package func value(of name: String, in set: String) -> String? {
-        children.lazy.filter { $0.name == set }.flatMap(\.children).first { $0.name == "nvpair" && $0["name"] == name }?["value"]
+        children.lazy.filter { $0.name == set }.flatMap(\.children).first {
+            $0.name == "nvpair" && $0["name"] == name
+        }?["value"]
     }
 
     package var text: String {
         func escaped(_ value: String) -> String {
-            value.unicodeScalars.map { "&<>\"\t\n\r".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }.joined()
+            value.unicodeScalars.map { "&<>\"\t\n\r".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }
+                .joined()
         }
         let pairs = attributes.sorted { $0.key < $1.key }.map { " \($0.key)=\"\(escaped($0.value))\"" }.joined()
         return "<\(name)\(pairs)>\(children.map(\.text).joined())</\(name)>"

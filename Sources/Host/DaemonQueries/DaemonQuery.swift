@@ -37,7 +37,11 @@ package struct DaemonQuery: Sendable {
         let sbd = findSBD()
         let pacemaker = Later { self.pacemaker(hasSBD: sbd != nil) }
         let dlm = Later { self.dlm() }
-        var observation = ClusterObservation(corosync: corosync(), sbd: sbd.map(Observed.running) ?? .absent, dlm: dlm.value)
+        var observation = ClusterObservation(
+            corosync: corosync(),
+            sbd: sbd.map(Observed.running) ?? .absent,
+            dlm: dlm.value
+        )
         let (groups, answer) = pacemaker.value
         observation.pacemaker = answer
         if var state = observation.corosync.value {
@@ -47,7 +51,9 @@ package struct DaemonQuery: Sendable {
             if let groups, state.node.map({ !groups.nodes.contains($0) }) ?? groups.nodes.isEmpty {
                 observation.pacemaker = .absent
             } else if answer == .absent {
-                observation.pacemaker = .unknown(groups == nil ? "corosync-cpgtool did not answer" : "crm_mon cannot connect to it")
+                observation.pacemaker = .unknown(
+                    groups == nil ? "corosync-cpgtool did not answer" : "crm_mon cannot connect to it"
+                )
             }
         }
         return observation
@@ -58,14 +64,18 @@ package struct DaemonQuery: Sendable {
             let cmap = try tools("corosync-cmapctl", CorosyncState.cmapKeys, true)
             guard cmap.status == 0 else {
                 let isStopped = cmap.output.split(whereSeparator: \.isWhitespace).last == "CS_ERR_LIBRARY"
-                return isStopped ? .absent : .unknown("corosync-cmapctl: \(cmap.output.prefix(200).prefix { $0 != "\n" })")
+                return isStopped
+                    ? .absent : .unknown("corosync-cmapctl: \(cmap.output.prefix(200).prefix { $0 != "\n" })")
             }
             // corosync 2 has no stats map.
             let first = CmapKeys(cmap.output).below("runtime.totem.pg.").isEmpty ? try statistics() : ""
             var isRetransmitting = false
             if CmapKeys(first).count("mcast_retx") > 0 {
                 usleep(150_000)
-                isRetransmitting = CorosyncState.keepsRetransmitting(from: CmapKeys(first), to: CmapKeys(try statistics()))
+                isRetransmitting = CorosyncState.keepsRetransmitting(
+                    from: CmapKeys(first),
+                    to: CmapKeys(try statistics())
+                )
             }
             // The exit status of corosync-quorumtool reports quorum, not success.
             var state = try CorosyncState(
@@ -106,17 +116,25 @@ package struct DaemonQuery: Sendable {
         do {
             var answer = try tools("crm_mon", ["--output-as=xml", "--inactive"], false)
             // Before Pacemaker 2.0.3.
-            if answer.status != 0, !answer.output.hasPrefix("<") { answer = try tools("crm_mon", ["--as-xml", "--inactive"], false) }
+            if answer.status != 0, !answer.output.hasPrefix("<") {
+                answer = try tools("crm_mon", ["--as-xml", "--inactive"], false)
+            }
             // CRM_EX_DISCONNECT, and ENOTCONN from Pacemaker 1.1.
             guard ![102, 107].contains(answer.status) else { return (groups, .absent) }
-            guard answer.status == 0 else { return (groups, .unknown("crm_mon failed with exit status \(answer.status)")) }
+            guard answer.status == 0 else {
+                return (groups, .unknown("crm_mon failed with exit status \(answer.status)"))
+            }
             var state = try PacemakerState(crmMon: answer.output)
             guard let dc = state.dc else { return (groups, .running(state)) }
             let watchdog = hasSBD ? nil : Later { try? tools("crm_attribute", Self.watchdogQuery, false) }
             let controller = try? tools("crmadmin", ["--status=\(dc)", "--quiet"], true)
-            state.isIdle = controller?.output.split(whereSeparator: \.isWhitespace).last { $0.hasPrefix("S_") }.map { $0 == "S_IDLE" }
+            state.isIdle = controller?.output.split(whereSeparator: \.isWhitespace).last { $0.hasPrefix("S_") }.map {
+                $0 == "S_IDLE"
+            }
             if let watchdog {
-                guard let option = watchdog.value, option.status == 0 else { return (groups, .unknown("crm_attribute did not answer")) }
+                guard let option = watchdog.value, option.status == 0 else {
+                    return (groups, .unknown("crm_attribute did not answer"))
+                }
                 state.hasWatchdog = option.output.hasPrefix("true")
             }
             ReplicaQuery(tools: tools, depth: replicas).complete(&state, status: answer.output)
@@ -129,7 +147,9 @@ package struct DaemonQuery: Sendable {
     }
 
     private func dlm() -> Observed<[Lockspace]> {
-        guard let names = try? FileManager.default.contentsOfDirectory(atPath: kernelLockspaces), !names.isEmpty else { return .absent }
+        guard let names = try? FileManager.default.contentsOfDirectory(atPath: kernelLockspaces), !names.isEmpty else {
+            return .absent
+        }
         do {
             let lockspaces = Lockspace.list(try tools("dlm_tool", ["ls"], false).output)
             guard let lost = Set(names).subtracting(lockspaces.map(\.name)).min() else { return .running(lockspaces) }

@@ -8,7 +8,8 @@ extension Lockspace {
             let words = line.split(separator: " ")
             if words.first == "name" {
                 lockspaces.append(Lockspace(name: String(line.dropFirst(4).drop { $0 == " " }), isRecovering: false))
-            } else if !lockspaces.isEmpty, words.first == "new" || words.first == "flags" && words.contains("kern_stop") {
+            } else if !lockspaces.isEmpty, words.first == "new" || words.first == "flags" && words.contains("kern_stop")
+            {
                 lockspaces[lockspaces.count - 1].isRecovering = true
             }
         }

@@ -7,7 +7,9 @@ public enum ToolOutput {
         var instances: [ResourceInstance] = []
         func collect(_ element: CIBElement, isClone: Bool) {
             guard element.name == "resource" else {
-                for child in element.children { collect(child, isClone: isClone || ["clone", "bundle"].contains(element.name)) }
+                for child in element.children {
+                    collect(child, isClone: isClone || ["clone", "bundle"].contains(element.name))
+                }
                 return
             }
             let role = element["role"] ?? ""
@@ -23,13 +25,17 @@ public enum ToolOutput {
                 instances.append(instance)
             }
         }
-        for section in try CIBElement(text).children where section.name == "resources" { collect(section, isClone: false) }
+        for section in try CIBElement(text).children where section.name == "resources" {
+            collect(section, isClone: false)
+        }
         return instances
     }
 
     /// From `corosync-quorumtool -s`.
     public static func ringID(quorumtool text: String) -> String? {
-        text.split(separator: "\n").first { $0.hasPrefix("Ring ID:") }?.split(whereSeparator: \.isWhitespace).last.map(String.init)
+        text.split(separator: "\n").first { $0.hasPrefix("Ring ID:") }?.split(whereSeparator: \.isWhitespace).last.map(
+            String.init
+        )
     }
 
     /// The nodes that each link is connected to, from lines such as `stats.knet.node2.link0.connected (u8) = 1`.
@@ -37,7 +43,9 @@ public enum ToolOutput {
         var links: [Int: [UInt32]] = [:]
         for line in text.split(separator: "\n") where line.hasSuffix(".connected (u8) = 1") {
             let parts = line.split(separator: ".")
-            guard parts.count == 5, let node = UInt32(parts[2].dropFirst(4)), let link = Int(parts[3].dropFirst(4)), node != own else {
+            guard parts.count == 5, let node = UInt32(parts[2].dropFirst(4)), let link = Int(parts[3].dropFirst(4)),
+                node != own
+            else {
                 continue
             }
             links[link, default: []].append(node)
@@ -47,7 +55,9 @@ public enum ToolOutput {
 
     /// From `corosync -v`.
     public static func corosyncVersion(_ text: String) -> (version: String?, features: [String]) {
-        let features = text.split(separator: "\n").first { $0.hasPrefix("Built-in features:") }?.split(separator: " ").dropFirst(2) ?? []
+        let features =
+            text.split(separator: "\n").first { $0.hasPrefix("Built-in features:") }?.split(separator: " ").dropFirst(2)
+            ?? []
         return (number(in: text, after: "version '"), features.map(String.init))
     }
 

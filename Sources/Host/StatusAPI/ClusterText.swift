@@ -10,12 +10,15 @@ package enum ClusterText {
                 + (refused.isEmpty ? "" : "; refused: \(refused.joined(separator: ", "))")
         ]
         if let latency = status.addedLatency {
-            lines.append("added latency: \(latency.meanMicroseconds) us on average, \(latency.longestMicroseconds) us at most")
+            lines.append(
+                "added latency: \(latency.meanMicroseconds) us on average, \(latency.longestMicroseconds) us at most"
+            )
         }
         lines += (status.notes ?? []).map { "note: \($0)" } + (status.recordings ?? []).map { "recording: \($0)" }
         let title = "cluster \(status.cluster), relay of \(name(of: status.node, in: status.nodes)): "
         return text(
-            [title + (status.problems.isEmpty ? progress(status) : "needs attention")] + status.problems.map { "  \($0)" },
+            [title + (status.problems.isEmpty ? progress(status) : "needs attention")]
+                + status.problems.map { "  \($0)" },
             table(status.nodes, status.observed, width),
             daemons(status.observed) + lines + ["next step: \(status.nextStep)"]
         )
@@ -24,7 +27,8 @@ package enum ClusterText {
     package static func render(_ status: NodeStatus, width: Int = .max) -> String {
         let title = status.node.map { "cluster \(status.cluster), \(name(of: $0, in: status.nodes))" } ?? "this node"
         return text(
-            ["\(title): \(status.problems.isEmpty ? "healthy" : "needs attention")"] + status.problems.map { "  \($0)" },
+            ["\(title): \(status.problems.isEmpty ? "healthy" : "needs attention")"]
+                + status.problems.map { "  \($0)" },
             table(status.nodes, status.observed, width),
             daemons(status.observed) + ["next step: \(status.nextStep)"]
         )
@@ -37,17 +41,23 @@ package enum ClusterText {
         }
         let corosync = line("corosync", observed?.corosync) { state in
             guard let quorum = state.quorum else { return "no quorum provider" }
-            let device = state.isDeviceVoting.map { $0 ? "; the quorum device votes" : "; the quorum device does NOT vote on every node" }
+            let device = state.isDeviceVoting.map {
+                $0 ? "; the quorum device votes" : "; the quorum device does NOT vote on every node"
+            }
             return
                 "\(quorum.isQuorate ? "quorate" : "NOT quorate"), \(quorum.total) of \(quorum.expected) votes, \(quorum.needed) needed\(device ?? "")"
         }
         let pacemaker = line("Pacemaker", observed?.pacemaker) { state in
             guard let dc = state.dc else { return "no DC" }
-            let activity = state.isIdle.map { $0 && state.pending.isEmpty ? "idle" : "actions pending" } ?? "activity unknown"
+            let activity =
+                state.isIdle.map { $0 && state.pending.isEmpty ? "idle" : "actions pending" } ?? "activity unknown"
             return "DC \(dc), \(activity), failures: \(state.failures.count)"
         }
-        let dlm = line("DLM", observed?.dlm) { $0.map { $0.name + ($0.isRecovering ? " (recovering)" : "") }.joined(separator: ", ") }
-        let stopped = observed?.corosync.state == .running && observed?.pacemaker == .absent ? "Pacemaker: not running" : nil
+        let dlm = line("DLM", observed?.dlm) {
+            $0.map { $0.name + ($0.isRecovering ? " (recovering)" : "") }.joined(separator: ", ")
+        }
+        let stopped =
+            observed?.corosync.state == .running && observed?.pacemaker == .absent ? "Pacemaker: not running" : nil
         return [corosync, pacemaker ?? stopped, line("SBD", observed?.sbd) { _ in "running" }, dlm].compactMap(\.self)
     }
 
@@ -55,7 +65,9 @@ package enum ClusterText {
         (head.map(\.visible) + table + rest.map(\.visible)).joined(separator: "\n") + "\n"
     }
 
-    private static func name(of id: UInt32, in nodes: [RelayStatus.Node]) -> String { nodes.first { $0.id == id }?.name ?? "node \(id)" }
+    private static func name(of id: UInt32, in nodes: [RelayStatus.Node]) -> String {
+        nodes.first { $0.id == id }?.name ?? "node \(id)"
+    }
 
     private static func table(_ nodes: [RelayStatus.Node], _ observed: ClusterObservation?, _ width: Int) -> [String] {
         guard !nodes.isEmpty else { return [] }
@@ -67,7 +79,9 @@ package enum ClusterText {
         }
         columns.append(("in the ring", { $0.isMember.map { $0 ? "yes" : "no" } ?? "unknown" }))
         if let pacemaker = observed?.pacemaker.value {
-            columns.append(("Pacemaker", { node in pacemaker.nodes.first { $0.id == node.id }?.state.rawValue ?? "unknown" }))
+            columns.append(
+                ("Pacemaker", { node in pacemaker.nodes.first { $0.id == node.id }?.state.rawValue ?? "unknown" })
+            )
         }
         columns.append(("address", \.address))
         let rows = [columns.map(\.title)] + nodes.map { node in columns.map { $0.cell(node) } }
@@ -78,7 +92,8 @@ package enum ClusterText {
         switch status.progress {
         case .mixed: "\(status.nodes.count { $0.standing == .upgraded }) of \(status.nodes.count) nodes upgraded"
         case .complete: "every node is upgraded"
-        case .aside where status.completion == .reopened: "every node is upgraded, and the upgrade is reopened for a rollback"
+        case .aside where status.completion == .reopened:
+            "every node is upgraded, and the upgrade is reopened for a rollback"
         case .aside where !(status.unrecorded ?? []).isEmpty: "every node is upgraded, and the relays are bypassed"
         case .aside: "every node is upgraded, and the relays are not needed any more"
         }

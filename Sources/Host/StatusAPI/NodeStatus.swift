@@ -18,7 +18,12 @@ public struct NodeStatus: Codable, Sendable, Equatable {
     public var guardAction: GuardAction?
 
     /// `hasDeadRelay` means that a relay has left its socket behind and does not answer.
-    package init(_ observation: ClusterObservation, at time: Double, hasDeadRelay: Bool = false, guardAction: GuardAction? = nil) {
+    package init(
+        _ observation: ClusterObservation,
+        at time: Double,
+        hasDeadRelay: Bool = false,
+        guardAction: GuardAction? = nil
+    ) {
         let corosync = observation.corosync.value
         let dead = Problem(
             .relay,

@@ -72,7 +72,8 @@ public enum ProgramStatus: Sendable {
                 events: status.events,
                 process: (status.processID, status.started)
             )
-        case .node(let status): Summary(program: "node", cluster: status.cluster, problems: status.problems, nextStep: status.nextStep)
+        case .node(let status):
+            Summary(program: "node", cluster: status.cluster, problems: status.problems, nextStep: status.nextStep)
         }
     }
 

@@ -57,7 +57,14 @@ public struct StatusClient: Sendable {
         }
         let observation = observe()
         let isDead = FileManager.default.fileExists(atPath: path)
-        return .node(NodeStatus(observation, at: Double(WallClock.now()) / 1e9, hasDeadRelay: isDead, guardAction: .recorded(beside: path)))
+        return .node(
+            NodeStatus(
+                observation,
+                at: Double(WallClock.now()) / 1e9,
+                hasDeadRelay: isDead,
+                guardAction: .recorded(beside: path)
+            )
+        )
     }
 
     /// The answer of the bridge at the Unix socket `path`.
@@ -70,7 +77,9 @@ public struct StatusClient: Sendable {
 
     /// The only status socket in `directory`.
     static func onlySocket(in directory: String = "/run/ringbridge") throws -> String {
-        let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).filter { $0.hasSuffix(".sock") }.sorted()
+        let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).filter {
+            $0.hasSuffix(".sock")
+        }.sorted()
         if sockets.count == 1 { return "\(directory)/\(sockets[0])" }
         let cause =
             sockets.isEmpty

@@ -64,6 +64,16 @@ package struct StatusEvents: Sendable {
     ) {
         count += 1
         if list.count == Self.limit { list.removeFirst() }
-        list.append(StatusEvent(number: count, time: Double(time) / 1e9, kind: kind.rawValue, side: side, node: node, text: text, clm: clm))
+        list.append(
+            StatusEvent(
+                number: count,
+                time: Double(time) / 1e9,
+                kind: kind.rawValue,
+                side: side,
+                node: node,
+                text: text,
+                clm: clm
+            )
+        )
     }
 }

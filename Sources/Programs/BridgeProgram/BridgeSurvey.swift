@@ -19,7 +19,13 @@ public struct BridgeSurvey {
             let survey = BridgeSurvey(settings: settings, interfaces: try settings.interfaces())
             return try survey.members() + survey.freeAddresses() + survey.hosts()
         } catch {
-            return [.warn("could not be probed: \(error)", remedy: "run the check as root on the bridge's host", about: "network")]
+            return [
+                .warn(
+                    "could not be probed: \(error)",
+                    remedy: "run the check as root on the bridge's host",
+                    about: "network"
+                )
+            ]
         }
     }
 
@@ -28,7 +34,10 @@ public struct BridgeSurvey {
         let subject = "members"
         var sightings = Sightings(settings)
         let now = MonotonicClock.now()
-        TrafficSurvey.listen(at: try settings.openLegacyGroup(on: interfaces.legacy), for: settings.legacyTimers.hello * 5 / 2) {
+        TrafficSurvey.listen(
+            at: try settings.openLegacyGroup(on: interfaces.legacy),
+            for: settings.legacyTimers.hello * 5 / 2
+        ) {
             sightings.observe($0, from: $1, on: .legacy, at: now) { _, _ in false }
         }
         var results: [Finding] = settings.nodes.compactMap { node in
@@ -50,7 +59,8 @@ public struct BridgeSurvey {
             results.append(.fail("the nodes report no quorum", remedy: "check `cman_tool status`", about: subject))
         }
         return results.isEmpty
-            ? [.ok("all \(settings.nodes.count) run legacy cman with the configured ids, quorate", about: subject)] : results
+            ? [.ok("all \(settings.nodes.count) run legacy cman with the configured ids, quorate", about: subject)]
+            : results
     }
 
     /// Checks that the ring addresses are free for the proxies.
@@ -70,8 +80,16 @@ public struct BridgeSurvey {
                     results.append(.fail("another host (\(holder)) has \(address)", remedy: taken, about: subject))
                 } else if PortWatch(Endpoint(address, settings.corosyncConf.port)).isTaken {
                     results.append(.fail("a process of this host uses \(address)", remedy: taken, about: subject))
-                } else if !settings.manageAddresses, settings.addressHook == nil, !address.isLoopback, !local.contains(address) {
-                    results.append(.fail("\(address) is not assigned to this host", remedy: "set manageAddresses: true", about: subject))
+                } else if !settings.manageAddresses, settings.addressHook == nil, !address.isLoopback,
+                    !local.contains(address)
+                {
+                    results.append(
+                        .fail(
+                            "\(address) is not assigned to this host",
+                            remedy: "set manageAddresses: true",
+                            about: subject
+                        )
+                    )
                 }
             }
         }
@@ -83,11 +101,14 @@ public struct BridgeSurvey {
         let addresses = settings.nodes.map(\.legacyAddress)
         var findings = NetworkFindings(
             own: RelaySettings.Node(id: 0, name: "the bridge", addresses: [], links: [], votes: 0),
-            others: settings.nodes.map { .init(id: $0.id, name: $0.name, addresses: [$0.legacyAddress], links: [], votes: $0.totemVotes) }
+            others: settings.nodes.map {
+                .init(id: $0.id, name: $0.name, addresses: [$0.legacyAddress], links: [], votes: $0.totemVotes)
+            }
         )
         findings.holders = try AddressSurvey.holders(of: addresses, on: interfaces.legacy)
         // If both sides use the same port, cman is listening on it.
-        if settings.corosyncConf.port != settings.clusterConf.port, let any = IPAddress(addresses.first?.family == .ipv6 ? "::" : "0.0.0.0")
+        if settings.corosyncConf.port != settings.clusterConf.port,
+            let any = IPAddress(addresses.first?.family == .ipv6 ? "::" : "0.0.0.0")
         {
             findings.ports = try PortSurvey.ask(addresses.map { Endpoint($0, settings.corosyncConf.port) }, from: any)
         }

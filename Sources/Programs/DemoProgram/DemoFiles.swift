@@ -52,7 +52,10 @@ struct DemoFiles {
                 let isPlain = ring == .corosync3 ? [] : ["crypto_cipher: none", "crypto_hash: none"]
                 try write("corosync.conf", corosyncConf(nodes: Self.names.count, port: site.totemPort, isPlain))
             }
-            try write("relay-old.conf", corosyncConf(nodes: 3, port: site.totemPort, ["crypto_cipher: none", "crypto_hash: none"]))
+            try write(
+                "relay-old.conf",
+                corosyncConf(nodes: 3, port: site.totemPort, ["crypto_cipher: none", "crypto_hash: none"])
+            )
             // The relay uses the next higher port.
             try write("relay-new.conf", corosyncConf(nodes: 3, port: site.legacyPort))
             try write("bridge.yaml", bridge)
@@ -99,7 +102,9 @@ struct DemoFiles {
 
     /// The cluster.conf of a ring with cman. Packets are not encrypted, so that the capture shows them.
     private var ringClusterConf: String {
-        let nodes = Self.names.enumerated().map { "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\"/>" }
+        let nodes = Self.names.enumerated().map {
+            "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\"/>"
+        }
         return """
             <?xml version="1.0"?>
             <cluster name="\(Self.cluster)" config_version="1">
@@ -114,7 +119,9 @@ struct DemoFiles {
     }
 
     private var clusterConf: String {
-        let nodes = Self.names.enumerated().map { "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\" votes=\"1\"/>" }
+        let nodes = Self.names.enumerated().map {
+            "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\" votes=\"1\"/>"
+        }
         return """
             <?xml version="1.0"?>
             <cluster name="\(Self.cluster)" config_version="1">

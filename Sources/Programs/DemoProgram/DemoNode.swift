@@ -110,7 +110,9 @@ final class DemoNode {
         case "sent": confirmed += 1
         case "quorum": quorum = fields
         case "members":
-            members = (fields["members"] ?? "").split(separator: ",").compactMap { $0.split(separator: ":").first.flatMap { Int($0) } }
+            members = (fields["members"] ?? "").split(separator: ",").compactMap {
+                $0.split(separator: ":").first.flatMap { Int($0) }
+            }
             answers += 1
         case "group": listenerCount = (fields["nodes"] ?? "").split(separator: ",").count
         case "left": hasLeft = true

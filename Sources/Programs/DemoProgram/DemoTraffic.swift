@@ -23,7 +23,9 @@ struct DemoTraffic {
 
     /// Whether `node` has as many messages as were sent to it. `fault` checks that they are the right ones.
     func hasReached(_ node: DemoNode) -> Bool {
-        let sent = broadcasts.reduce(0) { $0 + ($1.key == node.id ? 0 : $1.value.count) } + unicasts.count { $0.target == node.id }
+        let sent =
+            broadcasts.reduce(0) { $0 + ($1.key == node.id ? 0 : $1.value.count) }
+            + unicasts.count { $0.target == node.id }
         return node.messages.count { $0.source != node.id } >= sent
     }
 
@@ -36,7 +38,8 @@ struct DemoTraffic {
             guard received != expected else { continue }
             let missing = expected.filter { !received.contains($0) }
             let twice = received.count - Set(received).count
-            return "\(node.title) has \(received.count) of \(expected.count) messages from node\(sender): \(missing.count) missing"
+            return
+                "\(node.title) has \(received.count) of \(expected.count) messages from node\(sender): \(missing.count) missing"
                 + (missing.first.map { " (first \($0))" } ?? "") + ", \(twice) duplicated"
         }
         for message in node.messages where message.target != 0 && !unicasts.contains(message) {

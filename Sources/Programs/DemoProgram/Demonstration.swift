@@ -7,8 +7,8 @@ import Glibc
 import LinuxRuntime
 import StatusAPI
 
-/// Two upgrades of one node while messages flow, as processes on the loopback interface: from corosync 2 to corosync 3 through a relay, and from
-/// a legacy cluster to a Totem ring across the bridge. Everything that is claimed is checked.
+/// Two upgrades of one node while messages flow, as processes on the loopback interface: from corosync 2 to corosync 3
+/// through a relay, and from a legacy cluster to a Totem ring across the bridge. Everything that is claimed is checked.
 public final class Demonstration {
     /// A check has failed.
     struct Failure: Error, CustomStringConvertible {
@@ -114,7 +114,12 @@ public final class Demonstration {
             }
         }
         try waitForViews("each side forms its own three-node cluster") { node in
-            DemoNode.View(members: node.side == .legacy ? [1, 2, 3] : [4, 5, 6], isQuorate: false, votes: 3, needed: 4)
+            DemoNode.View(
+                members: node.side == .legacy ? [1, 2, 3] : [4, 5, 6],
+                isQuorate: false,
+                votes: 3,
+                needed: 4
+            )
         }
         showViews()
         for node in nodes { node.send("listen \(DemoTraffic.port)") }
@@ -140,7 +145,9 @@ public final class Demonstration {
         traffic.unicast("only-for-node5", from: try node(1), to: 5)
         traffic.unicast("only-for-node2", from: try node(6), to: 2)
         try waitForMessages()
-        printLine("   each node got 100 broadcasts from the other five, in order, without duplicates; only node5 and node2 got their unicasts")
+        printLine(
+            "   each node got 100 broadcasts from the other five, in order, without duplicates; only node5 and node2 got their unicasts"
+        )
     }
 
     private func upgradeNode3() throws {
@@ -156,7 +163,9 @@ public final class Demonstration {
                     (try? StatusClient.ask(files.path("bridge.sock")))?.totem.proxies.contains { $0.id == 3 } == false
                 }
             },
-            awaiting: { try waitForBridge("the bridge reports no problem", natives: [.legacy: [1, 2], .totem: [3, 4, 5, 6]]) }
+            awaiting: {
+                try waitForBridge("the bridge reports no problem", natives: [.legacy: [1, 2], .totem: [3, 4, 5, 6]])
+            }
         )
     }
 
@@ -237,7 +246,8 @@ public final class Demonstration {
 
     private func mergeCaptures() throws {
         let names =
-            (1...3).map { DemoFiles.name("pcap", of: $0, .legacy) } + (3...6).map { DemoFiles.name("pcap", of: $0, .totem) } + [
+            (1...3).map { DemoFiles.name("pcap", of: $0, .legacy) }
+            + (3...6).map { DemoFiles.name("pcap", of: $0, .totem) } + [
                 "bridge.pcap"
             ]
         try CaptureFile.merge(names.map { files.path($0) }, into: files.path("demo.pcap"))
@@ -250,7 +260,9 @@ public final class Demonstration {
         try check(decoder.exitStatus() == 0 ? nil : "decode exited with status \(decoder.exitStatus() ?? -1)")
         let text = try String(contentsOfFile: files.path("demo.ndjson"), encoding: .utf8)
         let packets = text.utf8.count { $0 == UInt8(ascii: "\n") }
-        let bad = text.split(separator: "\n").count { !$0.contains("\"problems\":[]") || $0.contains("\"dialect\":null") }
+        let bad = text.split(separator: "\n").count {
+            !$0.contains("\"problems\":[]") || $0.contains("\"dialect\":null")
+        }
         try check(bad == 0 && packets > 0 ? nil : "\(bad) of \(packets) packets of the capture could not be decoded")
         printLine("   \(packets) packets recorded, all of them decoded without a problem")
     }
@@ -258,11 +270,18 @@ public final class Demonstration {
     // MARK: Waiting and checking
 
     private static var complete: DemoNode.View {
-        DemoNode.View(members: Array(1...DemoFiles.names.count), isQuorate: true, votes: DemoFiles.names.count, needed: 4)
+        DemoNode.View(
+            members: Array(1...DemoFiles.names.count),
+            isQuorate: true,
+            votes: DemoFiles.names.count,
+            needed: 4
+        )
     }
 
     func node(_ id: Int) throws -> DemoNode {
-        guard let node = nodes.first(where: { $0.id == id }) else { throw Failure(description: "node\(id) is not running") }
+        guard let node = nodes.first(where: { $0.id == id }) else {
+            throw Failure(description: "node\(id) is not running")
+        }
         return node
     }
 
@@ -286,10 +305,14 @@ public final class Demonstration {
 
     private func checkProcesses() throws {
         for node in nodes {
-            if let status = node.exitStatus, status != 0 { throw Failure(description: "\(node.title) exited with status \(status)") }
+            if let status = node.exitStatus, status != 0 {
+                throw Failure(description: "\(node.title) exited with status \(status)")
+            }
         }
         if let status = joiner?.exitStatus(), status != 0 {
-            throw Failure(description: "the relay or the bridge exited with status \(status); see relay.log and bridge.log")
+            throw Failure(
+                description: "the relay or the bridge exited with status \(status); see relay.log and bridge.log"
+            )
         }
     }
 
@@ -322,7 +345,9 @@ public final class Demonstration {
     private func firstHeard(by node: DemoNode, since counts: [Int: Int]) throws -> [Int: Int] {
         var result: [Int: Int] = [:]
         for (sender, sent) in traffic.broadcasts where sender != node.id {
-            guard let first = node.messages.first(where: { $0.source == sender })?.text, let position = sent.firstIndex(of: first) else {
+            guard let first = node.messages.first(where: { $0.source == sender })?.text,
+                let position = sent.firstIndex(of: first)
+            else {
                 throw Failure(description: "\(node.title) received nothing from node\(sender)")
             }
             guard position >= counts[sender] ?? 0 else {
@@ -378,7 +403,9 @@ public final class Demonstration {
                 continue
             }
             let members = view.members.map { "node\($0)" }.joined(separator: " ")
-            printLine("   \(node.title): \(members); \(view.isQuorate ? "quorate" : "not quorate"), \(view.votes) votes, \(view.needed) needed")
+            printLine(
+                "   \(node.title): \(members); \(view.isQuorate ? "quorate" : "not quorate"), \(view.votes) votes, \(view.needed) needed"
+            )
         }
     }
 

@@ -3,7 +3,9 @@ import UpgradeDriver
 /// The driver of `ringbridge upgrade`. Real nodes would need ssh, systemd and root, so here it runs against a model.
 extension Demonstration {
     func upgradeByPlan() throws {
-        printLine("\nThe planner and the gates of `ringbridge upgrade`, on a model of three nodes with Pacemaker and a database.")
+        printLine(
+            "\nThe planner and the gates of `ringbridge upgrade`, on a model of three nodes with Pacemaker and a database."
+        )
         let cluster = ModelCluster(size: 3)
         let plan = cluster.plan(.relay)
         begin("ringbridge upgrade plan")
@@ -11,11 +13,15 @@ extension Demonstration {
         cluster.listener = { [self] event in
             if event.state == .started, !event.text.isEmpty { printLine("   | \(event.line)") }
         }
-        func run(_ command: String, expecting expected: DriverOutcome.Kind, _ body: (Driver) throws -> DriverOutcome) throws {
+        func run(_ command: String, expecting expected: DriverOutcome.Kind, _ body: (Driver) throws -> DriverOutcome)
+            throws
+        {
             begin("ringbridge upgrade \(command)")
             var options = Driver.Options()
             options.passesPointOfNoReturn = command.hasSuffix("--past-point-of-no-return")
-            var outcome = try body(Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options))
+            var outcome = try body(
+                Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options)
+            )
             // The model's times are meaningless.
             outcome.report = []
             outcome.interruptions = []
@@ -23,7 +29,8 @@ extension Demonstration {
             outcome.notes = []
             printLine(indented(outcome.text))
             try check(
-                outcome.outcome == expected && cluster.serviceNode != nil ? cluster.harm.first : "the driver ended as \(outcome.outcome)"
+                outcome.outcome == expected && cluster.serviceNode != nil
+                    ? cluster.harm.first : "the driver ended as \(outcome.outcome)"
             )
         }
         try run("apply", expecting: .held) { try $0.apply() }

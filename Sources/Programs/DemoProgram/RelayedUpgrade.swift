@@ -49,7 +49,9 @@ extension Demonstration {
             output: .null,
             error: .file(log)
         )
-        try wait("the relay is ready") { (try? String(contentsOfFile: log, encoding: .utf8))?.contains("ready") ?? false }
+        try wait("the relay is ready") {
+            (try? String(contentsOfFile: log, encoding: .utf8))?.contains("ready") ?? false
+        }
     }
 
     private func stopRing() throws {

@@ -30,7 +30,13 @@ final class GatewayHalf {
     private var outgoingGaps = Dictionary(uniqueKeysWithValues: GapReason.allCases.map { ("\($0)", UInt64(0)) })
     private var incomingGaps: [String: UInt64]
 
-    init(_ ring: GatewaySettings.Ring, stateDirectory: String, registry: EventLoop.Registry, tokenBase: UInt64, journal: GatewayJournal)
+    init(
+        _ ring: GatewaySettings.Ring,
+        stateDirectory: String,
+        registry: EventLoop.Registry,
+        tokenBase: UInt64,
+        journal: GatewayJournal
+    )
         throws
     {
         self.ring = ring
@@ -51,7 +57,12 @@ final class GatewayHalf {
         let state = try StateFile(path: path)
         self.state = state
         let settings = ProcessorConfiguration(starting: ring.node, ring.totem, state: state)
-        engine = GatewayEngine(ring.gateway, of: ring.totem.generation, processor: settings, seed: .random(in: 0 ... .max))
+        engine = GatewayEngine(
+            ring.gateway,
+            of: ring.totem.generation,
+            processor: settings,
+            seed: .random(in: 0 ... .max)
+        )
     }
 
     var nextDeadline: Instant? {
@@ -95,14 +106,21 @@ final class GatewayHalf {
         for event in engine.takeEvents() { report(event) }
     }
 
-    private func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant) {
+    private func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant)
+    {
         engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
         carryOut(at: now)
     }
 
     private func carryOut(at now: Instant) {
         guard !effects.isEmpty else { return }
-        transport.transmit(effects, of: ring.node.id, members: ask(&engine) { $0.processor.settledMembers }, state: state, at: now)
+        transport.transmit(
+            effects,
+            of: ring.node.id,
+            members: ask(&engine) { $0.processor.settledMembers },
+            state: state,
+            at: now
+        )
         for case .event(let event) in effects.effects { handle(event, at: now) }
         effects.removeAll()
     }
@@ -113,11 +131,14 @@ final class GatewayHalf {
         case .outdatedConfiguration(let own, let newest):
             fail("config_version is \(own), but the ring has \(newest): copy corosync.conf from a ring member")
         case .seesDisallowed(let node): fail("node \(node) sees disallowed nodes: restart the disallowed nodes first")
-        case .duplicateIdentity(let source): fail("\(source) also uses node id \(ring.node.id): give the gateway a unique node id")
+        case .duplicateIdentity(let source):
+            fail("\(source) also uses node id \(ring.node.id): give the gateway a unique node id")
         case .configuration(.reload, _): mustReload = true
         case .configuration(.reenableRings, _): mustReenable = true
         case .refused(let refusal):
-            if let others = refusals.admit(at: now) { logger.warning("\(name): refused \(refusal) (\(others) more suppressed)") }
+            if let others = refusals.admit(at: now) {
+                logger.warning("\(name): refused \(refusal) (\(others) more suppressed)")
+            }
         default: break
         }
     }
@@ -148,13 +169,21 @@ final class GatewayHalf {
         switch event {
         case .established: journal.add(.ring, .notice, side: name, "joined the CPG groups")
         case .connected(let far): journal.add(.link, .notice, side: name, "connected to ring \(far.visible)")
-        case .overflowing: journal.add(.alarm, .error, side: name, "the queue is full: dropping messages until it is half empty")
+        case .overflowing:
+            journal.add(.alarm, .error, side: name, "the queue is full: dropping messages until it is half empty")
         case .gap(let reason, let isOutgoing, let lost):
-            if isOutgoing { outgoingGaps["\(reason)", default: 0] += 1 } else { incomingGaps["\(reason)", default: 0] += 1 }
-            let text = "gap in the messages \(isOutgoing ? "to" : "from") the far ring (\(reason))\(lost > 0 ? ": \(lost) dropped" : "")"
+            if isOutgoing {
+                outgoingGaps["\(reason)", default: 0] += 1
+            } else {
+                incomingGaps["\(reason)", default: 0] += 1
+            }
+            let text =
+                "gap in the messages \(isOutgoing ? "to" : "from") the far ring (\(reason))\(lost > 0 ? ": \(lost) dropped" : "")"
             journal.add(.gap, reason == .start ? .notice : .warning, side: name, text)
         case .rival(let node, let group):
-            fail("the gateway on node \(node) already carries group \(group.visible): stop that gateway first, or remove the group")
+            fail(
+                "the gateway on node \(node) already carries group \(group.visible): stop that gateway first, or remove the group"
+            )
         case .fencer(let program, let node):
             fail(
                 "\(program.rawValue) runs on node \(node), and its startup fencing would fence the gateway's node or wait for it: "
@@ -182,7 +211,12 @@ final class GatewayHalf {
 extension GatewayStatus.Ring {
     fileprivate init(_ name: String, _ ring: RingSummary) {
         let quorum = ring.quorum.map {
-            QuorumMargin(total: UInt64($0.total), expected: UInt64($0.expected), needed: UInt64($0.needed), isQuorate: $0.isQuorate)
+            QuorumMargin(
+                total: UInt64($0.total),
+                expected: UInt64($0.expected),
+                needed: UInt64($0.needed),
+                isQuorate: $0.isQuorate
+            )
         }
         self.init(name: name, node: ring.node, members: ring.members, quorum: quorum)
     }

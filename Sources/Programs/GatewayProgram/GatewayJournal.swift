@@ -19,7 +19,9 @@ final class GatewayJournal {
         for ring in current {
             let old = rings[ring.name]
             let side = ring.name.visible
-            if old?.members != ring.members, !ring.members.isEmpty { add(.ring, .info, side: side, "members \(ring.members)") }
+            if old?.members != ring.members, !ring.members.isEmpty {
+                add(.ring, .info, side: side, "members \(ring.members)")
+            }
             if old?.quorum != ring.quorum, ring.quorum != nil { add(.quorum, .info, side: side, ring.quorumText) }
         }
         rings = Dictionary(current.map { ($0.name, $0) }) { first, _ in first }

@@ -36,7 +36,8 @@ public struct GatewayProcess: LoopParticipant {
     private static let tokensOfHalf: UInt64 = 1 << 16
     private static let linkToken = EventLoop.Token(rawValue: 2 * tokensOfHalf)
     private static let tick = Interval.milliseconds(250)
-    /// A ring over udp delivers a few messages at a time, and a write for each delivery costs more than the messages themselves.
+    /// A ring over udp delivers a few messages at a time, and a write for each delivery costs more than the messages
+    /// themselves.
     private static let batchTime = Interval.milliseconds(2)
     /// How long a clean leave may take.
     private static let leaveLimit = Interval.seconds(10)
@@ -66,13 +67,21 @@ public struct GatewayProcess: LoopParticipant {
         groups = settings.rings[0].gateway.groups
         halves = try settings.rings.enumerated().map { index, ring in
             let base = UInt64(index) * Self.tokensOfHalf
-            return try GatewayHalf(ring, stateDirectory: settings.stateDirectory, registry: registry, tokenBase: base, journal: journal)
+            return try GatewayHalf(
+                ring,
+                stateDirectory: settings.stateDirectory,
+                registry: registry,
+                tokenBase: base,
+                journal: journal
+            )
         }
         link = try settings.peer.map { try SecureLink($0, timeout: settings.rings[0].gateway.timeout) }
         if let link { try registry.watch(link.wakeUp.reading, as: Self.linkToken) }
     }
 
-    public var nextDeadline: Instant? { halves.reduce(min(nextTick, batchEnd ?? nextTick)) { min($0, $1.nextDeadline ?? $0) } }
+    public var nextDeadline: Instant? {
+        halves.reduce(min(nextTick, batchEnd ?? nextTick)) { min($0, $1.nextDeadline ?? $0) }
+    }
 
     public var isFinished: Bool {
         guard let ending else { return false }
@@ -147,7 +156,8 @@ public struct GatewayProcess: LoopParticipant {
             connection = number
             halves[0].engine.channel.connect(at: now)
             journal.logger.info("\(peer) has authenticated")
-        case .received(let bytes): do { try halves[0].engine.channel.receive(bytes, at: now) } catch { drop("\(error)") }
+        case .received(let bytes):
+            do { try halves[0].engine.channel.receive(bytes, at: now) } catch { drop("\(error)") }
         case .closed(let reason): drop(reason)
         case .failed(let reason):
             let text = "\(reason); check that the far gateway runs, and has the same key"
@@ -171,7 +181,11 @@ public struct GatewayProcess: LoopParticipant {
     // MARK: Status
 
     private func publish(at now: Instant) {
-        var status = GatewayStatus(processID: endpoint.process.id, started: Double(endpoint.process.started) / 1e9, at: now)
+        var status = GatewayStatus(
+            processID: endpoint.process.id,
+            started: Double(endpoint.process.started) / 1e9,
+            at: now
+        )
         status.groups = groups
         status.sides = halves.map(\.status)
         journal.note(status.rings)
@@ -187,10 +201,14 @@ public struct GatewayProcess: LoopParticipant {
         }
         for (half, side) in zip(halves, status.sides) {
             if side.far == nil {
-                status.problems.append("\(half.name): \(link != nil && isLinkStarted ? linkProblem : "waiting to join the groups")")
+                status.problems.append(
+                    "\(half.name): \(link != nil && isLinkStarted ? linkProblem : "waiting to join the groups")"
+                )
             }
             if half.engine.channel.isOverflowing {
-                status.problems.append("\(half.name): the queue is full and messages are dropped: check the far side, or raise queueMiB")
+                status.problems.append(
+                    "\(half.name): the queue is full and messages are dropped: check the far side, or raise queueMiB"
+                )
             }
         }
         endpoint.publish { [status] in (try? JSON.line(status)).map { Array($0.utf8) } }

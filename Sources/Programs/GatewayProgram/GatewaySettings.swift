@@ -44,7 +44,10 @@ public struct GatewaySettings {
         }
         for section in sections {
             try section.allowOnly(["name", "config", "node", "dialect"])
-            var gateway = GatewayConfiguration(ring: try Self.name(of: section, besides: rings.first?.gateway.ring), groups: groups)
+            var gateway = GatewayConfiguration(
+                ring: try Self.name(of: section, besides: rings.first?.gateway.ring),
+                groups: groups
+            )
             if let size = try root.number("queueMiB", 2...4095) { gateway.queueLimit = size << 20 }
             gateway.addsHeader = try root.flag("header") ?? false
             if let peerSection, let timeout = try Self.timeout(of: peerSection) { gateway.timeout = timeout }
@@ -54,7 +57,8 @@ public struct GatewaySettings {
         if let peerSection { peer = try Self.peer(of: peerSection, in: directory) }
         let standard = "\(RuntimeDirectory.ofThisBoot)/gateway-\(rings[0].gateway.ring).sock"
         socket = try root.text("socket").map { FilePaths.resolve($0, from: directory) } ?? standard
-        stateDirectory = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? RuntimeDirectory.persistent
+        stateDirectory =
+            try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? RuntimeDirectory.persistent
         usesRealTimePriority = try root.flag("realTime") ?? true
     }
 
@@ -73,11 +77,19 @@ public struct GatewaySettings {
         let groups = try root.texts("groups") ?? []
         let place = root.place(of: "groups")
         guard (1...255).contains(groups.count), Set(groups).count == groups.count else {
-            throw ConfigurationError(place, "groups has \(groups.count) names", remedy: "list 1 to 255 CPG groups, each once")
+            throw ConfigurationError(
+                place,
+                "groups has \(groups.count) names",
+                remedy: "list 1 to 255 CPG groups, each once"
+            )
         }
         for group in groups {
             guard (1...128).contains(group.utf8.count) else {
-                throw ConfigurationError(place, "a group name has \(group.utf8.count) bytes", remedy: "use 1 to 128 bytes")
+                throw ConfigurationError(
+                    place,
+                    "a group name has \(group.utf8.count) bytes",
+                    remedy: "use 1 to 128 bytes"
+                )
             }
             guard let program = OrderedProgram(group: group) else { continue }
             throw ConfigurationError(
@@ -102,7 +114,8 @@ public struct GatewaySettings {
         return name
     }
 
-    private static func node(of ring: YAMLSection, in directory: String) throws(ConfigurationError) -> NodeConfiguration {
+    private static func node(of ring: YAMLSection, in directory: String) throws(ConfigurationError) -> NodeConfiguration
+    {
         let name = try ring.text("dialect")
         let dialect = name.flatMap { RingDialect(name: $0) }
         if let name, dialect == nil {
@@ -114,7 +127,10 @@ public struct GatewaySettings {
             return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
         } catch var error {
             // The reader's remedy names an option of `ringbridge node`.
-            error.remedy = error.remedy.replacing("pass --name with", with: "add the gateway to the nodelist, and set rings[].node to")
+            error.remedy = error.remedy.replacing(
+                "pass --name with",
+                with: "add the gateway to the nodelist, and set rings[].node to"
+            )
             throw error
         }
     }
@@ -141,7 +157,11 @@ public struct GatewaySettings {
         let text = try section.requiredText(key)
         guard let endpoint = Endpoint(text), endpoint.port != 0 else {
             let problem = "peer.\(key): \(text.visible) is not an IP address with a port"
-            throw ConfigurationError(section.place(of: key), problem, remedy: "write 192.0.2.1:5420 or \"[2001:db8::1]:5420\"")
+            throw ConfigurationError(
+                section.place(of: key),
+                problem,
+                remedy: "write 192.0.2.1:5420 or \"[2001:db8::1]:5420\""
+            )
         }
         return Peer(
             endpoint: endpoint,

@@ -121,11 +121,19 @@ private final class LinkWorker {
         let deadline = now + link.timeout
         if !link.peer.listens {
             handshakes = [
-                TLSSession(try StreamSocket.connect(to: endpoint), peer: "\(endpoint)", isServer: false, in: context, deadline: deadline)
+                TLSSession(
+                    try StreamSocket.connect(to: endpoint),
+                    peer: "\(endpoint)",
+                    isServer: false,
+                    in: context,
+                    deadline: deadline
+                )
             ]
         } else if let (socket, peer) = StreamSocket.accept(link.listener.number) {
             if handshakes.count == Self.mostHandshakes { handshakes.removeFirst() }
-            handshakes.append(TLSSession(FileDescriptor(owning: socket), peer: peer, isServer: true, in: context, deadline: deadline))
+            handshakes.append(
+                TLSSession(FileDescriptor(owning: socket), peer: peer, isServer: true, in: context, deadline: deadline)
+            )
         }
     }
 
@@ -166,14 +174,18 @@ private final class LinkWorker {
             }
             if unwritten.count >= SecureLink.bufferSize { link.wakeUp.raise() }
         }
-        while !unwritten.isEmpty, case let count = try session.write(unwritten), count > 0 { unwritten = unwritten.dropFirst(count) }
+        while !unwritten.isEmpty, case let count = try session.write(unwritten), count > 0 {
+            unwritten = unwritten.dropFirst(count)
+        }
     }
 
     private func read(_ session: TLSSession) throws(TLSFailure) {
         var received: [UInt8] = []
         // Data that arrived before an error is still delivered.
         defer { if !received.isEmpty { post(.received(received)) } }
-        while received.count < SecureLink.bufferSize, mayRead, case let count = try session.read(into: &buffer), count > 0 {
+        while received.count < SecureLink.bufferSize, mayRead, case let count = try session.read(into: &buffer),
+            count > 0
+        {
             received += buffer[..<count]
         }
     }

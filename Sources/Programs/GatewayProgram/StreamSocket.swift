@@ -48,17 +48,23 @@ enum StreamSocket {
         var hints = addrinfo()
         hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV
         var list: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo("\(endpoint.address)", "\(endpoint.port)", &hints, &list) == 0, let info = list?.pointee else {
+        guard getaddrinfo("\(endpoint.address)", "\(endpoint.port)", &hints, &list) == 0, let info = list?.pointee
+        else {
             throw SystemCallError(operation, code: EAFNOSUPPORT)
         }
         defer { freeaddrinfo(list) }
-        let number = socket(info.ai_family, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        let number = socket(
+            info.ai_family,
+            Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue),
+            0
+        )
         guard number >= 0 else { throw SystemCallError(operation, code: errno) }
         let descriptor = FileDescriptor(owning: number)
         // Accepted sockets inherit these. Without CAP_NET_ADMIN the buffers keep the kernel's autotuning.
         for option in [SO_SNDBUFFORCE, SO_RCVBUFFORCE] { set(option, to: bufferSize, level: SOL_SOCKET, of: number) }
         set(TCP_NODELAY, to: 1, level: Int32(IPPROTO_TCP), of: number)
-        // The send buffer is for bytes in flight. On a slow line, acknowledgements and pings must not wait behind all of it.
+        // The send buffer is for bytes in flight. On a slow line, acknowledgements and pings must not wait behind all
+        // of it.
         set(TCP_NOTSENT_LOWAT, to: Int32(SecureLink.bufferSize), level: Int32(IPPROTO_TCP), of: number)
         guard body(number, info.ai_addr, info.ai_addrlen) else { throw SystemCallError(operation, code: errno) }
         return descriptor

@@ -10,7 +10,9 @@ struct TLSFailure: Error, CustomStringConvertible {
     /// Takes the reason from OpenSSL's error queue, or else from `errno`.
     static func last() -> Self {
         let code = errno
-        if let reason = ERR_reason_error_string(ERR_get_error()) { return Self(description: "TLS: \(String(cString: reason))") }
+        if let reason = ERR_reason_error_string(ERR_get_error()) {
+            return Self(description: "TLS: \(String(cString: reason))")
+        }
         return Self(description: code == 0 ? "closed by the far side" : SystemCallError("", code: code).reason)
     }
 }
@@ -22,7 +24,8 @@ final class TLSContext {
 
     init(key: [UInt8]) throws(TLSFailure) {
         // The host's openssl.cnf may name modules that a static executable cannot load.
-        guard OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_LOAD_CONFIG), nil) == 1, let context = SSL_CTX_new(TLS_method()) else {
+        guard OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_LOAD_CONFIG), nil) == 1, let context = SSL_CTX_new(TLS_method())
+        else {
             throw .last()
         }
         self.context = context
@@ -30,10 +33,12 @@ final class TLSContext {
         // These callbacks imply SHA-256.
         guard cssl_require_tls13(context) == 1,
             SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256") == 1,
-            SSL_CTX_set_num_tickets(context, 0) == 1, SSL_CTX_set_ex_data(context, 0, Unmanaged.passUnretained(self).toOpaque()) == 1
+            SSL_CTX_set_num_tickets(context, 0) == 1,
+            SSL_CTX_set_ex_data(context, 0, Unmanaged.passUnretained(self).toOpaque()) == 1
         else { throw .last() }
         cssl_allow_partial_writes(context)
-        SSL_CTX_set_psk_server_callback(context) { ssl, _, key, room in TLSContext.copyKey(of: ssl, to: key, room: room) }
+        SSL_CTX_set_psk_server_callback(context) { ssl, _, key, room in TLSContext.copyKey(of: ssl, to: key, room: room)
+        }
         SSL_CTX_set_psk_client_callback(context) { ssl, _, identity, identityRoom, key, room in
             let name = Array("ringbridge-gateway".utf8CString)
             guard let identity, name.count <= identityRoom else { return 0 }
@@ -44,7 +49,8 @@ final class TLSContext {
 
     deinit { SSL_CTX_free(context) }
 
-    private static func copyKey(of ssl: OpaquePointer?, to buffer: UnsafeMutablePointer<UInt8>?, room: UInt32) -> UInt32 {
+    private static func copyKey(of ssl: OpaquePointer?, to buffer: UnsafeMutablePointer<UInt8>?, room: UInt32) -> UInt32
+    {
         guard let buffer, let owner = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), 0) else { return 0 }
         let key = Unmanaged<TLSContext>.fromOpaque(owner).takeUnretainedValue().key
         guard key.count <= room else { return 0 }
@@ -85,7 +91,9 @@ final class TLSSession {
     /// Continues the handshake; true when the far end has proved that it has the key.
     func shakeHands() throws(TLSFailure) -> Bool {
         guard try call({ SSL_do_handshake($0) }) > 0 else { return false }
-        guard SSL_session_reused(ssl) == 1 else { throw TLSFailure(description: "TLS: the far side did not use the key") }
+        guard SSL_session_reused(ssl) == 1 else {
+            throw TLSFailure(description: "TLS: the far side did not use the key")
+        }
         return true
     }
 

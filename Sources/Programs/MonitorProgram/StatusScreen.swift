@@ -23,7 +23,9 @@ public struct StatusScreen {
         var room = height - rows.count - 3
         var events: [Line] = []
         for event in status.summary.events.reversed() {
-            let time = LineLogHandler.timestamp(Int64(exactly: (event.time * 1e9).rounded()) ?? 0).dropFirst(11).prefix(8)
+            let time = LineLogHandler.timestamp(Int64(exactly: (event.time * 1e9).rounded()) ?? 0).dropFirst(11).prefix(
+                8
+            )
             let rows = Self.wrapped(Self.plain("  \(time)  \(event.text.visible)"), width)
             guard rows.count <= room else { break }
             room -= rows.count
@@ -36,7 +38,9 @@ public struct StatusScreen {
     /// The frame while the program does not answer: `reason`, followed by the last known status.
     public func frame(without reason: String, width: Int, height: Int) -> String {
         let notice: Line = "\(reason.visible). Retrying. Last known status:".map { ($0, true) }
-        let rows = Self.wrapped(notice, width) + [Self.plain("")] + (previous ?? []).flatMap { Self.wrapped(Self.plain($0), width) }
+        let rows =
+            Self.wrapped(notice, width) + [Self.plain("")]
+            + (previous ?? []).flatMap { Self.wrapped(Self.plain($0), width) }
         return Self.draw(rows, height)
     }
 
@@ -48,7 +52,10 @@ public struct StatusScreen {
         // The first word of a line identifies its subject.
         let subject = line.split(separator: " ").first
         let earlier = previous.first { $0.split(separator: " ").first == subject && !lines.contains($0) }
-        let changedWords = Self.changedWords(in: line.split(separator: " "), since: earlier?.split(separator: " ") ?? [])
+        let changedWords = Self.changedWords(
+            in: line.split(separator: " "),
+            since: earlier?.split(separator: " ") ?? []
+        )
         var result = Line()
         var index = -1
         var isInWord = false

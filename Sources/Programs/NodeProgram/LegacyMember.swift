@@ -122,7 +122,8 @@ final class LegacyMember: ClusterMember {
         case .quorum: report(engine.quorum)
         case .status: reportStatus()
         case .kill(let node): engine.kill(node: node, at: now, into: &effects)
-        case .barrier(let name, let nodes): engine.enterBarrier(name: name, count: nodes, timeout: nil, at: now, into: &effects)
+        case .barrier(let name, let nodes):
+            engine.enterBarrier(name: name, count: nodes, timeout: nil, at: now, into: &effects)
         case .expect(let votes): reconfigure(.expectedVotes, to: votes, at: now)
         case .votes(let votes): reconfigure(.nodeVotes, to: votes, at: now)
         case .leave(let removed): engine.leave(removed: removed, at: now, into: &effects)
@@ -140,7 +141,9 @@ final class LegacyMember: ClusterMember {
 
     private func reconfigure(_ parameter: CmanParameter, to value: UInt32, at now: Instant) {
         guard engine.reconfigure(parameter, value: value, at: now, into: &effects) else {
-            return fail("cannot set the votes to \(value): the node is not a member, or the resulting quorum is out of range")
+            return fail(
+                "cannot set the votes to \(value): the node is not a member, or the resulting quorum is out of range"
+            )
         }
     }
 
@@ -208,26 +211,34 @@ final class LegacyMember: ClusterMember {
             wasLeft = true
             tracking.leave()
             output.report(NodeReport("left").with("reason", "\(reason)"))
-        case .memberUp(let member): output.report(NodeReport("member-up").with("id", member.id).with("name", member.name))
+        case .memberUp(let member):
+            output.report(NodeReport("member-up").with("id", member.id).with("name", member.name))
         case .memberDown(let member, let reason):
-            output.report(NodeReport("member-down").with("id", member.id).with("name", member.name).with("reason", "\(reason)"))
+            output.report(
+                NodeReport("member-down").with("id", member.id).with("name", member.name).with("reason", "\(reason)")
+            )
         case .heard(let id, let source, let members, let generation, let isQuorate):
-            logger.debug("heard node \(id) at \(source): \(members) members, generation \(generation), quorate \(isQuorate)")
+            logger.debug(
+                "heard node \(id) at \(source): \(members) members, generation \(generation), quorate \(isQuorate)"
+            )
         case .transitionBegan: output.report(NodeReport("transition").with("phase", "began"))
         case .transitionEnded(let generation):
             output.report(NodeReport("transition").with("phase", "ended").with("generation", generation))
             updateView()
         case .quorum(let quorum): report(quorum)
         case .message(let message): report(message)
-        case .unheard(let source, _, let port): output.report(NodeReport("unheard").with("from", source).with("port", port))
+        case .unheard(let source, _, let port):
+            output.report(NodeReport("unheard").with("from", source).with("port", port))
         case .sent(let tag): output.report(NodeReport("sent").with("tag", tag.number))
         case .sendFailed(let tag, let error):
             output.report(NodeReport("send-failed").with("tag", tag.number).with("reason", "\(error)"))
-        case .portClosed(let node, let port): output.report(NodeReport("port-closed").with("node", node).with("port", port))
+        case .portClosed(let node, let port):
+            output.report(NodeReport("port-closed").with("node", node).with("port", port))
         case .listener(let node, let port, let isListening):
             let report = NodeReport("listener").with("node", node).with("port", port)
             output.report(isListening.map { report.with("listening", $0) } ?? report.with("gone", true))
-        case .barrier(let name, let result): output.report(NodeReport("barrier").with("name", name).with("result", "\(result)"))
+        case .barrier(let name, let result):
+            output.report(NodeReport("barrier").with("name", name).with("result", "\(result)"))
         case .reconfigured(let node, let parameter, let value):
             output.report(NodeReport("reconfigured").with("by", node).with("parameter", parameter).with("value", value))
         case .refused(let refusal): report(refusal)
@@ -255,14 +266,19 @@ final class LegacyMember: ClusterMember {
     private func report(_ message: CmanUserMessage) {
         effects.withBytes(message.payload) { bytes in
             output.report(
-                NodeReport("message").with("from", message.source).with("port", message.targetPort).with("to", message.target)
-                    .with(payload: bytes)
+                NodeReport("message").with("from", message.source).with("port", message.targetPort).with(
+                    "to",
+                    message.target
+                )
+                .with(payload: bytes)
             )
         }
     }
 
     private func report(_ quorum: CmanQuorum) {
-        output.report(.quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes))
+        output.report(
+            .quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes)
+        )
     }
 
     private static func describe(_ member: CmanMember) -> NodeReport {
@@ -273,7 +289,10 @@ final class LegacyMember: ClusterMember {
         output.report(
             NodeReport("status").with("protocol", "cman").with("id", engine.id).with("name", configuration.name)
                 .with("state", engine.state.rawValue).with("generation", engine.generation)
-                .with("members", engine.members.filter { $0.state == .member }.map(\.id)).with("transition", engine.isInTransition)
+                .with("members", engine.members.filter { $0.state == .member }.map(\.id)).with(
+                    "transition",
+                    engine.isInTransition
+                )
                 .with("sent", sockets.sent).with("send_failures", sockets.failed).with("refused_sizes", refusedSizes)
         )
     }

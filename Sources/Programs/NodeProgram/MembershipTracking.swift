@@ -15,7 +15,9 @@ struct MembershipTracking {
     }
 
     /// The members of view `number` are `nodes`.
-    mutating func update(to nodes: [ClusterView.Node], number: UInt64) { report(view.update(to: nodes, number: number)) }
+    mutating func update(to nodes: [ClusterView.Node], number: UInt64) {
+        report(view.update(to: nodes, number: number))
+    }
 
     /// This node has left, so its view is empty.
     mutating func leave() { update(to: [], number: view.viewNumber) }
@@ -23,9 +25,12 @@ struct MembershipTracking {
     private func report(_ notifications: [ClusterView.Notification]) {
         for notification in notifications where isWanted {
             let node = notification.clusterNode
-            let report = NodeReport("clm").with("view", notification.viewNumber).with("change", notification.clusterChange.rawValue)
-                .with("id", node.nodeID).with("name", node.nodeName).with("address", node.nodeAddress)
-                .with("initial_view", node.initialViewNumber).with("members", UInt64(view.members.count))
+            let report = NodeReport("clm").with("view", notification.viewNumber).with(
+                "change",
+                notification.clusterChange.rawValue
+            )
+            .with("id", node.nodeID).with("name", node.nodeName).with("address", node.nodeAddress)
+            .with("initial_view", node.initialViewNumber).with("members", UInt64(view.members.count))
             output.report(node.bootTimestamp.map { report.with("boot", $0) } ?? report)
         }
     }

@@ -10,14 +10,17 @@ extension NodeReport {
 
 /// Payloads as the line interface writes and reports them.
 enum MessagePayload {
-    /// The bytes of a payload argument: `hex:0aff`, `size:1000` (bytes that count up), or text as it is. Nil for bad hexadecimal.
+    /// The bytes of a payload argument: `hex:0aff`, `size:1000` (bytes that count up), or text as it is. Nil for bad
+    /// hexadecimal.
     static func bytes(of argument: Substring) -> [UInt8]? {
         if argument.hasPrefix("hex:") {
             let digits = argument.dropFirst(4).utf8.map { $0 }
             guard digits.count % 2 == 0 else { return nil }
             var bytes: [UInt8] = []
             for index in stride(from: 0, to: digits.count, by: 2) {
-                guard let byte = UInt8(String(decoding: digits[index...index + 1], as: UTF8.self), radix: 16) else { return nil }
+                guard let byte = UInt8(String(decoding: digits[index...index + 1], as: UTF8.self), radix: 16) else {
+                    return nil
+                }
                 bytes.append(byte)
             }
             return bytes

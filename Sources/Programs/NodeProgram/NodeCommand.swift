@@ -69,7 +69,12 @@ enum NodeCommand: Equatable {
             guard let (count, size) = numbers(words[words.startIndex + 1], words[words.startIndex + 2]) else {
                 throw Fault(text: "usage: \(verb) PORT|GROUP COUNT SIZE")
             }
-            return .measure(verb == "echo" ? .roundTrip : .throughput, channel(words[words.startIndex]), count: count, size: size)
+            return .measure(
+                verb == "echo" ? .roundTrip : .throughput,
+                channel(words[words.startIndex]),
+                count: count,
+                size: size
+            )
         case ("listen", 1), ("join", 1): return .listen(channel(words[words.startIndex]))
         case ("close", 1): return .close(channel(words[words.startIndex]))
         case ("probe", 2):
@@ -91,7 +96,9 @@ enum NodeCommand: Equatable {
             }
             return .barrier(String(words[words.startIndex]), nodes: nodes)
         case ("expected", 1), ("votes", 1):
-            guard let votes = UInt32(words[words.startIndex]), votes <= 65_535 else { throw Fault(text: "usage: \(verb) VOTES") }
+            guard let votes = UInt32(words[words.startIndex]), votes <= 65_535 else {
+                throw Fault(text: "usage: \(verb) VOTES")
+            }
             return verb == "votes" ? .votes(votes) : .expect(votes)
         case ("leave", 0): return .leave(removed: false)
         case ("leave", 1) where words.first == "removed": return .leave(removed: true)
@@ -111,7 +118,9 @@ enum NodeCommand: Equatable {
 
     /// Parses a message count and a size in bytes; nil if either is out of range.
     private static func numbers(_ count: Substring, _ size: Substring) -> (count: Int, size: Int)? {
-        guard let count = Int(count), (1...10_000_000).contains(count), let size = Int(size), (0...1 << 20).contains(size) else {
+        guard let count = Int(count), (1...10_000_000).contains(count), let size = Int(size),
+            (0...1 << 20).contains(size)
+        else {
             return nil
         }
         return (count, size)

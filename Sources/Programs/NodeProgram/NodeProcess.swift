@@ -44,7 +44,14 @@ public struct NodeProcess: LoopParticipant {
         let member: any ClusterMember =
             switch configuration.side {
             case .legacy(let legacy):
-                try LegacyMember(configuration, legacy, output: output, registry: loop.registry, recorder: recorder, logger: logger)
+                try LegacyMember(
+                    configuration,
+                    legacy,
+                    output: output,
+                    registry: loop.registry,
+                    recorder: recorder,
+                    logger: logger
+                )
             case .totem(let totem):
                 try TotemMember(
                     configuration,
@@ -64,16 +71,23 @@ public struct NodeProcess: LoopParticipant {
     }
 
     /// Refuses a filter that would never open.
-    private static func require(_ rule: QuorumFilter.Rule, of configuration: NodeConfiguration) throws(ConfigurationError) {
+    private static func require(_ rule: QuorumFilter.Rule, of configuration: NodeConfiguration)
+        throws(ConfigurationError)
+    {
         func refusal(_ problem: String, _ remedy: String) -> ConfigurationError {
             ConfigurationError(configuration.place, "--filter \(rule): \(problem)", remedy: remedy)
         }
-        guard case .totem(let totem) = configuration.side else { throw refusal("a legacy member has no ring", "omit the option") }
+        guard case .totem(let totem) = configuration.side else {
+            throw refusal("a legacy member has no ring", "omit the option")
+        }
         switch rule {
         case .quorum where totem.cman == nil && ProcessorConfiguration(configuration, totem).quorum == nil:
             throw refusal("this ring has no quorum provider", "give every member a quorum provider, or cman")
         case .ykd where !totem.usesYKD:
-            throw refusal("the members of this ring do not use YKD", "use openais-0.80 with vsftype: ykd on every member")
+            throw refusal(
+                "the members of this ring do not use YKD",
+                "use openais-0.80 with vsftype: ykd on every member"
+            )
         case .quorum, .ykd: break
         }
     }
@@ -154,7 +168,9 @@ public struct NodeProcess: LoopParticipant {
             }
         }
         for _ in 0..<input.takeDropped() {
-            output.report(NodeReport("error").with("text", "a command of more than \(LineInput.limit >> 20) MiB was ignored"))
+            output.report(
+                NodeReport("error").with("text", "a command of more than \(LineInput.limit >> 20) MiB was ignored")
+            )
         }
     }
 }

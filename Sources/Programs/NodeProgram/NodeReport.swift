@@ -20,7 +20,10 @@ struct NodeReport {
 
     /// The current quorum, from any provider.
     static func quorum(_ isQuorate: Bool, needed: UInt32, votes: UInt32, expected: UInt32) -> NodeReport {
-        NodeReport("quorum").with("quorate", isQuorate).with("needed", needed).with("votes", votes).with("expected", expected)
+        NodeReport("quorum").with("quorate", isQuorate).with("needed", needed).with("votes", votes).with(
+            "expected",
+            expected
+        )
     }
 
     /// Returns a copy with one more field.
@@ -64,7 +67,8 @@ struct NodeReport {
         case .text(let text): text.utf8.allSatisfy(isPlain) && !text.isEmpty ? text : JSON.quoted(text)
         case .numbers(let numbers): numbers.isEmpty ? "-" : numbers.map { "\($0)" }.joined(separator: ",")
         case .reports(let reports):
-            reports.isEmpty ? "-" : reports.map { $0.fields.map { plain($0.value) }.joined(separator: ":") }.joined(separator: ",")
+            reports.isEmpty
+                ? "-" : reports.map { $0.fields.map { plain($0.value) }.joined(separator: ":") }.joined(separator: ",")
         }
     }
 
@@ -74,9 +78,12 @@ struct NodeReport {
         case .flag(let flag): flag ? "true" : "false"
         case .text(let text): JSON.quoted(text)
         case .numbers(let numbers): "[" + numbers.map { "\($0)" }.joined(separator: ",") + "]"
-        case .reports(let reports): "[" + reports.map { "{\($0.jsonFields(leadingComma: false))}" }.joined(separator: ",") + "]"
+        case .reports(let reports):
+            "[" + reports.map { "{\($0.jsonFields(leadingComma: false))}" }.joined(separator: ",") + "]"
         }
     }
 
-    private static func isPlain(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7F && byte != 0x22 && byte != 0x3D && byte != 0x5C }
+    private static func isPlain(_ byte: UInt8) -> Bool {
+        byte > 0x20 && byte < 0x7F && byte != 0x22 && byte != 0x3D && byte != 0x5C
+    }
 }

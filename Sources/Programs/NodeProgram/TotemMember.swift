@@ -61,7 +61,12 @@ final class TotemMember: ClusterMember {
         self.logger = logger
         tracking = MembershipTracking(output: output)
         filter = rule.map { QuorumFilter($0) }
-        transport = try totem.openTransport(of: configuration.id, registry: registry, recorder: recorder, logger: logger) {
+        transport = try totem.openTransport(
+            of: configuration.id,
+            registry: registry,
+            recorder: recorder,
+            logger: logger
+        ) {
             output.report(NodeReport($0))
         }
         state = try StateFile.ofMember(configuration)
@@ -107,7 +112,8 @@ final class TotemMember: ClusterMember {
         sendWaiting(at: now)
     }
 
-    private func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant) {
+    private func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant)
+    {
         engine.receiveBeforeDelivery(datagram, from: source, arrival: arrival, at: now, into: &effects)
         carryOut(at: now)
     }
@@ -139,7 +145,14 @@ final class TotemMember: ClusterMember {
             guard measurement == nil else { return fail("a measurement is already running") }
             join(channel, at: now)
             measurements += 1
-            measurement = Measurement(kind, number: measurements, group: name(of: channel), count: count, size: size, at: now)
+            measurement = Measurement(
+                kind,
+                number: measurements,
+                group: name(of: channel),
+                count: count,
+                size: size,
+                at: now
+            )
             sendWaiting(at: now)
         case .listen(let channel):
             let group = name(of: channel)
@@ -169,9 +182,13 @@ final class TotemMember: ClusterMember {
             // Before corosync 2 there is no reload request for the other members.
             if !engine.orderReload(at: now, into: &effects) { reloadConfiguration(at: now) }
         case .expect(let votes):
-            if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
+            if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) {
+                fail("cannot set expected votes to \(votes)")
+            }
         case .votes(let votes):
-            if !engine.reconfigure(votes: votes, of: configuration.id, at: now, into: &effects) { fail("cannot set votes to \(votes)") }
+            if !engine.reconfigure(votes: votes, of: configuration.id, at: now, into: &effects) {
+                fail("cannot set votes to \(votes)")
+            }
         case .leave(let removed): engine.leave(reason: removed ? 3 : 0, at: now, into: &effects)
         case .start:
             guard wasLeft else { return fail("cannot start: the node has not left the cluster") }
@@ -367,7 +384,9 @@ final class TotemMember: ClusterMember {
             output.report(NodeReport("killed").with("by", node))
             expulsion = "killed"
         case .outdatedConfiguration(let own, let newest):
-            logger.error("config_version is \(own), another node has \(newest): update the configuration, and restart this node")
+            logger.error(
+                "config_version is \(own), another node has \(newest): update the configuration, and restart this node"
+            )
             output.report(NodeReport("outdated-configuration").with("own", own).with("newest", newest))
             expulsion = "outdated configuration"
         case .seesDisallowed(let node):
@@ -403,7 +422,9 @@ final class TotemMember: ClusterMember {
         // With cman, the members are reported from cman's events instead.
         let known = totem.cman == nil ? knownMembers : membership.members
         for id in known where !membership.members.contains(id) {
-            output.report(NodeReport("member-down").with("id", id).with("name", peerName(id)).with("reason", "left the ring"))
+            output.report(
+                NodeReport("member-down").with("id", id).with("name", peerName(id)).with("reason", "left the ring")
+            )
         }
         for id in membership.members where !known.contains(id) {
             output.report(NodeReport("member-up").with("id", id).with("name", peerName(id)))
@@ -415,14 +436,21 @@ final class TotemMember: ClusterMember {
     private func updateView(of ring: TotemRingID) {
         let members = knownMembers.map { id in
             let address = totem.peers.first { $0.id == id }?.addresses.first?.description
-            return ClusterView.Node(id: id, name: peerName(id), address: address ?? "", bootTimestamp: engine.bootTime(of: id))
+            return ClusterView.Node(
+                id: id,
+                name: peerName(id),
+                address: address ?? "",
+                bootTimestamp: engine.bootTime(of: id)
+            )
         }
         // Views are numbered as in openais. The ring sequence numbers of corosync 3 may differ by only one.
         tracking.update(to: members, number: totem.generation < .corosync3 ? ring.sequence / 4 : ring.sequence)
     }
 
     private func report(_ quorum: VoteQuorum) {
-        output.report(.quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes))
+        output.report(
+            .quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes)
+        )
     }
 
     private func report(_ group: CPGMembership) {
@@ -441,10 +469,14 @@ final class TotemMember: ClusterMember {
             do throws(WireError) {
                 try header.visit(&reader)
             } catch {
-                return logger.warning("refused: a message from node \(process.node) in \(group) without a cman header: \(error)")
+                return logger.warning(
+                    "refused: a message from node \(process.node) in \(group) without a cman header: \(error)"
+                )
             }
             guard header.srcid == Int32(bitPattern: process.node) else {
-                return logger.warning("refused: a message from node \(process.node) in \(group) with the wrong source id \(header.srcid)")
+                return logger.warning(
+                    "refused: a message from node \(process.node) in \(group) with the wrong source id \(header.srcid)"
+                )
             }
             guard header.tgtid == 0 || header.tgtid == Int32(bitPattern: configuration.id) else { return }
             body = UnsafeRawBufferPointer(rebasing: payload[reader.offset...])
@@ -463,7 +495,10 @@ final class TotemMember: ClusterMember {
             NodeReport("status").with("protocol", "corosync").with("dialect", totem.generation.name.description)
                 .with("id", configuration.id).with("name", configuration.name)
                 .with("state", engine.state.rawValue).with("ring", engine.ring.description)
-                .with("members", engine.members).with("synchronised", engine.isSynchronised).with("sent", transport.sent)
+                .with("members", engine.members).with("synchronised", engine.isSynchronised).with(
+                    "sent",
+                    transport.sent
+                )
                 .with("send_failures", transport.failed).with("unconfirmed", transport.unconfirmed)
                 .with("networks", transport.networkStates.map { NodeReport($0) })
         )

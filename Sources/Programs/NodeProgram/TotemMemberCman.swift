@@ -14,7 +14,9 @@ extension TotemMember {
     func performOnCman(_ command: NodeCommand, at now: Instant) -> Bool {
         switch command {
         case .listen(.port(let port)):
-            if !engine.open(port: port, at: now, into: &effects) { fail("port \(port) is already open, or reserved for cman") }
+            if !engine.open(port: port, at: now, into: &effects) {
+                fail("port \(port) is already open, or reserved for cman")
+            }
         case .close(.port(let port)):
             if !engine.close(port: port, at: now, into: &effects) { fail("port \(port) is not open") }
         case .measure(_, .port, _, _): fail("measure needs a CPG group, not a port")
@@ -26,7 +28,10 @@ extension TotemMember {
         case .members:
             output.report(
                 NodeReport("members")
-                    .with("members", engine.cmanMembers.map { NodeReport("member").with("id", $0).with("name", cmanName($0)) })
+                    .with(
+                        "members",
+                        engine.cmanMembers.map { NodeReport("member").with("id", $0).with("name", cmanName($0)) }
+                    )
                     .with("disallowed", engine.cmanDisallowed)
             )
         case .quorum: engine.cmanQuorum.map(report)
@@ -37,10 +42,14 @@ extension TotemMember {
                 fail("barrier \(name) is refused")
             }
         case .expect(let votes):
-            if !engine.cmanReconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
+            if !engine.cmanReconfigure(expectedVotes: votes, at: now, into: &effects) {
+                fail("cannot set expected votes to \(votes)")
+            }
         case .votes(let votes):
             let node = totem.cman?.nodeID ?? configuration.id
-            if !engine.cmanReconfigure(votes: votes, of: node, at: now, into: &effects) { fail("cannot set votes to \(votes)") }
+            if !engine.cmanReconfigure(votes: votes, of: node, at: now, into: &effects) {
+                fail("cannot set votes to \(votes)")
+            }
         case .reread where totem.generation == .totem2005: fail("totem-2005 does not support reread: restart the node")
         case .reread:
             if !reread(announcing: true, at: now) { fail("config_version has not been increased") }
@@ -64,7 +73,12 @@ extension TotemMember {
         switch event {
         case .memberUp(let id): output.report(NodeReport("member-up").with("id", id).with("name", cmanName(id)))
         case .memberDown(let id, let reason):
-            output.report(NodeReport("member-down").with("id", id).with("name", cmanName(id)).with("reason", Self.word(for: reason)))
+            output.report(
+                NodeReport("member-down").with("id", id).with("name", cmanName(id)).with(
+                    "reason",
+                    Self.word(for: reason)
+                )
+            )
             for asked in askedListeners where asked.node == id {
                 output.report(NodeReport("listener").with("node", id).with("port", asked.port).with("gone", true))
             }
@@ -75,13 +89,18 @@ extension TotemMember {
             output.report(NodeReport("disallowed").with("id", id))
         case .quorum(let quorum): report(quorum)
         case .portOpened: break
-        case .portClosed(let node, let port): output.report(NodeReport("port-closed").with("node", node).with("port", port))
+        case .portClosed(let node, let port):
+            output.report(NodeReport("port-closed").with("node", node).with("port", port))
         case .ports(let node, let ports):
-            for asked in askedListeners where asked.node == node { reportListener(node, asked.port, ports.contains(asked.port)) }
+            for asked in askedListeners where asked.node == node {
+                reportListener(node, asked.port, ports.contains(asked.port))
+            }
             askedListeners.removeAll { $0.node == node }
         case .data(let node, _, let target, let port, let payload):
             effects.withBytes(payload) {
-                output.report(NodeReport("message").with("from", node).with("port", port).with("to", target).with(payload: $0))
+                output.report(
+                    NodeReport("message").with("from", node).with("port", port).with("to", target).with(payload: $0)
+                )
             }
         case .unheard: break  // Reported only on request.
         case .barrier(let name): output.report(NodeReport("barrier").with("name", name).with("result", "completed"))
@@ -108,7 +127,9 @@ extension TotemMember {
                 reloadConfiguration(at: now)
                 let unknownNodes = conf.nodes.compactMap(\.id).filter { id in !totem.peers.contains { $0.id == id } }
                 if !unknownNodes.isEmpty {
-                    logger.error("\(file) has nodes \(unknownNodes), but this node's own configuration does not: add them to it")
+                    logger.error(
+                        "\(file) has nodes \(unknownNodes), but this node's own configuration does not: add them to it"
+                    )
                 }
             }
         } catch {
@@ -124,7 +145,9 @@ extension TotemMember {
     }
 
     private func report(_ quorum: CmanOnTotemQuorum) {
-        output.report(.quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes))
+        output.report(
+            .quorum(quorum.isQuorate, needed: quorum.quorum, votes: quorum.totalVotes, expected: quorum.expectedVotes)
+        )
     }
 
     private func reportListener(_ node: UInt32, _ port: UInt8, _ isListening: Bool) {

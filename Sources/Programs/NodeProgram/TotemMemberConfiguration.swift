@@ -29,7 +29,9 @@ extension TotemMember {
         totem = ring
         transport.setPeers(ring.peers)
         engine.reconfigure(ProcessorConfiguration(new, ring), at: now, into: &effects)
-        output.report(NodeReport("configuration").with("version", ring.configVersion).with("nodes", ring.peers.map(\.id)))
+        output.report(
+            NodeReport("configuration").with("version", ring.configVersion).with("nodes", ring.peers.map(\.id))
+        )
         return true
     }
 }

@@ -4,8 +4,8 @@ import Glibc
 import LinuxRuntime
 import Logging
 
-/// Makes one file of each incident. The ring buffer is saved at the first change, because the node may be about to be fenced. The file then
-/// grows every second until the changes have ceased.
+/// Makes one file of each incident. The ring buffer is saved at the first change, because the node may be about to be
+/// fenced. The file then grows every second until the changes have ceased.
 struct IncidentRecorder {
     private struct Incident {
         var end: Instant
@@ -32,7 +32,11 @@ struct IncidentRecorder {
 
     /// Starts an incident, or prolongs the current one.
     mutating func noteChange(at now: Instant) {
-        incident = Incident(end: now + aftermath, nextWrite: incident?.nextWrite ?? now, hasFile: incident?.hasFile ?? false)
+        incident = Incident(
+            end: now + aftermath,
+            nextWrite: incident?.nextWrite ?? now,
+            hasFile: incident?.hasFile ?? false
+        )
     }
 
     mutating func advance(to now: Instant) {
@@ -45,7 +49,9 @@ struct IncidentRecorder {
         }
         let isFull = flight.fileSize >= sizeLimit
         if isFull {
-            logger.warning("the recording ends early, at twice the size of the ring buffer; raise --memory, or cut packets with -s")
+            logger.warning(
+                "the recording ends early, at twice the size of the ring buffer; raise --memory, or cut packets with -s"
+            )
         }
         flight.extend(closing: isFull || current.end <= now)
         if isFull || current.end <= now { incident = nil }

@@ -17,7 +17,8 @@ enum MembershipState: Equatable, Sendable, CustomStringConvertible {
         do {
             // The tool's exit status reports quorum, not success.
             return MembershipState(
-                try ClusterTool.run(tool, ["-s", "-i"], limit: 1 << 20, until: MonotonicClock.now() + .seconds(5)).output
+                try ClusterTool.run(tool, ["-s", "-i"], limit: 1 << 20, until: MonotonicClock.now() + .seconds(5))
+                    .output
             )
         } catch {
             return .unknown("\(error)")
@@ -27,13 +28,18 @@ enum MembershipState: Equatable, Sendable, CustomStringConvertible {
     /// Reads the output of `corosync-quorumtool -s`, which prints nothing if it cannot connect.
     init(_ output: String) {
         func value(_ label: String) -> Substring? {
-            output.split(separator: "\n").first { $0.hasPrefix(label) }?.dropFirst(label.count).split(separator: " ").first
+            output.split(separator: "\n").first { $0.hasPrefix(label) }?.dropFirst(label.count).split(separator: " ")
+                .first
         }
         guard let ring = value("Ring ID:") else {
             self = .stopped
             return
         }
-        self = .running(ring: String(ring), isQuorate: value("Quorate:") == "Yes", votes: value("Total votes:").flatMap { Int($0) })
+        self = .running(
+            ring: String(ring),
+            isQuorate: value("Quorate:") == "Yes",
+            votes: value("Total votes:").flatMap { Int($0) }
+        )
     }
 
     var description: String {

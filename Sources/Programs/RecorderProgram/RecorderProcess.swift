@@ -5,8 +5,8 @@ import Glibc
 import LinuxRuntime
 import Logging
 
-/// `ringbridge record`: captures a cluster's packets into a ring buffer, and saves it when the membership changes. It sends nothing, reads
-/// no key and parses no packet.
+/// `ringbridge record`: captures a cluster's packets into a ring buffer, and saves it when the membership changes. It
+/// sends nothing, reads no key and parses no packet.
 public struct RecorderProcess {
     private static let packets = EventLoop.Token(rawValue: 0)
     private static let membership = EventLoop.Token(rawValue: 1)

@@ -37,18 +37,25 @@ public struct RecorderSettings: Sendable {
             return (try Self.filter(for: try ConfigurationFile.text(of: path), file: path), nil)
         } catch {
             guard configuration == nil else { throw error }
-            return (.membership(udp: [], quorumDevice: ClusterPorts.quorumDevice), "capturing only the default ports: \(error)")
+            return (
+                .membership(udp: [], quorumDevice: ClusterPorts.quorumDevice),
+                "capturing only the default ports: \(error)"
+            )
         }
     }
 
     static func filter(for text: String, file: String) throws(ConfigurationError) -> CaptureFilter {
         // Passing `knownIDs`, even empty, avoids DNS lookups.
         let conf =
-            if let conf = try? CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:]) { conf } else {
+            if let conf = try? CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:]) {
+                conf
+            } else {
                 try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:])
             }
         // Multicasts come from the port below; further links and the relay use those above.
-        let ranges = Set(conf.networks.map(\.port)).sorted().map { UInt16(clamping: Int($0) - 1)...UInt16(clamping: Int($0) + 8) }
+        let ranges = Set(conf.networks.map(\.port)).sorted().map {
+            UInt16(clamping: Int($0) - 1)...UInt16(clamping: Int($0) + 8)
+        }
         let device = conf["quorum.device.net.port"].flatMap { UInt16($0.value) }
         return .membership(udp: ranges, quorumDevice: device ?? ClusterPorts.quorumDevice)
     }
@@ -57,8 +64,12 @@ public struct RecorderSettings: Sendable {
     func prepareDirectory() throws(SystemCallError) -> String {
         let path = directory ?? "\(RuntimeDirectory.persistent)/recordings"
         if directory == nil { try RuntimeDirectory.make(containing: path) }
-        if mkdir(path, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(path)", code: errno) }
-        guard access("\(path)/.", W_OK) == 0 else { throw SystemCallError("write to the directory \(path)", code: errno) }
+        if mkdir(path, 0o700) != 0, errno != EEXIST {
+            throw SystemCallError("create the directory \(path)", code: errno)
+        }
+        guard access("\(path)/.", W_OK) == 0 else {
+            throw SystemCallError("write to the directory \(path)", code: errno)
+        }
         return path
     }
 }

@@ -76,7 +76,9 @@ final class KnetDaemonWire: DaemonWire {
         for datagram in 0..<incoming.count {
             peers[index].receive(incoming.bytes(datagram), from: incoming.source(datagram), at: now, into: &effects)
         }
-        for case .event(.received(let packet, _)) in effects.effects { effects.withBytes(packet) { receiver($0, index) } }
+        for case .event(.received(let packet, _)) in effects.effects {
+            effects.withBytes(packet) { receiver($0, index) }
+        }
         transmit(index, at: now)
     }
 
@@ -87,7 +89,9 @@ final class KnetDaemonWire: DaemonWire {
 
     func advance(to now: Instant) { eachPeer(at: now) { $0.advance(to: now, into: &$1) } }
 
-    func pingAhead(until limit: Instant, at now: Instant) { eachPeer(at: now) { $0.pingAhead(until: limit, at: now, into: &$1) } }
+    func pingAhead(until limit: Instant, at now: Instant) {
+        eachPeer(at: now) { $0.pingAhead(until: limit, at: now, into: &$1) }
+    }
 
     func setSilent(_ isSilent: Bool, at now: Instant) {
         eachPeer(at: now) { $0.setSilent(isSilent, at: now, into: &$1) }

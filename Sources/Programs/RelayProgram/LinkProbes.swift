@@ -17,7 +17,13 @@ final class LinkProbes {
     private(set) var failure: SystemCallError?
 
     /// `ends` are the daemon's endpoints, one per link. The socket of link n is registered as `firstToken` + n.
-    init(ends: [Endpoint], others: [RelaySettings.Node], relayPort: UInt16, registry: EventLoop.Registry, firstToken: UInt64) {
+    init(
+        ends: [Endpoint],
+        others: [RelaySettings.Node],
+        relayPort: UInt16,
+        registry: EventLoop.Registry,
+        firstToken: UInt64
+    ) {
         self.ends = ends
         self.others = others
         self.relayPort = relayPort

@@ -56,7 +56,8 @@ final class RelayFileWatch: Sendable {
             next.edit = result.edit
             publish(next)
             // After the commit, edits of the files no longer concern the relay.
-            next.edit = next.completion.phase == .committed || inputs.isCurrent ? nil : examine(inputs, after: next.edit)
+            next.edit =
+                next.completion.phase == .committed || inputs.isCurrent ? nil : examine(inputs, after: next.edit)
             publish(next)
         }
     }
@@ -69,7 +70,8 @@ final class RelayFileWatch: Sendable {
 
     private func record(_ completion: RelayCompletion) -> Result {
         let copies = CompletionRecord.Copy.allCases.map { copy in
-            (try? CompletionRecord.read(copy)).flatMap { $0.upgrade.isSame(as: upgrade) ? $0.completion : nil } ?? RelayCompletion()
+            (try? CompletionRecord.read(copy)).flatMap { $0.upgrade.isSame(as: upgrade) ? $0.completion : nil }
+                ?? RelayCompletion()
         }
         var result = Result(completion: copies.reduce(completion, max), isRecorded: true)
         guard copies[0] != result.completion else { return result }
@@ -91,7 +93,10 @@ final class RelayFileWatch: Sendable {
         } catch {
             let timers = try? CorosyncConf(contentsOf: running.new.path).timers
             let reason = "\(error)".split(separator: "\n").first.map(String.init) ?? ""
-            return .unusable(reason, timeouts: timers.map { SavedRelay.Timeouts(token: $0.token, consensus: $0.consensus) })
+            return .unusable(
+                reason,
+                timeouts: timers.map { SavedRelay.Timeouts(token: $0.token, consensus: $0.consensus) }
+            )
         }
     }
 }

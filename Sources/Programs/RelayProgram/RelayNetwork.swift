@@ -22,7 +22,13 @@ final class RelayNetwork {
     private var outgoing = SendBatch(joinsEqual: true)
 
     /// Opens the relay's own socket at `address`; `others` are the addresses of the other nodes.
-    init(_ network: TotemNetwork, at address: IPAddress, relayPort: UInt16, others: [IPAddress], recorder: PacketRecorder) throws {
+    init(
+        _ network: TotemNetwork,
+        at address: IPAddress,
+        relayPort: UInt16,
+        others: [IPAddress],
+        recorder: PacketRecorder
+    ) throws {
         self.recorder = recorder
         relay = try DatagramSocket(takingOver: Endpoint(address, relayPort), role: .node)
         self.network = network
@@ -44,14 +50,16 @@ final class RelayNetwork {
     /// Whether the multicast group is needed but not joined.
     var lacksGroup: Bool { old != nil && network.group != nil && group == nil }
 
-    /// Joins the group on the interface that has the node's address now: a recreated interface is in no group. Returns the socket if it
-    /// is new.
+    /// Joins the group on the interface that has the node's address now: a recreated interface is in no group. Returns
+    /// the socket if it is new.
     func renewGroup() -> DatagramSocket? {
         guard old != nil, let address = network.group else { return nil }
         let interface = try? NetworkInterface.holding(relay.local.address).interface
         guard interface?.index != group?.interface else { return nil }
         group = interface.flatMap { interface in
-            (try? DatagramSocket.receivingGroup(Endpoint(address, network.port), on: interface)).map { ($0, interface.index) }
+            (try? DatagramSocket.receivingGroup(Endpoint(address, network.port), on: interface)).map {
+                ($0, interface.index)
+            }
         }
         return group?.socket
     }

@@ -8,7 +8,8 @@ import RingRelay
 import StatusAPI
 import WireFormat
 
-/// Runs a relay beside the corosync 3 of an upgraded node: sockets, routing rules, and the engine between them, on one thread.
+/// Runs a relay beside the corosync 3 of an upgraded node: sockets, routing rules, and the engine between them, on one
+/// thread.
 struct RelayProcess: LoopParticipant {
     private var setup: RelaySetup
     private let upgrade: CompletionRecord.Upgrade
@@ -77,7 +78,13 @@ struct RelayProcess: LoopParticipant {
         sockets = try RelaySockets(settings, beside: node, isSilent: isSilent, registry: registry, recorder: recorder)
         try sockets.setOldPort(isOpen: record.completion.phase != .committed)
         if succession.overlaps { unlink(RelayPaths.statusSocket) }
-        status = try RelayStatusBoard(setup, isStandIn: isStandIn, hasDaemon: daemon.isTaken, recorder: recorder, logger: logger)
+        status = try RelayStatusBoard(
+            setup,
+            isStandIn: isStandIn,
+            hasDaemon: daemon.isTaken,
+            recorder: recorder,
+            logger: logger
+        )
         routing = try RoutingKeeper(setup, logger: logger)
         mayIntercept = succession.mayIntercept
         files = try RelayFileWatch(setup.saved.inputs, record)
@@ -106,7 +113,9 @@ struct RelayProcess: LoopParticipant {
             "relay of node \(setup.node.id) (\(setup.node.name)): old nodes at port \(list(settings.oldNetworks.map(\.port))), corosync 3 at port \(list(settings.newPorts)), relays at port \(settings.relayPort)"
         )
         if settings.isTrial {
-            logger.notice("all nodes are on the loopback interface: no routing rules are set, and only one node can be upgraded")
+            logger.notice(
+                "all nodes are on the loopback interface: no routing rules are set, and only one node can be upgraded"
+            )
         }
         let now = MonotonicClock.now()
         lastBeat = now
@@ -136,8 +145,15 @@ struct RelayProcess: LoopParticipant {
             switch way {
             case .old: engine.receiveOld(datagram, from: source, at: now, into: &effects)
             case .relay(let isAtOldPort):
-                engine.receiveFromRelay(datagram, from: source.address, on: isAtOldPort ? .oldPort : .relayPort, at: now, into: &effects)
-            case .probe(let node, let link): engine.receiveProbe(datagram, from: node, link: Int(link), at: now, into: &effects)
+                engine.receiveFromRelay(
+                    datagram,
+                    from: source.address,
+                    on: isAtOldPort ? .oldPort : .relayPort,
+                    at: now,
+                    into: &effects
+                )
+            case .probe(let node, let link):
+                engine.receiveProbe(datagram, from: node, link: Int(link), at: now, into: &effects)
             case .daemon(let id): engine.receiveFromDaemon(datagram, to: id, at: now, into: &effects)
             }
         }
@@ -198,7 +214,9 @@ struct RelayProcess: LoopParticipant {
     private func claimHeartbeat() {
         let limit = setup.saved.timeouts.forGuard.limit
         let started = HostProcesses.startTime(of: getpid())
-        heartbeat.claim(Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint))
+        heartbeat.claim(
+            Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint)
+        )
     }
 
     /// The rules, files and status socket now belong to the successor, so nothing is cleaned up. Without `mutating`,
@@ -328,7 +346,9 @@ struct RelayProcess: LoopParticipant {
     }
 
     /// `status` reports a port that cannot be reopened, and each check retries.
-    private func setOldPort(for completion: RelayCompletion) { try? sockets.setOldPort(isOpen: completion.phase != .committed) }
+    private func setOldPort(for completion: RelayCompletion) {
+        try? sockets.setOldPort(isOpen: completion.phase != .committed)
+    }
 
     private mutating func save() {
         do {
@@ -353,7 +373,11 @@ struct RelayProcess: LoopParticipant {
         if sockets.lacksGroup { sockets.renewGroups() }
         isCutOff = routed.isCutOff && hasDaemon
         let ring = engine.ring.state(at: now, token: setup.saved.timeouts.token)
-        let reload = RelayReload(engine.completion.phase == .committed ? nil : found.edit, of: setup, ring: hasDaemon ? ring : nil)
+        let reload = RelayReload(
+            engine.completion.phase == .committed ? nil : found.edit,
+            of: setup,
+            ring: hasDaemon ? ring : nil
+        )
         if !isStopping { follow(reload) }
         files.requestCheck(setup.saved.inputs, engine.completion)
         let limit = setup.saved.timeouts.forGuard.limit
@@ -364,7 +388,8 @@ struct RelayProcess: LoopParticipant {
             isRecorded: found.isRecorded && found.completion == engine.completion,
             recordFailure: found.recordFailure,
             problems: routed.problems + [sockets.problem, saveFailure, reload.problem].compactMap(\.self),
-            shortenedLimit: limit < GuardTimeouts(token: setup.settings.token, consensus: setup.settings.consensus).limit ? limit : nil
+            shortenedLimit: limit
+                < GuardTimeouts(token: setup.settings.token, consensus: setup.settings.consensus).limit ? limit : nil
         )
         status.update(engine, sockets, latency.take(), host, at: now)
     }
@@ -386,7 +411,9 @@ struct RelayProcess: LoopParticipant {
         // A successor would find the old settings, so leave the restart to the next check.
         guard saveFailure == nil else { return setup = before }
         logger.notice("the configuration has changed: restarting with it")
-        routing.remove(except: setup.settings.nodes.first { $0.id == setup.node.id }.map(setup.settings.interceptions) ?? [])
+        routing.remove(
+            except: setup.settings.nodes.first { $0.id == setup.node.id }.map(setup.settings.interceptions) ?? []
+        )
         BackgroundOutput.log.finish(within: .milliseconds(20))
         logger.error("\(ThisProcess.restart())")
         exit(1)

@@ -20,7 +20,9 @@ struct RelayRecorder {
         // The memory is locked, and the host has services to run.
         limits.memory = 2 << 20
         let directory = "\(RuntimeDirectory.ofService ?? RuntimeDirectory.ofThisBoot)/recordings"
-        wires = ["relay-old", "relay-daemon"].map { FlightRecorder(directory: directory, name: $0, limits: limits, logger: logger) }
+        wires = ["relay-old", "relay-daemon"].map {
+            FlightRecorder(directory: directory, name: $0, limits: limits, logger: logger)
+        }
         old = try PacketRecorder(path: nil, direction: .all, flight: wires[0], logger: logger)
         daemon = try PacketRecorder(path: nil, direction: .all, flight: wires[1], logger: logger)
     }

@@ -61,15 +61,19 @@ struct RelayReload: Equatable {
         let differences = [
             (
                 "a port or transport",
-                old.oldNetworks != new.oldNetworks || old.newPorts != new.newPorts || (old.knet == nil) != (new.knet == nil)
+                old.oldNetworks != new.oldNetworks || old.newPorts != new.newPorts
+                    || (old.knet == nil) != (new.knet == nil)
             ),
             ("a key or cipher", old.oldSecurity != new.oldSecurity || old.newSecurity != new.newSecurity),
             ("the address of a node", hasMoved), ("the entry of this node", removed.contains(setup.node)),
         ]
         if let (what, _) = differences.first(where: \.1) {
-            return "\(what) has changed in the configuration, which the relay applies only while corosync is stopped: undo the change"
+            return
+                "\(what) has changed in the configuration, which the relay applies only while corosync is stopped: undo the change"
         }
-        guard ring != .withoutToken, let member = removed.first(where: { ring.members?.contains($0.id) ?? true }) else { return nil }
+        guard ring != .withoutToken, let member = removed.first(where: { ring.members?.contains($0.id) ?? true }) else {
+            return nil
+        }
         return ring.members == nil
             ? "\(member.name.visible) has been removed from the nodelist, and the relay does not know whether it has left the ring: restart corosync on this node"
             : "\(member.name.visible) has been removed from the nodelist, but is still in the ring: stop corosync there"

@@ -55,7 +55,8 @@ struct RelayRouting {
             zip(interceptions, escaping).allSatisfy { $1.contains($0.hosts[node]) }
         }
         let missing = zip(addresses, interfaces).filter { $1 == nil }.map(\.0)
-        problems = [failure].compactMap(\.self) + missing.map { "no interface of this node has its address \($0): restore it" }
+        problems =
+            [failure].compactMap(\.self) + missing.map { "no interface of this node has its address \($0): restore it" }
         return hadEscaped
     }
 
@@ -63,11 +64,15 @@ struct RelayRouting {
         let missing = try interceptions[link].begin()
         let before = interceptions[link].priority
         if isRepair, !missing.isEmpty {
-            logger.warning("restored the missing routing rules for \(missing.map(\.description).joined(separator: ", "))")
+            logger.warning(
+                "restored the missing routing rules for \(missing.map(\.description).joined(separator: ", "))"
+            )
         }
         try interceptions[link].overtake()
         let priority = interceptions[link].priority
-        if priority != before { logger.notice("another routing rule came first: moved the relay's rules to priority \(priority)") }
+        if priority != before {
+            logger.notice("another routing rule came first: moved the relay's rules to priority \(priority)")
+        }
         return !missing.isEmpty || priority != before
     }
 

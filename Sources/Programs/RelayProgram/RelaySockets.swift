@@ -8,7 +8,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// The sockets of a relay, and the security envelopes around its packets: those of every network, and those of the `DaemonWire`.
+/// The sockets of a relay, and the security envelopes around its packets: those of every network, and those of the
+/// `DaemonWire`.
 final class RelaySockets {
     /// The origin of a datagram.
     enum Way {
@@ -111,9 +112,23 @@ final class RelaySockets {
         }
         let ends = zip(node.links, settings.newPorts).map { Endpoint($0, $1) }
         daemonEnd = ends[0]
-        probes = LinkProbes(ends: ends, others: others, relayPort: relayPort, registry: registry, firstToken: Self.firstProbeToken)
+        probes = LinkProbes(
+            ends: ends,
+            others: others,
+            relayPort: relayPort,
+            registry: registry,
+            firstToken: Self.firstProbeToken
+        )
         if let knet = settings.knet {
-            daemon = try KnetDaemonWire(to: ends, of: node.id, for: others, through: sockets, knet, envelope, isSilent: isSilent)
+            daemon = try KnetDaemonWire(
+                to: ends,
+                of: node.id,
+                for: others,
+                through: sockets,
+                knet,
+                envelope,
+                isSilent: isSilent
+            )
         } else {
             daemon = UDPUDaemonWire(to: ends[0], through: sockets)
         }
@@ -152,7 +167,9 @@ final class RelaySockets {
     func renewGroups() {
         // No reference may keep a replaced socket open.
         latest = nil
-        for (number, network) in networks.enumerated() { try? watch(network.renewGroup(), Self.firstGroupToken, number) }
+        for (number, network) in networks.enumerated() {
+            try? watch(network.renewGroup(), Self.firstGroupToken, number)
+        }
     }
 
     var lacksGroup: Bool { networks.contains(where: \.lacksGroup) }
@@ -272,7 +289,9 @@ final class RelaySockets {
         case .relay(let id, let path):
             guard let index = index(of: id) else { return }
             let atOldPort = path == .oldPort
-            try sendRelay(datagram) { datagram in for network in networks { network.send(datagram, toRelay: index, atOldPort: atOldPort) } }
+            try sendRelay(datagram) { datagram in
+                for network in networks { network.send(datagram, toRelay: index, atOldPort: atOldPort) }
+            }
         case .successor(let id, let isOld, let network):
             guard let index = index(of: id), networks.indices.contains(network) else { return }
             if isOld {

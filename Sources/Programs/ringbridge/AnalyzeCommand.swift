@@ -44,7 +44,10 @@ struct AnalyzeCommand: ParsableCommand {
 
     @Option(
         name: .customLong("config"),
-        help: ArgumentHelp("The cluster's corosync.conf, for names, links, votes and the expected members.", valueName: "file"),
+        help: ArgumentHelp(
+            "The cluster's corosync.conf, for names, links, votes and the expected members.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var configuration: String?
@@ -67,7 +70,10 @@ struct AnalyzeCommand: ParsableCommand {
     @Flag(name: .customLong("local-time"), help: "Show times in the local time zone instead of UTC.")
     var usesLocalTime = false
 
-    @Flag(name: .customLong("mask-addresses"), help: "Replace IP addresses and leave out the content of messages, for a public ticket.")
+    @Flag(
+        name: .customLong("mask-addresses"),
+        help: "Replace IP addresses and leave out the content of messages, for a public ticket."
+    )
     var masksAddresses = false
 
     @Flag(name: .customLong("json"), help: "Print the report as one JSON object.")
@@ -93,14 +99,21 @@ struct AnalyzeCommand: ParsableCommand {
         var input = input
         let logPaths = input.files.filter(LogInput.holdsLogs)
         input.files.removeAll(where: logPaths.contains)
-        let log = logs.isEmpty && logPaths.isEmpty ? ClusterLog() : try logs.read(also: logPaths, configuration: configuration)
+        let log =
+            logs.isEmpty && logPaths.isEmpty
+            ? ClusterLog() : try logs.read(also: logPaths, configuration: configuration)
         let cluster =
-            try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) } ?? Self.commonCluster(in: log)
+            try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) }
+            ?? Self.commonCluster(in: log)
         let offsets = input.paths.count > 1 ? ClockAlignment.offsets(of: input.paths) : []
         let hasOnlyLogs = input.paths.isEmpty && input.interfaces.isEmpty
         var opened = hasOnlyLogs ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
         defer { opened?.finish() }
-        var analysis = CaptureAnalysis(inputs: opened?.source.inputs ?? [], clockOffsets: offsets, keepsPackets: page != nil)
+        var analysis = CaptureAnalysis(
+            inputs: opened?.source.inputs ?? [],
+            clockOffsets: offsets,
+            keepsPackets: page != nil
+        )
         analysis.cluster = cluster
         analysis.recordedOn = recordedOn
         analysis.usesLocalTime = usesLocalTime
@@ -125,7 +138,8 @@ struct AnalyzeCommand: ParsableCommand {
             )
         }
         try timeline.check(against: analysis)
-        if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis) {
+        if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis)
+        {
             let reopened = try input.open(offsets: offsets.map { $0 ?? 0 })
             _ = Self.dissect(reopened.source, keys: keys) { chapters.process($0, frame: $1) }
             analysis.chapterPackets = chapters
@@ -138,7 +152,11 @@ struct AnalyzeCommand: ParsableCommand {
     }
 
     /// Returns the error that stopped the reading, if any.
-    private static func dissect(_ source: any PacketSource, keys: [SecurityKey], _ handle: (Dissection, CapturedPacket) -> Void) -> (
+    private static func dissect(
+        _ source: any PacketSource,
+        keys: [SecurityKey],
+        _ handle: (Dissection, CapturedPacket) -> Void
+    ) -> (
         any Error
     )? {
         var dissector = PacketDissector(source: source, keys: keys)
@@ -185,14 +203,17 @@ struct AnalyzeCommand: ParsableCommand {
     /// The configuration that most nodes of an archive have.
     private static func commonCluster(in log: ClusterLog) -> ClusterDescription? {
         let texts = Dictionary(grouping: log.configurations, by: \.text)
-        return texts.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }.flatMap { try? cluster(in: $0.key, file: "corosync.conf") }
+        return texts.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }.flatMap {
+            try? cluster(in: $0.key, file: "corosync.conf")
+        }
     }
 
     /// Reads a file of corosync 3 or 2. Errors in it are tolerated, since they may have caused the outage. Host names
     /// are not resolved, since this is seldom a node of that cluster.
     private static func cluster(in text: String, file: String) throws -> ClusterDescription {
         var conf = try CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:])
-        if !conf.unread.isEmpty, let older = try? CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:]),
+        if !conf.unread.isEmpty,
+            let older = try? CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:]),
             older.unread.count < conf.unread.count
         {
             conf = older

@@ -26,17 +26,28 @@ struct CheckCommand: ParsableCommand {
     @Option(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
     var old: String?
 
-    @Option(help: ArgumentHelp("The corosync.conf of upgraded nodes, from `ringbridge convert`.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("The corosync.conf of upgraded nodes, from `ringbridge convert`.", valueName: "file"),
+        completion: .file()
+    )
     var new: String?
 
-    @Option(help: ArgumentHelp("The bridge's bridge.yaml, instead of --old and --new.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("The bridge's bridge.yaml, instead of --old and --new.", valueName: "file"),
+        completion: .file()
+    )
     var config: String?
 
     @OptionGroup var pacemaker: PacemakerOptions
 
     @OptionGroup var target: PacemakerTargetOptions
 
-    @Option(help: ArgumentHelp("In a two-node cluster, the node to upgrade first; by default the higher id.", valueName: "node"))
+    @Option(
+        help: ArgumentHelp(
+            "In a two-node cluster, the node to upgrade first; by default the higher id.",
+            valueName: "node"
+        )
+    )
     var first: String?
 
     @Flag(

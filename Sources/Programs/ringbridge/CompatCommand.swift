@@ -31,7 +31,10 @@ struct CompatCommand: ParsableCommand {
     var new: String?
 
     @Option(
-        help: ArgumentHelp("A named build, oldest first. All pairs are run; a single build is paired with itself.", valueName: "name=build")
+        help: ArgumentHelp(
+            "A named build, oldest first. All pairs are run; a single build is paired with itself.",
+            valueName: "name=build"
+        )
     )
     var build: [String] = []
 
@@ -44,20 +47,28 @@ struct CompatCommand: ParsableCommand {
     @Flag(help: "Run every case with every profile.")
     var all = false
 
-    @Option(help: ArgumentHelp("Give only this build the lowest node id; by default each has it once.", valueName: "build"))
+    @Option(
+        help: ArgumentHelp("Give only this build the lowest node id; by default each has it once.", valueName: "build")
+    )
     var representative: BuildRole?
 
     @Option(name: .customLong("repeat"), help: ArgumentHelp("Run every cell this many times.", valueName: "count"))
     var repetitions = 1
 
     @Option(
-        help: ArgumentHelp("Known results, such as the known.yaml of an earlier run. Only changes fail.", valueName: "file"),
+        help: ArgumentHelp(
+            "Known results, such as the known.yaml of an earlier run. Only changes fail.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var expect: String?
 
     @Option(
-        help: ArgumentHelp("A new or empty directory for the results; compat-<Unix time> by default.", valueName: "directory"),
+        help: ArgumentHelp(
+            "A new or empty directory for the results; compat-<Unix time> by default.",
+            valueName: "directory"
+        ),
         completion: .directory
     )
     var output: String?
@@ -77,10 +88,16 @@ struct CompatCommand: ParsableCommand {
         guard list || hasOnlyPair || hasOnlyNamedBuilds else {
             throw ValidationError("name the builds with either --old and --new, or --build")
         }
-        guard !all || profile.isEmpty else { throw ValidationError("--all selects every profile; leave out --all or --profile") }
-        for (option, value, range) in [("repeat", repetitions, 1...1000), ("jobs", jobs ?? 1, 1...64), ("timeout", timeout, 15...3600)]
+        guard !all || profile.isEmpty else {
+            throw ValidationError("--all selects every profile; leave out --all or --profile")
+        }
+        for (option, value, range) in [
+            ("repeat", repetitions, 1...1000), ("jobs", jobs ?? 1, 1...64), ("timeout", timeout, 15...3600),
+        ]
         where !range.contains(value) {
-            throw ValidationError("--\(option) needs a number from \(range.lowerBound) to \(range.upperBound), not \(value)")
+            throw ValidationError(
+                "--\(option) needs a number from \(range.lowerBound) to \(range.upperBound), not \(value)"
+            )
         }
     }
 

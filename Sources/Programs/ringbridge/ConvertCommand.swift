@@ -24,7 +24,10 @@ struct ConvertCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
     var old: String
 
-    @Option(help: ArgumentHelp("Write the new file here instead of to standard output.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("Write the new file here instead of to standard output.", valueName: "file"),
+        completion: .file()
+    )
     var output: String?
 
     @Flag(help: "Overwrite existing --output and --old-copy files.")
@@ -43,7 +46,10 @@ struct ConvertCommand: ParsableCommand {
     var members: String?
 
     @Option(
-        help: ArgumentHelp("With --members: write the old file here with a nodelist, for `check` and the relay.", valueName: "file"),
+        help: ArgumentHelp(
+            "With --members: write the old file here with a nodelist, for `check` and the relay.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var oldCopy: String?
@@ -68,14 +74,18 @@ struct ConvertCommand: ParsableCommand {
             throw ValidationError("--force needs --output or --old-copy")
         }
         guard (members == nil) == (oldCopy == nil) else {
-            throw ValidationError("--members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist")
+            throw ValidationError(
+                "--members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist"
+            )
         }
     }
 
     private static func print(_ text: String) throws {
         // Comments may contain control characters, which are escaped only for a terminal.
         let isTerminal = isatty(STDOUT_FILENO) == 1
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { isTerminal ? String($0).visible : String($0) }
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map {
+            isTerminal ? String($0).visible : String($0)
+        }
         Swift.print(lines.joined(separator: "\n"), terminator: "")
         guard fflush(nil) == 0 else {
             throw ConfigurationError(

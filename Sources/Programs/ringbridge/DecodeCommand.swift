@@ -32,7 +32,10 @@ struct DecodeCommand: ParsableCommand {
     @Option(name: .customShort("c"), help: ArgumentHelp("Stop after reading this many packets.", valueName: "count"))
     var limit: Int?
 
-    @Option(name: .customShort("Y"), help: ArgumentHelp("Show and count only packets that match the display filter.", valueName: "filter"))
+    @Option(
+        name: .customShort("Y"),
+        help: ArgumentHelp("Show and count only packets that match the display filter.", valueName: "filter")
+    )
     var displayFilter: String?
 
     @OptionGroup(title: "Keys")
@@ -69,7 +72,9 @@ struct DecodeCommand: ParsableCommand {
 
     private func listInterfaces() throws {
         for (index, interface) in try LiveCapture.interfaces().enumerated() {
-            print("\(index + 1). \(interface.name)" + (interface.description.isEmpty ? "" : " (\(interface.description))"))
+            print(
+                "\(index + 1). \(interface.name)" + (interface.description.isEmpty ? "" : " (\(interface.description))")
+            )
         }
     }
 

@@ -17,7 +17,10 @@ struct DecodeOutput: ParsableArguments {
     @Flag(name: .customShort("x"), help: "With -T text: show the bytes of every packet.")
     var showsBytes = false
 
-    @Option(name: .customShort("e"), help: ArgumentHelp("A field for -T fields and -T csv; repeatable.", valueName: "field"))
+    @Option(
+        name: .customShort("e"),
+        help: ArgumentHelp("A field for -T fields and -T csv; repeatable.", valueName: "field")
+    )
     var names: [String] = []
 
     @Option(
@@ -48,7 +51,10 @@ struct DecodeOutput: ParsableArguments {
     )
     var times = TextRenderer.TimeColumn.relative
 
-    @Flag(name: .customLong("local-time"), help: "Show -t a and -t ad in the local time zone, as tshark does. Without -t it implies -t ad.")
+    @Flag(
+        name: .customLong("local-time"),
+        help: "Show -t a and -t ad in the local time zone, as tshark does. Without -t it implies -t ad."
+    )
     var isLocalTime = false
 
     @Option(
@@ -89,7 +95,8 @@ struct DecodeOutput: ParsableArguments {
         }
         for choice in statistics { try choice.validate() }
         switch format {
-        case .fields where names.isEmpty: throw ValidationError("-T fields needs a field: -e NAME; `ringbridge fields` lists the names")
+        case .fields where names.isEmpty:
+            throw ValidationError("-T fields needs a field: -e NAME; `ringbridge fields` lists the names")
         case .fields, .csv: break
         default:
             guard names.isEmpty else { throw ValidationError("-e needs -T fields or -T csv") }
@@ -99,22 +106,32 @@ struct DecodeOutput: ParsableArguments {
     }
 
     /// Returns nil if no packets are printed.
-    func makeRenderer(_ catalogue: @autoclosure () -> FieldCatalogue, captureFile: String) throws -> (any PacketRenderer)? {
+    func makeRenderer(_ catalogue: @autoclosure () -> FieldCatalogue, captureFile: String) throws -> (
+        any PacketRenderer
+    )? {
         if isQuiet || file != nil { return nil }
         switch format {
         case .text:
             let opened = openedProtocols.map { Set($0.split(separator: ",").map(String.init)) }
-            let line = TextRenderer(times: isLocalTime && times == .relative ? .absoluteWithDate : times, isLocal: isLocalTime)
-            let renderer: any PacketRenderer = showsFields || opened != nil ? TreeRenderer(line: line, opened: opened) : line
+            let line = TextRenderer(
+                times: isLocalTime && times == .relative ? .absoluteWithDate : times,
+                isLocal: isLocalTime
+            )
+            let renderer: any PacketRenderer =
+                showsFields || opened != nil ? TreeRenderer(line: line, opened: opened) : line
             return showsBytes ? HexRenderer(after: renderer) : renderer
         case .fields: return FieldsRenderer(try references(names, catalogue()), options: try options())
         case .csv:
-            return FieldsRenderer(try references(names.isEmpty ? FieldsRenderer.defaultNames : names, catalogue()), options: .csv)
+            return FieldsRenderer(
+                try references(names.isEmpty ? FieldsRenderer.defaultNames : names, catalogue()),
+                options: .csv
+            )
         case .json: return JSONRenderer()
         case .ndjson: return NDJSONRenderer()
         case .ek: return ElasticRenderer()
         case .pdml: return PDMLRenderer(captureFile: captureFile)
-        case .sequence: return SequenceRenderer(width: Terminal.width, characters: Terminal.showsUnicode ? .unicode : .ascii)
+        case .sequence:
+            return SequenceRenderer(width: Terminal.width, characters: Terminal.showsUnicode ? .unicode : .ascii)
         }
     }
 

@@ -5,7 +5,8 @@ import Dissection
 struct DialectsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dialects",
-        abstract: "List the protocol dialects: which software uses each, how it is recognised, and how well it is verified."
+        abstract:
+            "List the protocol dialects: which software uses each, how it is recognised, and how well it is verified."
     )
 
     @Flag(help: "Print one JSON array.")

@@ -83,7 +83,12 @@ struct DriverOptions: ParsableArguments {
     }
 
     /// Runs `body` as the plan's only driver, and exits with its outcome. `release` replaces the plan's release.
-    func run(_ options: Driver.Options, node: String? = nil, release: String? = nil, _ body: (Driver) throws -> DriverOutcome) throws {
+    func run(
+        _ options: Driver.Options,
+        node: String? = nil,
+        release: String? = nil,
+        _ body: (Driver) throws -> DriverOutcome
+    ) throws {
         try withPlan(node: node) { directory, rollout, display in
             try directory.acquire()
             var rollout = rollout
@@ -102,7 +107,9 @@ struct DriverOptions: ParsableArguments {
             if outcome.outcome != .unusable {
                 do {
                     try directory.save(driver.report(of: outcome))
-                    outcome.notes.append("The report for the change ticket is \(directory.path)/\(PlanDirectory.runPage).")
+                    outcome.notes.append(
+                        "The report for the change ticket is \(directory.path)/\(PlanDirectory.runPage)."
+                    )
                 } catch {
                     outcome.notes.append("The report could not be written: \(error).")
                 }

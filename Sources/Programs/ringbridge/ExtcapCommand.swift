@@ -42,7 +42,11 @@ struct ExtcapCommand: ParsableCommand {
     )
     var filter: String?
 
-    @Option(name: .customLong("fifo"), help: ArgumentHelp("Write the packets here.", valueName: "file"), completion: .file())
+    @Option(
+        name: .customLong("fifo"),
+        help: ArgumentHelp("Write the packets here.", valueName: "file"),
+        completion: .file()
+    )
     var output: String?
 
     @OptionGroup(title: "Keys")
@@ -53,13 +57,17 @@ struct ExtcapCommand: ParsableCommand {
 
     /// Prepends this command's name if `arguments` come from Wireshark.
     static func named(_ arguments: [String]) -> [String] {
-        guard let first = arguments.first, first.hasPrefix("--extcap-") || first == "--capture" else { return arguments }
+        guard let first = arguments.first, first.hasPrefix("--extcap-") || first == "--capture" else {
+            return arguments
+        }
         return [configuration.commandName ?? ""] + arguments
     }
 
     func run() throws {
         if listsInterfaces { return try listInterfaces() }
-        guard let interface else { throw ValidationError("--extcap-interface is missing; --extcap-interfaces lists the interfaces") }
+        guard let interface else {
+            throw ValidationError("--extcap-interface is missing; --extcap-interfaces lists the interfaces")
+        }
         guard interface.hasPrefix(Self.prefix) else {
             throw ValidationError("there is no interface \(interface); --extcap-interfaces lists the interfaces")
         }
@@ -74,8 +82,11 @@ struct ExtcapCommand: ParsableCommand {
 
     private func listInterfaces() throws {
         print("extcap {version=\(Version.number)}{help=https://wiki.wireshark.org/CaptureSetup}")
-        for interface in try LiveCapture.interfaces() where interface.name == "any" || if_nametoindex(interface.name) != 0 {
-            print("interface {value=\(Self.prefix)\(interface.name)}{display=Ringbridge: cluster packets of \(interface.name)}")
+        for interface in try LiveCapture.interfaces()
+        where interface.name == "any" || if_nametoindex(interface.name) != 0 {
+            print(
+                "interface {value=\(Self.prefix)\(interface.name)}{display=Ringbridge: cluster packets of \(interface.name)}"
+            )
         }
     }
 
@@ -130,7 +141,9 @@ struct ExtcapCommand: ParsableCommand {
 
 extension Dissection {
     /// Whether it is a whole datagram on a cluster's port, but of no cluster protocol.
-    fileprivate var isUnrelatedTraffic: Bool { content.kind == .datagram && dialect == nil && message.description == "unknown" }
+    fileprivate var isUnrelatedTraffic: Bool {
+        content.kind == .datagram && dialect == nil && message.description == "unknown"
+    }
 }
 
 extension CaptureWriter {
@@ -146,7 +159,9 @@ extension CaptureWriter {
         packet.tree.withBytes(ofRun: run) { datagram += $0 }
         var failure: CaptureError?
         datagram.withUnsafeBytes { bytes in
-            do throws(CaptureError) { try write(bytes, from: source, to: destination, time: packet.time) } catch { failure = error }
+            do throws(CaptureError) { try write(bytes, from: source, to: destination, time: packet.time) } catch {
+                failure = error
+            }
         }
         if let failure { throw failure }
         return true

@@ -19,7 +19,10 @@ struct KeyOptions: ParsableArguments {
 
     @Option(
         name: .customLong("cluster"),
-        help: ArgumentHelp("Try the key that cman derives from this cluster name when it has no key file; repeatable.", valueName: "name")
+        help: ArgumentHelp(
+            "Try the key that cman derives from this cluster name when it has no key file; repeatable.",
+            valueName: "name"
+        )
     )
     var clusterNames: [String] = []
 

@@ -21,17 +21,29 @@ struct LogOptions: ParsableArguments {
 
     @Option(
         name: .customLong("log-zone"),
-        help: ArgumentHelp("The time zone of log lines without one, such as Europe/Berlin or +01:00; repeatable.", valueName: "[node=]zone")
+        help: ArgumentHelp(
+            "The time zone of log lines without one, such as Europe/Berlin or +01:00; repeatable.",
+            valueName: "[node=]zone"
+        )
     )
     var zones: [String] = []
 
-    @Option(name: .customLong("log-year"), help: ArgumentHelp("The year in which logs without a year end.", valueName: "year"))
+    @Option(
+        name: .customLong("log-year"),
+        help: ArgumentHelp("The year in which logs without a year end.", valueName: "year")
+    )
     var year: Int?
 
-    @Option(name: .customLong("log-since"), help: ArgumentHelp("Ignore log lines before this time (UTC).", valueName: "time"))
+    @Option(
+        name: .customLong("log-since"),
+        help: ArgumentHelp("Ignore log lines before this time (UTC).", valueName: "time")
+    )
     var since: String?
 
-    @Option(name: .customLong("log-until"), help: ArgumentHelp("Ignore log lines after this time (UTC).", valueName: "time"))
+    @Option(
+        name: .customLong("log-until"),
+        help: ArgumentHelp("Ignore log lines after this time (UTC).", valueName: "time")
+    )
     var until: String?
 
     var isEmpty: Bool { logs.isEmpty }
@@ -53,7 +65,14 @@ struct LogOptions: ParsableArguments {
     private static func nodelist(in text: String) -> [(node: UInt32, name: String)] {
         var entries: [(node: UInt32, name: String)] = []
         for generation in [TotemGeneration.corosync3, .corosync2] where entries.isEmpty {
-            guard let conf = try? CorosyncConf(tolerating: text, file: "corosync.conf", generation: generation, knownIDs: [:]) else {
+            guard
+                let conf = try? CorosyncConf(
+                    tolerating: text,
+                    file: "corosync.conf",
+                    generation: generation,
+                    knownIDs: [:]
+                )
+            else {
                 continue
             }
             for node in conf.nodes where node.id != 0 {
@@ -75,7 +94,9 @@ struct LogOptions: ParsableArguments {
             if parts.count == 2 { reader.zoneOfNode[parts[0]] = zone } else { reader.zone = zone }
         }
         if let year, !LogReader.years.contains(year) {
-            throw ValidationError("--log-year \(year): give a year from \(LogReader.years.lowerBound) to \(LogReader.years.upperBound)")
+            throw ValidationError(
+                "--log-year \(year): give a year from \(LogReader.years.lowerBound) to \(LogReader.years.upperBound)"
+            )
         }
         reader.year = year
         reader.since = try Self.time(since, of: "--log-since")

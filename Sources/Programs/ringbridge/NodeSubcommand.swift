@@ -19,7 +19,10 @@ struct NodeSubcommand: ParsableCommand {
     )
 
     @Option(
-        help: ArgumentHelp("A YAML file for one member, or an existing cluster.conf or corosync.conf.", valueName: "file"),
+        help: ArgumentHelp(
+            "A YAML file for one member, or an existing cluster.conf or corosync.conf.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var config: String
@@ -47,7 +50,12 @@ struct NodeSubcommand: ParsableCommand {
     )
     var state: String?
 
-    @Option(help: ArgumentHelp("Report a ring's messages only in memberships that are quorate by this rule.", valueName: "rule"))
+    @Option(
+        help: ArgumentHelp(
+            "Report a ring's messages only in memberships that are quorate by this rule.",
+            valueName: "rule"
+        )
+    )
     var filter: QuorumFilter.Rule?
 
     @Flag(help: "Write events as JSON lines.")
@@ -63,7 +71,9 @@ struct NodeSubcommand: ParsableCommand {
         options.filter = filter
         let ring = try dialect.map { name in
             guard let ring = RingDialect(name: name) else {
-                throw ValidationError("--dialect \(name) is unknown; use one of \(RingDialect.names.joined(separator: ", "))")
+                throw ValidationError(
+                    "--dialect \(name) is unknown; use one of \(RingDialect.names.joined(separator: ", "))"
+                )
             }
             return ring
         }

@@ -5,14 +5,18 @@ import PacemakerPreflight
 struct PacemakerTargetOptions: ParsableArguments {
     @Option(
         name: .customLong("pacemaker"),
-        help: ArgumentHelp("The Pacemaker of upgraded nodes, e.g. 3 or 2.1.7; by default that of the new tools.", valueName: "version")
+        help: ArgumentHelp(
+            "The Pacemaker of upgraded nodes, e.g. 3 or 2.1.7; by default that of the new tools.",
+            valueName: "version"
+        )
     )
     var version: String?
 
     @Option(
         help: ArgumentHelp(
             "The root directory of a system with the new Pacemaker, whose tools are run on the CIB.",
-            discussion: "Not needed on an upgraded node. The tools run with your privileges, so name only a system that you trust.",
+            discussion:
+                "Not needed on an upgraded node. The tools run with your privileges, so name only a system that you trust.",
             valueName: "directory"
         ),
         completion: .directory
@@ -44,6 +48,11 @@ struct PacemakerTargetOptions: ParsableArguments {
             }
             return PacemakerTarget()
         }
-        return try PacemakerTarget(version: version.flatMap { PacemakerVersion($0) }, oldRoot: oldRoot, newRoot: newRoot, for: cib)
+        return try PacemakerTarget(
+            version: version.flatMap { PacemakerVersion($0) },
+            oldRoot: oldRoot,
+            newRoot: newRoot,
+            for: cib
+        )
     }
 }

@@ -17,25 +17,41 @@ struct PacketInput: ParsableArguments {
     )
     var files: [String] = []
 
-    @Option(name: .customShort("r"), help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"), completion: .file())
+    @Option(
+        name: .customShort("r"),
+        help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"),
+        completion: .file()
+    )
     var read: [String] = []
 
-    @Option(name: .customShort("i"), help: ArgumentHelp("Capture live on this interface; repeatable.", valueName: "interface"))
+    @Option(
+        name: .customShort("i"),
+        help: ArgumentHelp("Capture live on this interface; repeatable.", valueName: "interface")
+    )
     var interfaces: [String] = []
 
     @Option(
         name: .customShort("f"),
-        help: ArgumentHelp("With -i: the capture filter, as in pcap-filter(7); by default cluster traffic.", valueName: "filter")
+        help: ArgumentHelp(
+            "With -i: the capture filter, as in pcap-filter(7); by default cluster traffic.",
+            valueName: "filter"
+        )
     )
     var filter: String?
 
-    @Option(name: .customShort("s"), help: ArgumentHelp("With -i: bytes to capture per packet; 0 captures all.", valueName: "length"))
+    @Option(
+        name: .customShort("s"),
+        help: ArgumentHelp("With -i: bytes to capture per packet; 0 captures all.", valueName: "length")
+    )
     var snapLength: Int?
 
     @Flag(name: .customShort("p"), help: "With -i: only packets for this host (no promiscuous mode).")
     var isNotPromiscuous = false
 
-    @Flag(inversion: .prefixedNo, help: "Show progress for large files. On by default if only standard error is a terminal.")
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Show progress for large files. On by default if only standard error is a terminal."
+    )
     var progress: Bool?
 
     /// Throws if neither a file nor an interface is named.
@@ -49,7 +65,9 @@ struct PacketInput: ParsableArguments {
 
     func validate() throws {
         if let interface = interfaces.first {
-            guard Set(interfaces).count == interfaces.count else { throw ValidationError("-i \(interface) is given twice") }
+            guard Set(interfaces).count == interfaces.count else {
+                throw ValidationError("-i \(interface) is given twice")
+            }
             guard interfaces.count == 1 || !interfaces.contains("any") else {
                 throw ValidationError("-i any captures on every interface already")
             }
@@ -62,7 +80,9 @@ struct PacketInput: ParsableArguments {
                 )
             }
         } else {
-            guard filter == nil, snapLength == nil, !isNotPromiscuous else { throw ValidationError("-f, -s and -p need -i") }
+            guard filter == nil, snapLength == nil, !isNotPromiscuous else {
+                throw ValidationError("-f, -s and -p need -i")
+            }
         }
         if paths.count(where: { $0 == "-" }) > 1 { throw ValidationError("standard input can be read only once") }
         if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number of 0 or more") }
@@ -98,12 +118,20 @@ struct PacketInput: ParsableArguments {
             do throws(CaptureError) {
                 let reader = try PacketReader(path: path)
                 readers.append(reader)
-                sources.append(index < offsets.count && offsets[index] != 0 ? AlignedPackets(reader, offset: offsets[index]) : reader)
+                sources.append(
+                    index < offsets.count && offsets[index] != 0
+                        ? AlignedPackets(reader, offset: offsets[index]) : reader
+                )
             } catch {
                 sources.append(UnreadablePackets(path: path, error))
             }
         }
-        return OpenedInput(source: MergedPackets(sources), files: readers, captures: [], progress: isShown ? ProgressLine() : nil)
+        return OpenedInput(
+            source: MergedPackets(sources),
+            files: readers,
+            captures: [],
+            progress: isShown ? ProgressLine() : nil
+        )
     }
 }
 
@@ -114,7 +142,8 @@ struct OpenedInput {
     fileprivate let captures: [LiveCapture]
     fileprivate var progress: ProgressLine?
 
-    fileprivate init(source: any PacketSource, files: [PacketReader], captures: [LiveCapture], progress: ProgressLine?) {
+    fileprivate init(source: any PacketSource, files: [PacketReader], captures: [LiveCapture], progress: ProgressLine?)
+    {
         self.source = source
         self.files = files
         self.captures = captures

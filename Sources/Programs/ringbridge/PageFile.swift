@@ -13,7 +13,9 @@ enum PageFile {
         defer { close(file) }
         var bytes = [UInt8](repeating: 0, count: beginning.utf8.count)
         guard read(file, &bytes, bytes.count) > 0, !bytes.elementsEqual(beginning.utf8) else { return }
-        throw ValidationError("--html \(path): the file exists and is not an HTML page, so it is not overwritten; name another file")
+        throw ValidationError(
+            "--html \(path): the file exists and is not an HTML page, so it is not overwritten; name another file"
+        )
     }
 
     /// Writes `page`, which may replace another one.

@@ -4,7 +4,10 @@ import StatusAPI
 
 /// Selects the local bridge, relay or gateway to query.
 struct ProgramChoice: ParsableArguments {
-    @Option(help: ArgumentHelp("The bridge's configuration, which names its socket.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("The bridge's configuration, which names its socket.", valueName: "file"),
+        completion: .file()
+    )
     var config: String?
 
     @Option(
@@ -26,6 +29,11 @@ struct ProgramChoice: ParsableArguments {
     }
 
     var client: StatusClient {
-        get throws { try StatusClient(socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket }, needsNoRelay: cluster) }
+        get throws {
+            try StatusClient(
+                socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket },
+                needsNoRelay: cluster
+            )
+        }
     }
 }

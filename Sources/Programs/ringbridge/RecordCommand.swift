@@ -31,11 +31,17 @@ struct RecordCommand: ParsableCommand {
 
     @Option(
         name: .customShort("f"),
-        help: ArgumentHelp("Which packets to keep, as in pcap-filter(7). By default those of the cluster's ports.", valueName: "filter")
+        help: ArgumentHelp(
+            "Which packets to keep, as in pcap-filter(7). By default those of the cluster's ports.",
+            valueName: "filter"
+        )
     )
     var filter: String?
 
-    @Option(name: .customShort("s"), help: ArgumentHelp("Keep only this many bytes of each packet; 0 keeps all.", valueName: "length"))
+    @Option(
+        name: .customShort("s"),
+        help: ArgumentHelp("Keep only this many bytes of each packet; 0 keeps all.", valueName: "length")
+    )
     var snapLength = defaults.snapLength
 
     @Option(help: ArgumentHelp("The corosync.conf with the cluster's ports.", valueName: "file"), completion: .file())
@@ -55,11 +61,14 @@ struct RecordCommand: ParsableCommand {
 
     func validate() throws {
         for (name, value, range) in [
-            ("-s", snapLength, 0...262_144), ("--memory", memory, 2...4096), ("--files", files, 1...10_000), ("--after", after, 0...3600),
+            ("-s", snapLength, 0...262_144), ("--memory", memory, 2...4096), ("--files", files, 1...10_000),
+            ("--after", after, 0...3600),
         ] where !range.contains(value) {
             throw ValidationError("\(name) is \(value), but must be from \(range.lowerBound) to \(range.upperBound)")
         }
-        if filter != nil, config != nil { throw ValidationError("-f replaces the ports of --config: give only one of them") }
+        if filter != nil, config != nil {
+            throw ValidationError("-f replaces the ports of --config: give only one of them")
+        }
     }
 
     func run() throws {

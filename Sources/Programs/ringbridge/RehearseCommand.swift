@@ -32,7 +32,12 @@ struct RehearseCommand: ParsableCommand {
 
     @OptionGroup var pacemaker: PacemakerOptions
 
-    @Option(help: ArgumentHelp("In a two-node cluster, the node to upgrade first; by default the higher id.", valueName: "node"))
+    @Option(
+        help: ArgumentHelp(
+            "In a two-node cluster, the node to upgrade first; by default the higher id.",
+            valueName: "node"
+        )
+    )
     var first: String?
 
     @Option(help: ArgumentHelp("The number of simulation runs, each with different faults.", valueName: "count"))
@@ -53,7 +58,9 @@ struct RehearseCommand: ParsableCommand {
     func validate() throws {
         try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first])
         if let page { try PageFile.check(page) }
-        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): give a number from 0 to 10000") }
+        guard (0...10_000).contains(seeds) else {
+            throw ValidationError("--seeds \(seeds): give a number from 0 to 10000")
+        }
     }
 
     func run() throws {
@@ -63,7 +70,9 @@ struct RehearseCommand: ParsableCommand {
             } else {
                 try UpgradeRehearsal(bridge: try BridgeSettings(contentsOf: config ?? ""))
             }
-        let report = rehearsal.run(seeds: seed.map { [$0] } ?? (0..<seeds).map { UInt64($0 + 1) }, command: command) { done, count in
+        let report = rehearsal.run(seeds: seed.map { [$0] } ?? (0..<seeds).map { UInt64($0 + 1) }, command: command) {
+            done,
+            count in
             Self.showProgress(done, of: count)
         }
         if let page { try PageFile.write(report.page, to: page) }
@@ -79,7 +88,9 @@ struct RehearseCommand: ParsableCommand {
 
     /// The command line without its seeds, for the report.
     private var command: String {
-        let options = [("--old", old), ("--new", new), ("--config", config), ("--cib", pacemaker.cib), ("--first", first)]
+        let options = [
+            ("--old", old), ("--new", new), ("--config", config), ("--cib", pacemaker.cib), ("--first", first),
+        ]
         let words = ["ringbridge", "rehearse"] + options.flatMap { option, value in value.map { [option, $0] } ?? [] }
         return Shell.line(words)
     }

@@ -33,14 +33,19 @@ struct RelayCommand: ParsableCommand {
     var new: String
 
     @Option(
-        help: ArgumentHelp("The local node, if this host has the addresses of several nodes (for testing).", valueName: "name")
+        help: ArgumentHelp(
+            "The local node, if this host has the addresses of several nodes (for testing).",
+            valueName: "name"
+        )
     )
     var node: String?
 
     @Flag(help: "Wait for a missing address, the resolver or a port that is in use, instead of exiting with status 2.")
     var retry = false
 
-    @Flag(help: ArgumentHelp("Carry the ring only until a regular relay runs. The guard uses this.", visibility: .hidden))
+    @Flag(
+        help: ArgumentHelp("Carry the ring only until a regular relay runs. The guard uses this.", visibility: .hidden)
+    )
     var standIn = false
 
     func run() throws {

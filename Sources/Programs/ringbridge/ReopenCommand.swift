@@ -24,13 +24,18 @@ struct ReopenCommand: ParsableCommand {
 
     func run() throws {
         switch try Reopening.run(timeout: max(0, wait)) {
-        case .notCommitted: return print("this node has not recorded a completed upgrade, so there is nothing to reopen")
+        case .notCommitted:
+            return print("this node has not recorded a completed upgrade, so there is nothing to reopen")
         case .reopened: return print("the upgrade is reopened on every node: a node can be rolled back")
         case .withoutRelay:
-            print("the upgrade is reopened on this node, but no relay answers here: restart ringbridge-relay, then repeat this command")
+            print(
+                "the upgrade is reopened on this node, but no relay answers here: restart ringbridge-relay, then repeat this command"
+            )
         case .unconfirmed(let names):
             let list = names.joined(separator: ", ").visible
-            print("not confirmed by \(list): start ringbridge-relay there, then repeat this command before you roll back a node")
+            print(
+                "not confirmed by \(list): start ringbridge-relay there, then repeat this command before you roll back a node"
+            )
         }
         throw ExitCode(1)
     }

@@ -23,7 +23,8 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Upgrade",
                 subcommands: [
-                    UpgradeCommand.self, ConvertCommand.self, CheckCommand.self, RehearseCommand.self, StatusCommand.self,
+                    UpgradeCommand.self, ConvertCommand.self, CheckCommand.self, RehearseCommand.self,
+                    StatusCommand.self,
                     ReopenCommand.self,
                 ]
             ),
@@ -38,7 +39,8 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Analysis",
                 subcommands: [
-                    RecordCommand.self, AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self,
+                    RecordCommand.self, AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self,
+                    DialectsCommand.self,
                     WiresharkPluginCommand.self,
                     ExtcapCommand.self,
                 ]

@@ -27,7 +27,13 @@ struct RunCommand: ParsableCommand {
         aliases: ["bridge"]
     )
 
-    @Option(help: ArgumentHelp("bridge.yaml; see \(Documentation.path("docs/reference/configuration.md")).", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp(
+            "bridge.yaml; see \(Documentation.path("docs/reference/configuration.md")).",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
     var config: String
 
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))

@@ -16,7 +16,10 @@ struct SetCIBAsideCommand: ParsableCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("The directory in which Pacemaker keeps the CIB.", valueName: "path"), completion: .directory)
+    @Option(
+        help: ArgumentHelp("The directory in which Pacemaker keeps the CIB.", valueName: "path"),
+        completion: .directory
+    )
     var folder = CIBDirectory.standardPath
 
     @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
@@ -29,7 +32,8 @@ struct SetCIBAsideCommand: ParsableCommand {
         // Pacemaker's unit discards standard error, which would hide why it fails to start.
         if getenv("INVOCATION_ID") != nil { dup2(STDOUT_FILENO, STDERR_FILENO) }
         switch try CIBDirectory(path: folder).setAside(socket: socket, timeout: max(0, wait)) {
-        case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the other nodes")
+        case .moved(let target):
+            print("moved the CIB of this node to \(target); Pacemaker gets it from the other nodes")
         case .kept: break
         case .keptAsOnlyCopy(let reason):
             if let action = GuardAction.recorded(beside: socket), action.needsFencing {

@@ -5,7 +5,9 @@ import Reporting
 enum StandardError {
     /// Writes the lines of a message that may quote file names, with their control characters escaped.
     static func report(_ message: String) {
-        write(message.split(separator: "\n", omittingEmptySubsequences: false).map { "\(String($0).visible)\n" }.joined())
+        write(
+            message.split(separator: "\n", omittingEmptySubsequences: false).map { "\(String($0).visible)\n" }.joined()
+        )
     }
 
     static func write(_ text: String) {

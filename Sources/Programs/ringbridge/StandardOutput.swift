@@ -25,7 +25,9 @@ struct StandardOutput {
         defer { text.removeAll() }
         var written = 0
         while written < text.count {
-            let count = text.bytes.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress.map { $0 + written }, $0.count - written) }
+            let count = text.bytes.withUnsafeBytes {
+                write(STDOUT_FILENO, $0.baseAddress.map { $0 + written }, $0.count - written)
+            }
             if count > 0 {
                 written += count
             } else if errno == EPIPE {

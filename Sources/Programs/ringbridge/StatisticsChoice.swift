@@ -8,21 +8,27 @@ struct StatisticsChoice: ExpressibleByArgument {
 
     init(argument: String) { self.argument = argument }
 
-    static var allValueStrings: [String] { StatisticsKind.allCases.map(\.rawValue) + ClusterStatistics.Kind.allCases.map(\.rawValue) }
+    static var allValueStrings: [String] {
+        StatisticsKind.allCases.map(\.rawValue) + ClusterStatistics.Kind.allCases.map(\.rawValue)
+    }
 
     private var name: String { argument.split(separator: ",", maxSplits: 1).first.map(String.init) ?? "" }
 
     /// The interval in nanoseconds; nil if none is given, and negative if it is invalid.
     private var interval: Int64? {
         guard let comma = argument.firstIndex(of: ",") else { return nil }
-        guard let seconds = Double(argument[argument.index(after: comma)...]), seconds >= 0.001, seconds <= 1e9 else { return -1 }
+        guard let seconds = Double(argument[argument.index(after: comma)...]), seconds >= 0.001, seconds <= 1e9 else {
+            return -1
+        }
         return Int64(seconds * 1e9)
     }
 
     func validate() throws {
         if let kind = ClusterStatistics.Kind(rawValue: name) {
             guard let interval else { return }
-            guard kind.hasIntervals else { throw ValidationError("-z \(name) prints a line for each change, and accepts no interval") }
+            guard kind.hasIntervals else {
+                throw ValidationError("-z \(name) prints a line for each change, and accepts no interval")
+            }
             guard interval > 0 else {
                 throw ValidationError("-z \(argument): give an interval in seconds after the comma, as in \(name),1")
             }

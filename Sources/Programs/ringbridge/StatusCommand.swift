@@ -54,7 +54,8 @@ struct StatusCommand: ParsableCommand {
             let height = Terminal.height
             switch status {
             case .success(let status): print(screen.frame(of: status, width: width, height: height), terminator: "")
-            case .failure(let error): print(screen.frame(without: "\(error)", width: width, height: height), terminator: "")
+            case .failure(let error):
+                print(screen.frame(without: "\(error)", width: width, height: height), terminator: "")
             }
             fflush(nil)
             sleep(2)

@@ -7,7 +7,10 @@ struct TimelineOptions: ParsableArguments {
     @Flag(name: .customLong("timeline"), help: "List all relevant log lines, and not only those around the incidents.")
     var listsAll = false
 
-    @Option(name: .customLong("node"), help: ArgumentHelp("List the lines of this node; repeatable.", valueName: "node"))
+    @Option(
+        name: .customLong("node"),
+        help: ArgumentHelp("List the lines of this node; repeatable.", valueName: "node")
+    )
     var nodes: [String] = []
 
     @Option(
@@ -40,7 +43,9 @@ struct TimelineOptions: ParsableArguments {
     }
 
     func check(against analysis: CaptureAnalysis) throws {
-        guard !nodes.isEmpty, case let (unknown, known) = analysis.unknownTimelineNodes, let name = unknown.first else { return }
+        guard !nodes.isEmpty, case let (unknown, known) = analysis.unknownTimelineNodes, let name = unknown.first else {
+            return
+        }
         let logs = known.isEmpty ? "there are no logs" : "the logs are of \(known.joined(separator: ", ").visible)"
         throw ValidationError("--node \(name.visible): \(logs)")
     }

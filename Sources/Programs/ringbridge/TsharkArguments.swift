@@ -14,7 +14,8 @@ enum TsharkArguments {
         do {
             return try RingbridgeCommand.parseAsRoot(arguments)
         } catch {
-            guard !RingbridgeCommand.exitCode(for: error).isSuccess, let command = arguments.first, commands.contains(command),
+            guard !RingbridgeCommand.exitCode(for: error).isSuccess, let command = arguments.first,
+                commands.contains(command),
                 let option = try firstUnknownOption(of: command, in: arguments.dropFirst())
             else { throw error }
             // The parser's own error suggests similar names.
@@ -24,10 +25,14 @@ enum TsharkArguments {
     }
 
     private static func firstUnknownOption(of command: String, in arguments: ArraySlice<String>) throws -> String? {
-        let declared = try HelpDescription(of: RingbridgeCommand.self).command.subcommands?.first { $0.commandName == command }?.arguments
+        let declared = try HelpDescription(of: RingbridgeCommand.self).command.subcommands?.first {
+            $0.commandName == command
+        }?.arguments
         var takesValue = ["-h": false, "--help": false, "--version": false]
         for argument in declared ?? [] {
-            for name in argument.names ?? [] { takesValue[(name.kind == .long ? "--" : "-") + name.name] = argument.kind == .option }
+            for name in argument.names ?? [] {
+                takesValue[(name.kind == .long ? "--" : "-") + name.name] = argument.kind == .option
+            }
         }
         var rest = arguments
         while let argument = rest.popFirst(), argument != "--" {

@@ -23,7 +23,9 @@ struct UpgradeCommand: ParsableCommand {
               ringbridge upgrade plan --ssh root@node1 --patch --output december/
               ringbridge upgrade apply december/
             """,
-        subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
+        subcommands: [
+            UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self,
+        ]
     )
 
     struct Apply: ParsableCommand {
@@ -56,10 +58,17 @@ struct UpgradeCommand: ParsableCommand {
         )
         var pastPointOfNoReturn = false
 
-        @Option(help: ArgumentHelp("Hold if the next node is not expected back by then: \(Deadline.forms).", valueName: "time"))
+        @Option(
+            help: ArgumentHelp(
+                "Hold if the next node is not expected back by then: \(Deadline.forms).",
+                valueName: "time"
+            )
+        )
         var deadline: String?
 
-        @Option(help: ArgumentHelp("The expected time per node, for --deadline. (default: estimated)", valueName: "seconds"))
+        @Option(
+            help: ArgumentHelp("The expected time per node, for --deadline. (default: estimated)", valueName: "seconds")
+        )
         var nodeTime: UInt32?
 
         @Option(help: ArgumentHelp("Replace the --release that was given to `plan`.", valueName: "release"))
@@ -71,7 +80,9 @@ struct UpgradeCommand: ParsableCommand {
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
             if deadline != nil, deadlineTime == nil { throw ValidationError("--deadline needs \(Deadline.forms)") }
-            if let release, let error = ReleaseName.error(in: release) { throw ValidationError("--release \(release): \(error)".visible) }
+            if let release, let error = ReleaseName.error(in: release) {
+                throw ValidationError("--release \(release): \(error)".visible)
+            }
         }
 
         private var deadlineTime: Double? { deadline.flatMap { Deadline.parse($0, now: Double(time(nil))) } }
@@ -181,7 +192,10 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Step: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Run the driver's agent on a node.", shouldDisplay: false)
+        static let configuration = CommandConfiguration(
+            abstract: "Run the driver's agent on a node.",
+            shouldDisplay: false
+        )
 
         @Argument(help: "The path of this program on the node.")
         var program: String

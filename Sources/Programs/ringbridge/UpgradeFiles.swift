@@ -9,7 +9,9 @@ enum UpgradeFiles {
         let isBridge = config != nil && !hasRelayOptions
         let isRelay = config == nil && old != nil && new != nil
         guard isBridge || isRelay else {
-            throw ValidationError("name the files: --old and --new for an upgrade with the relay, or --config for one with the bridge")
+            throw ValidationError(
+                "name the files: --old and --new for an upgrade with the relay, or --config for one with the bridge"
+            )
         }
     }
 }

@@ -23,7 +23,12 @@ struct UpgradePlanCommand: ParsableCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("The ssh destination of any node. A user other than root needs sudo without a password.", valueName: "[user@]host"))
+    @Option(
+        help: ArgumentHelp(
+            "The ssh destination of any node. A user other than root needs sudo without a password.",
+            valueName: "[user@]host"
+        )
+    )
     var ssh: String
 
     @Option(
@@ -33,7 +38,10 @@ struct UpgradePlanCommand: ParsableCommand {
     var output: String
 
     @Option(
-        help: ArgumentHelp("The hooks that upgrade a node's system; see \(Documentation.path("docs/upgrade/hooks.md")).", valueName: "directory"),
+        help: ArgumentHelp(
+            "The hooks that upgrade a node's system; see \(Documentation.path("docs/upgrade/hooks.md")).",
+            valueName: "directory"
+        ),
         completion: .directory
     )
     var hooks: String?
@@ -44,10 +52,20 @@ struct UpgradePlanCommand: ParsableCommand {
     @Option(help: "By default relay for udp or udpu to corosync 3, reload with a Reload option, otherwise rolling.")
     var method: UpgradePlan.Method?
 
-    @Option(help: ArgumentHelp("ID-VERSION_ID of the new /etc/os-release, such as debian-13 or sles-16.", valueName: "release"))
+    @Option(
+        help: ArgumentHelp(
+            "ID-VERSION_ID of the new /etc/os-release, such as debian-13 or sles-16.",
+            valueName: "release"
+        )
+    )
     var release: String?
 
-    @Option(help: ArgumentHelp("The Pacemaker of the new systems, such as 3, if --release does not imply it.", valueName: "version"))
+    @Option(
+        help: ArgumentHelp(
+            "The Pacemaker of the new systems, such as 3, if --release does not imply it.",
+            valueName: "version"
+        )
+    )
     var pacemaker: String?
 
     @Flag(help: "Leave the operating systems alone: change the transport only, or just restart the cluster stack.")
@@ -59,7 +77,12 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "With --patch, reboot every node, even if no update needs it.")
     var reboot = false
 
-    @Option(help: ArgumentHelp("The order of the nodes. By default those with a primary come last.", valueName: "node,node,..."))
+    @Option(
+        help: ArgumentHelp(
+            "The order of the nodes. By default those with a primary come last.",
+            valueName: "node,node,..."
+        )
+    )
     var order: String?
 
     @Flag(help: "At the end, return the services to the nodes that they run on now.")
@@ -74,17 +97,25 @@ struct UpgradePlanCommand: ParsableCommand {
     var newKey = false
 
     @Option(
-        help: ArgumentHelp("Reload: a node's new address, which it must already have; give one for each node.", valueName: "node=address")
+        help: ArgumentHelp(
+            "Reload: a node's new address, which it must already have; give one for each node.",
+            valueName: "node=address"
+        )
     )
     var address: [String] = []
 
     @Option(help: ArgumentHelp("Reload: the knet link that gets the new addresses.", valueName: "number"))
     var link = 0
 
-    @Option(help: ArgumentHelp("How ssh reaches a node, if not by its name; repeatable.", valueName: "node=destination"))
+    @Option(
+        help: ArgumentHelp("How ssh reaches a node, if not by its name; repeatable.", valueName: "node=destination")
+    )
     var sshNode: [String] = []
 
-    @Option(help: ArgumentHelp("A configuration file for ssh, in place of ~/.ssh/config.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("A configuration file for ssh, in place of ~/.ssh/config.", valueName: "file"),
+        completion: .file()
+    )
     var sshConfig: String?
 
     @Option(
@@ -106,10 +137,14 @@ struct UpgradePlanCommand: ParsableCommand {
 
     func validate() throws {
         let isReload = encrypt || newKey || !address.isEmpty
-        if isReload, method ?? .reload != .reload { throw ValidationError("--encrypt, --new-key and --address need --method reload") }
+        if isReload, method ?? .reload != .reload {
+            throw ValidationError("--encrypt, --new-key and --address need --method reload")
+        }
         let describesNewSystem = release != nil || pacemaker != nil || noReboot
         if keepSystem || isReload, describesNewSystem {
-            throw ValidationError("--release, --pacemaker and --no-reboot describe a new system, and this plan keeps the systems")
+            throw ValidationError(
+                "--release, --pacemaker and --no-reboot describe a new system, and this plan keeps the systems"
+            )
         }
         let hasOtherMethod = method != nil && method != .rolling
         let conflictsWithPatch = isReload || keepSystem || release != nil || hasOtherMethod
@@ -119,9 +154,15 @@ struct UpgradePlanCommand: ParsableCommand {
             )
         }
         if reboot, !patch || noReboot { throw ValidationError("--reboot needs --patch, and excludes --no-reboot") }
-        if isReload, order != nil || failback { throw ValidationError("a reload moves nothing: omit --order and --failback") }
-        if let release, let error = ReleaseName.error(in: release) { throw ValidationError("--release \(release): \(error)".visible) }
-        if let pacemaker, PacemakerVersion(pacemaker) == nil { throw ValidationError("--pacemaker needs a version such as 3 or 2.1.7") }
+        if isReload, order != nil || failback {
+            throw ValidationError("a reload moves nothing: omit --order and --failback")
+        }
+        if let release, let error = ReleaseName.error(in: release) {
+            throw ValidationError("--release \(release): \(error)".visible)
+        }
+        if let pacemaker, PacemakerVersion(pacemaker) == nil {
+            throw ValidationError("--pacemaker needs a version such as 3 or 2.1.7")
+        }
         guard (0...10_000).contains(seeds ?? 0) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
         _ = try Self.pairs(address, "--address")
         _ = try Self.pairs(sshNode, "--ssh-node")

@@ -16,7 +16,11 @@ struct WiresharkPluginCommand: ParsableCommand {
             """
     )
 
-    @Option(name: .short, help: ArgumentHelp("Write here instead of to standard output.", valueName: "file"), completion: .file())
+    @Option(
+        name: .short,
+        help: ArgumentHelp("Write here instead of to standard output.", valueName: "file"),
+        completion: .file()
+    )
     var output: String?
 
     func run() throws {
@@ -29,7 +33,9 @@ struct WiresharkPluginCommand: ParsableCommand {
         try text.text.bytes.withUnsafeBytes { bytes in
             // Write to a temporary name, because Wireshark would load a partial plugin.
             let partial = "\(output).\(getpid()).part"
-            guard let file = fopen(partial, "w") else { throw CaptureError(path: output, reason: String(cString: strerror(errno))) }
+            guard let file = fopen(partial, "w") else {
+                throw CaptureError(path: output, reason: String(cString: strerror(errno)))
+            }
             let isWritten = fwrite(bytes.baseAddress, 1, bytes.count, file) == bytes.count
             let isClosed = fclose(file) == 0
             guard isWritten, isClosed, rename(partial, output) == 0 else {

@@ -53,7 +53,12 @@ public struct Bridge: Sendable {
     }
 
     /// Handles a report from `side`.
-    public mutating func take(_ report: SideReport, from side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    public mutating func take(
+        _ report: SideReport,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
         switch report {
         case .memberUp(let member): memberUp(member, on: side, at: now, into: &actions)
         case .memberChanged(let member): memberChanged(member, on: side, into: &actions)
@@ -68,10 +73,12 @@ public struct Bridge: Sendable {
             isOperational[side] = value
             actions.append(.note(.operational(value, side: side)))
             if value { dispatchAll(to: side, at: now, into: &actions) }
-        case .listening(let node, let port, let isListening): listening(node, port, isListening, on: side, into: &actions)
+        case .listening(let node, let port, let isListening):
+            listening(node, port, isListening, on: side, into: &actions)
         case .message(let message): accept(message, from: side, at: now, into: &actions)
         case .ordered(let sender, let tag): settled(sender, tag, refusal: nil, on: side, at: now, into: &actions)
-        case .sendFailed(let sender, let tag, let refusal): settled(sender, tag, refusal: refusal, on: side, at: now, into: &actions)
+        case .sendFailed(let sender, let tag, let refusal):
+            settled(sender, tag, refusal: refusal, on: side, at: now, into: &actions)
         case .killed(let node, let killer):
             actions.append(.note(.killed(node, by: killer, side: side)))
             guard natives[side.other][node] != nil else { return }
@@ -102,7 +109,9 @@ public struct Bridge: Sendable {
         }
     }
 
-    private func has(_ ability: SideAbilities, _ side: SideID) -> Bool { configuration.traits[side].abilities.contains(ability) }
+    private func has(_ ability: SideAbilities, _ side: SideID) -> Bool {
+        configuration.traits[side].abilities.contains(ability)
+    }
 
     /// Fires the timers that are due.
     public mutating func advance(to now: Instant, into actions: inout [BridgeAction]) {

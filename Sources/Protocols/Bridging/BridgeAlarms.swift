@@ -86,7 +86,12 @@ extension Bridge {
             },
             queues: queues[side].sorted { $0.key < $1.key }.compactMap { sender, queue in
                 guard let oldest = queue.oldest else { return nil }
-                return BridgeStatus.Queue(sender: sender, messages: queue.count, bytes: queue.bytes, oldest: now - oldest)
+                return BridgeStatus.Queue(
+                    sender: sender,
+                    messages: queue.count,
+                    bytes: queue.bytes,
+                    oldest: now - oldest
+                )
             },
             listeners: listeners[side],
             lastRefusal: lastRefusals[side].map { BridgeStatus.LastRefusal(reason: $0.reason, age: now - $0.time) }

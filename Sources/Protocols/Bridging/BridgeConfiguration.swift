@@ -30,7 +30,8 @@ public struct SideAbilities: OptionSet, Sendable, Hashable {
 
 /// The properties of a side's protocol that the core depends on.
 public struct SideTraits: Sendable, Hashable {
-    /// Whether proxies may be the first members of the side. Where they may not, they wait until a native member is seen.
+    /// Whether proxies may be the first members of the side. Where they may not, they wait until a native member is
+    /// seen.
     public var proxiesFormAlone: Bool
     /// The delay before a lost proxy is admitted again. Doubles with each consecutive failure.
     public var readmission: Interval
@@ -62,7 +63,8 @@ public struct SideTraits: Sendable, Hashable {
 
 /// The timeouts and size limits of the bridge.
 public struct BridgeLimits: Sendable, Hashable {
-    /// An acknowledgement is given after this even though the message is not ordered yet (docs/upgrade/bridge.md#messages).
+    /// An acknowledgement is given after this even though the message is not ordered yet
+    /// (docs/upgrade/bridge.md#messages).
     public var acknowledgeAfter = Interval.milliseconds(2500)
     /// How long a proxy whose node has gone may take to send that node's remaining messages.
     public var drain = Interval.seconds(15)

@@ -3,7 +3,8 @@ import EngineKit
 /// Messages from one side to the other, and their acknowledgements.
 extension Bridge {
     /// A native member of `side` sent a message.
-    mutating func accept(_ message: SideMessage, from side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func accept(_ message: SideMessage, from side: SideID, at now: Instant, into actions: inout [BridgeAction])
+    {
         let toward = side.other
         var message = message
         let receipt = message.receipt
@@ -23,11 +24,17 @@ extension Bridge {
         if let receipt {
             unacknowledged[side].insert(receipt)
             acknowledgements.append(
-                PendingAcknowledgement(deadline: now + configuration.limits.acknowledgeAfter, side: side, receipt: receipt)
+                PendingAcknowledgement(
+                    deadline: now + configuration.limits.acknowledgeAfter,
+                    side: side,
+                    receipt: receipt
+                )
             )
         }
         queuedBytes[toward] += message.payload.count
-        queues[toward][message.source, default: SendQueue()].append(.init(message: message, receipt: receipt, arrival: now))
+        queues[toward][message.source, default: SendQueue()].append(
+            .init(message: message, receipt: receipt, arrival: now)
+        )
         dispatch(message.source, to: toward, at: now, into: &actions)
     }
 
@@ -46,10 +53,14 @@ extension Bridge {
         if natives[side][message.source] == nil { return .sourceNotMember }
         if !configuration.ports.contains(message.targetPort) { return .unmappedPort }
         if message.payload.count > configuration.traits[toward].largestPayload { return .tooLarge }
-        if configuration.traits[toward].unsafePayloads?.contains(message.payload.count) == true, hasRecipient(message, on: toward) {
+        if configuration.traits[toward].unsafePayloads?.contains(message.payload.count) == true,
+            hasRecipient(message, on: toward)
+        {
             return .unsafeSize
         }
-        if message.target != 0, natives[toward][message.target] == nil, natives[side][message.target] == nil { return .noSuchTarget }
+        if message.target != 0, natives[toward][message.target] == nil, natives[side][message.target] == nil {
+            return .noSuchTarget
+        }
         let limits = configuration.limits
         if queuedBytes[toward] + message.payload.count > limits.queueBytes { return .queueFull }
         if queues[toward][message.source]?.count ?? 0 >= limits.queueMessages { return .queueFull }
@@ -96,7 +107,8 @@ extension Bridge {
         into actions: inout [BridgeAction]
     ) {
         // Sides settle the messages of one sender in the order in which they got them.
-        guard queues[side][sender]?.outstanding.first?.tag == tag, let sent = takeOutstanding(of: sender, on: side) else { return }
+        guard queues[side][sender]?.outstanding.first?.tag == tag, let sent = takeOutstanding(of: sender, on: side)
+        else { return }
         if let refusal {
             refuse(refusal, of: sender, from: side.other, at: now, into: &actions)
         } else {
@@ -107,7 +119,12 @@ extension Bridge {
     }
 
     /// Fails the outstanding messages of a proxy that is gone. They may have been delivered, so they are not resent.
-    mutating func failOutstanding(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func failOutstanding(
+        of sender: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
         while let sent = takeOutstanding(of: sender, on: side) {
             refuse(.proxyLost, of: sender, from: side.other, at: now, into: &actions)
             acknowledge(sent.receipt, on: side.other, into: &actions)
@@ -115,7 +132,12 @@ extension Bridge {
     }
 
     /// Discards the messages of `sender` that have not been sent yet.
-    mutating func discardWaiting(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func discardWaiting(
+        of sender: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
         while let entry = takeWaiting(of: sender, on: side) {
             refuse(.senderGone, of: sender, from: side.other, at: now, into: &actions)
             acknowledge(entry.receipt, on: side.other, into: &actions)
@@ -123,7 +145,8 @@ extension Bridge {
     }
 
     /// The node `sender` has no proxy any more.
-    mutating func discardQueue(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func discardQueue(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction])
+    {
         failOutstanding(of: sender, on: side, at: now, into: &actions)
         // A node that came back before its old proxy had left keeps the messages that it has sent since.
         guard natives[side.other][sender] == nil || isStopping else { return }

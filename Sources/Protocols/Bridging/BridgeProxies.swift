@@ -3,7 +3,12 @@ import EngineKit
 /// The proxy lifecycle: address acquisition, admission, loss and withdrawal.
 extension Bridge {
     /// The address that `node` has on `side` is held; answers `acquireAddress`.
-    public mutating func addressHeld(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    public mutating func addressHeld(
+        _ node: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
         guard var proxy = proxies[side][node], proxy.state == .acquiring else {
             // The address is no longer needed.
             actions.append(.releaseAddress(node: node, side: side))
@@ -46,7 +51,8 @@ extension Bridge {
         yield(node, on: side, to: holder, at: now, into: &actions)
     }
 
-    mutating func memberUp(_ member: NativeMember, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func memberUp(_ member: NativeMember, on side: SideID, at now: Instant, into actions: inout [BridgeAction])
+    {
         guard natives[side][member.id] == nil else { return memberChanged(member, on: side, into: &actions) }
         guard nodes[member.id] != nil else {
             count(.unknownNode, from: side)
@@ -71,7 +77,8 @@ extension Bridge {
         guard let known = natives[side][member.id], known != member else { return }
         let merged = NativeMember(id: member.id, name: member.name ?? known.name, votes: member.votes ?? known.votes)
         natives[side][member.id] = merged
-        guard let votes = merged.votes, votes != known.votes ?? nodes[member.id]?.votes, proxies[side.other][member.id]?.isMember == true
+        guard let votes = merged.votes, votes != known.votes ?? nodes[member.id]?.votes,
+            proxies[side.other][member.id]?.isMember == true
         else { return }
         actions.append(.order(.setVotes(votes, proxy: member.id), on: side.other))
     }
@@ -112,7 +119,9 @@ extension Bridge {
         guard let proxy = proxies[side.other][node] else { return }
         switch proxy.state {
         case .joining, .member, .draining:
-            actions.append(.order(isListening ? .openPort(port, proxy: node) : .closePort(port, proxy: node), on: side.other))
+            actions.append(
+                .order(isListening ? .openPort(port, proxy: node) : .closePort(port, proxy: node), on: side.other)
+            )
         case .acquiring, .leaving, .waiting: break
         }
     }
@@ -148,7 +157,9 @@ extension Bridge {
 
     /// Whether `node` has to have a proxy on `side`.
     func isWanted(_ node: UInt32, on side: SideID) -> Bool {
-        guard !isStopping, nodes[node] != nil, natives[side.other][node] != nil, natives[side][node] == nil else { return false }
+        guard !isStopping, nodes[node] != nil, natives[side.other][node] != nil, natives[side][node] == nil else {
+            return false
+        }
         return configuration.traits[side].proxiesFormAlone || !natives[side].isEmpty || proxies[side][node] != nil
     }
 
@@ -260,7 +271,9 @@ extension Bridge {
     /// Handles the departure of a proxy that was ordered to leave.
     private mutating func gone(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         failOutstanding(of: node, on: side, at: now, into: &actions)
-        guard isWanted(node, on: side), var proxy = proxies[side][node], let notBefore = proxy.notBefore, notBefore > now else {
+        guard isWanted(node, on: side), var proxy = proxies[side][node], let notBefore = proxy.notBefore,
+            notBefore > now
+        else {
             return forget(node, on: side, at: now, into: &actions)
         }
         if proxy.holdsAddress { actions.append(.releaseAddress(node: node, side: side)) }

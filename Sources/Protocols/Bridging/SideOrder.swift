@@ -7,7 +7,8 @@ public enum SideOrder: Sendable, Hashable {
     /// Stop a proxy at once, without notifying the members. Answered by `gone(.withdrawn)`. A side may let a proxy
     /// finish leaving instead.
     case drop(UInt32)
-    /// Send a message in a proxy's name: answered by `ordered` or `sendFailed`. Messages of one proxy go out in the order given.
+    /// Send a message in a proxy's name: answered by `ordered` or `sendFailed`. Messages of one proxy go out in the
+    /// order given.
     case send(SideMessage, SendTag)
     /// Acknowledge a reported message.
     case acknowledge(Receipt)

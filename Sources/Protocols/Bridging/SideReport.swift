@@ -32,7 +32,8 @@ public enum SideReport: Sendable, Hashable {
     case configurationVersion(UInt32, by: UInt32)
     /// A barrier message from a program on a native member.
     case barrier(BarrierStep, String, node: UInt32)
-    /// A message of a native member is not carried across, because no program of the other side is known to listen on its port.
+    /// A message of a native member is not carried across, because no program of the other side is known to listen on
+    /// its port.
     case unheard(node: UInt32)
     /// A message or request of a native member cannot be forwarded. It was answered as the protocol requires.
     case refused(Refusal, node: UInt32)
@@ -135,7 +136,14 @@ public struct SideMessage: Sendable, Hashable {
     /// Set when the sender waits until the bridge orders `acknowledge`.
     public var receipt: Receipt?
 
-    public init(source: UInt32, target: UInt32, sourcePort: UInt8, targetPort: UInt8, payload: [UInt8], receipt: Receipt? = nil) {
+    public init(
+        source: UInt32,
+        target: UInt32,
+        sourcePort: UInt8,
+        targetPort: UInt8,
+        payload: [UInt8],
+        receipt: Receipt? = nil
+    ) {
         self.source = source
         self.target = target
         self.sourcePort = sourcePort
@@ -183,7 +191,8 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case portMismatch
     /// It could not be read.
     case malformed
-    /// The sender's proxy was lost while the message was under way: whether it was delivered is unknown, and it is not repeated.
+    /// The sender's proxy was lost while the message was under way: whether it was delivered is unknown, and it is not
+    /// repeated.
     case proxyLost
     /// The sender left, and its queue could not be emptied in time.
     case senderGone

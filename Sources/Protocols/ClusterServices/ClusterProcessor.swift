@@ -3,8 +3,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A member of a cluster on Totem without I/O: a processor of one generation, and above it the services of that generation: synchronisation,
-/// CPG, votequorum, CFG and whatever else its daemons have.
+/// A member of a cluster on Totem without I/O: a processor of one generation, and above it the services of that
+/// generation: synchronisation, CPG, votequorum, CFG and whatever else its daemons have.
 public struct ClusterProcessor: NodeEngine {
     public typealias Destination = TotemDestination
     public typealias Event = ProcessorEvent
@@ -171,8 +171,8 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
-    /// Asks node `node` to exit at once; `reason` goes into its log. Daemons before corosync 1 have no such order; cman has its own
-    /// (`cmanKill`).
+    /// Asks node `node` to exit at once; `reason` goes into its log. Daemons before corosync 1 have no such order; cman
+    /// has its own (`cmanKill`).
     public mutating func kill(
         node: UInt32,
         reason: String = "",
@@ -196,7 +196,11 @@ public struct ClusterProcessor: NodeEngine {
 
     /// Applies the settings of a reloaded configuration that can change at run time: nodes and their addresses, timers,
     /// votes and the configuration version. Daemons before corosync 2 do not change votes this way; cman has `reread`.
-    public mutating func reconfigure(_ new: ProcessorConfiguration, at now: Instant, into effects: inout ProcessorEffects) {
+    public mutating func reconfigure(
+        _ new: ProcessorConfiguration,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) {
         totem[0].reconfigure(new.totem)
         tokenTimeout = new.totem.timers.token
         services.reconfigure(new)
@@ -208,7 +212,8 @@ public struct ClusterProcessor: NodeEngine {
     /// Joins a local process to `group`. The change is reported as an event at its place in the total order. Returns
     /// false if the process has already joined, or the name is empty or longer than 128 bytes.
     @discardableResult
-    public mutating func join(group: String, pid: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
+    public mutating func join(group: String, pid: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool
+    {
         guard let name = CPGName(group.utf8), name.length > 0, services.join(name, pid: pid) else { return false }
         carryOut(at: now, into: &effects)
         return true
@@ -228,8 +233,8 @@ public struct ClusterProcessor: NodeEngine {
         return true
     }
 
-    /// Process `pid` of this node sends `payload` to every process of group `group`, which it has joined. It comes back as an event in
-    /// its place in the order. Until the services are synchronised it waits.
+    /// Process `pid` of this node sends `payload` to every process of group `group`, which it has joined. It comes back
+    /// as an event in its place in the order. Until the services are synchronised it waits.
     public mutating func send(
         _ payload: UnsafeRawBufferPointer,
         group: String,
@@ -256,17 +261,26 @@ public struct ClusterProcessor: NodeEngine {
 
     // MARK: Quorum
 
-    /// Asks every member to expect `votes`; false when a daemon would refuse: fewer than are present, or quorum would be lost.
+    /// Asks every member to expect `votes`; false when a daemon would refuse: fewer than are present, or quorum would
+    /// be lost.
     @discardableResult
-    public mutating func reconfigure(expectedVotes votes: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
+    public mutating func reconfigure(expectedVotes votes: UInt32, at now: Instant, into effects: inout ProcessorEffects)
+        -> Bool
+    {
         guard services.reconfigure(expectedVotes: votes) else { return false }
         carryOut(at: now, into: &effects)
         return true
     }
 
-    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum would be lost.
+    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum
+    /// would be lost.
     @discardableResult
-    public mutating func reconfigure(votes: UInt32, of node: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
+    public mutating func reconfigure(
+        votes: UInt32,
+        of node: UInt32,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) -> Bool {
         guard services.reconfigure(votes: votes, of: node) else { return false }
         carryOut(at: now, into: &effects)
         return true
@@ -300,7 +314,8 @@ public struct ClusterProcessor: NodeEngine {
     private mutating func passOnDatagrams(into effects: inout ProcessorEffects) -> Bool {
         while passedOn < ringEffects.effects.count {
             switch ringEffects.effects[passedOn] {
-            case .transmit(let range, let destination): Self.passOn(range, of: ringEffects, to: destination, into: &effects)
+            case .transmit(let range, let destination):
+                Self.passOn(range, of: ringEffects, to: destination, into: &effects)
             case .event(.message), .event(.tokenSent): break
             case .event: return false
             }

@@ -22,8 +22,12 @@ extension ClusterProcessor {
     }
 
     /// Leaves at once, because the daemon's last messages are already in the capture.
-    package mutating func leaveAtOnce(at now: Instant, into effects: inout ProcessorEffects) { leaveRing(at: now, into: &effects) }
+    package mutating func leaveAtOnce(at now: Instant, into effects: inout ProcessorEffects) {
+        leaveRing(at: now, into: &effects)
+    }
 
     /// Sets the daemon's first ring, `sequence`, which predates the capture.
-    package mutating func rememberFirstRing(_ sequence: UInt64) { services.clusterMembership.initialise(ringSequence: sequence) }
+    package mutating func rememberFirstRing(_ sequence: UInt64) {
+        services.clusterMembership.initialise(ringSequence: sequence)
+    }
 }

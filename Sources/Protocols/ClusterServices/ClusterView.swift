@@ -50,7 +50,9 @@ public struct ClusterView: Sendable, Hashable, Codable {
     public init() {}
 
     /// Every member, unchanged: the answer to `SA_TRACK_CURRENT`.
-    public var current: [Notification] { members.map { Notification(viewNumber: viewNumber, clusterNode: $0, clusterChange: .noChange) } }
+    public var current: [Notification] {
+        members.map { Notification(viewNumber: viewNumber, clusterNode: $0, clusterChange: .noChange) }
+    }
 
     /// Sets the members to `nodes` and returns the changes, departures first. If the protocol supplies no `number`,
     /// views are numbered consecutively.

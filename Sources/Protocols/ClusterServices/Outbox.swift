@@ -11,7 +11,8 @@ package struct Outbox: Sendable {
     }
 
     /// The largest service message is a joinlist of all processes that a node may have.
-    private static let largestHead = CPGJoinList.prefixCount + ProcessGroupTable.processLimit * CPGJoinList.Entry.byteCount
+    private static let largestHead =
+        CPGJoinList.prefixCount + ProcessGroupTable.processLimit * CPGJoinList.Entry.byteCount
 
     private let generation: TotemGeneration
     private var entries: [Entry] = []

@@ -15,7 +15,9 @@ public struct CPGProcess: Sendable, Hashable, Comparable {
         self.pid = pid
     }
 
-    public static func < (left: CPGProcess, right: CPGProcess) -> Bool { (left.node, left.pid) < (right.node, right.pid) }
+    public static func < (left: CPGProcess, right: CPGProcess) -> Bool {
+        (left.node, left.pid) < (right.node, right.pid)
+    }
 }
 
 /// Why a process joined or left a group (docs/protocol/cpg.md).
@@ -70,7 +72,14 @@ public struct VoteQuorum: Sendable, Hashable {
     /// The votes of each member that has sent them.
     public var votes: [UInt32: UInt32]
 
-    public init(ring: TotemRingID, quorum: UInt32, totalVotes: UInt32, expectedVotes: UInt32, isQuorate: Bool, votes: [UInt32: UInt32]) {
+    public init(
+        ring: TotemRingID,
+        quorum: UInt32,
+        totalVotes: UInt32,
+        expectedVotes: UInt32,
+        isQuorate: Bool,
+        votes: [UInt32: UInt32]
+    ) {
         self.ring = ring
         self.quorum = quorum
         self.totalVotes = totalVotes
@@ -102,7 +111,8 @@ public enum ProcessorEvent: Sendable {
     case unheard(group: String, from: CPGProcess)
     /// Another node has killed this one (CFG kill). A daemon exits at once, without notifying the members.
     case killed(by: UInt32)
-    /// At its first synchronisation the processor finds that another node has a newer configuration than its own. A daemon exits.
+    /// At its first synchronisation the processor finds that another node has a newer configuration than its own. A
+    /// daemon exits.
     case outdatedConfiguration(own: UInt64, newest: UInt64)
     /// Another member's first message reports disallowed nodes that this one does not see (votequorum of corosync 1,
     /// cman). A daemon exits.

@@ -15,7 +15,8 @@ extension ProcessorRefusal: CustomStringConvertible {
         case .unknownVoter(let node): "quorum device votes from node \(node), which has not sent its own votes yet"
         case .wrongSource(let claimed, let node): "a message from node \(node) that claims to come from node \(claimed)"
         case .unknownMember(let node): "node \(node), which is in the ring but not in the configuration"
-        case .mismatch(let mismatch, let node): "node \(node), which is incompatible with this cluster: \(mismatch.description)"
+        case .mismatch(let mismatch, let node):
+            "node \(node), which is incompatible with this cluster: \(mismatch.description)"
         case .unknownCommand(let command, let node): "the unknown cman command \(command) from node \(node)"
         case .tableFull(let service, let node): "a message from node \(node) for \(service), whose table is full"
         }

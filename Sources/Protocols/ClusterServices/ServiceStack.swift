@@ -11,7 +11,8 @@ package struct ServiceStack: Sendable {
     private let plan: SynchronisationPlan
     private var rounds: BarrierRounds
     private var synchroniser: Synchroniser
-    /// Members of corosync 1's ring that take part in its second synchronisation too (docs/protocol/totem-sync.md#memb-determine).
+    /// Members of corosync 1's ring that take part in its second synchronisation too
+    /// (docs/protocol/totem-sync.md#memb-determine).
     private var determinedMembers: [UInt32] = []
     private var membership = TotemMembership(
         isTransitional: false,
@@ -115,7 +116,8 @@ package struct ServiceStack: Sendable {
     }
 
     /// A configuration of the ring, in its place among the messages.
-    package mutating func receive(_ membership: TotemMembership, at now: Instant, into effects: inout ProcessorEffects) {
+    package mutating func receive(_ membership: TotemMembership, at now: Instant, into effects: inout ProcessorEffects)
+    {
         isSynchronised = false
         effects.report(.membership(membership))
         primaryComponent?.abort()
@@ -136,7 +138,11 @@ package struct ServiceStack: Sendable {
         syncRing = generation < .corosync3 ? SyncRing(membership.ring.addressedWire) : SyncRing(membership.ring.wire)
         transitional.removeAll { !membership.members.contains($0) }
         initialise(at: now)
-        if primaryComponent == nil { beginSynchronisation(into: &effects) } else { primaryComponent?.start(members: membership.members) }
+        if primaryComponent == nil {
+            beginSynchronisation(into: &effects)
+        } else {
+            primaryComponent?.start(members: membership.members)
+        }
     }
 
     /// Initialises the services for the new ring.
@@ -277,7 +283,9 @@ package struct ServiceStack: Sendable {
             receiveOf2005(payload, byteOrder: byteOrder, from: sender, into: &effects)
             return
         }
-        guard let group = ServiceGroup(name: group), group != .ykd || primaryComponent != nil, group != .cman || cman != nil else {
+        guard let group = ServiceGroup(name: group), group != .ykd || primaryComponent != nil,
+            group != .cman || cman != nil
+        else {
             effects.report(.refused(.unknownGroup(from: sender)))
             return
         }
@@ -296,10 +304,18 @@ package struct ServiceStack: Sendable {
             let header = try ServiceHeader(reading: payload, of: generation, byteOrder: byteOrder)
             kind = ServiceMessageKind(header, in: group)
             guard let kind else {
-                effects.report(.refused(.unknownFunction(service: header.service, function: header.function, from: sender)))
+                effects.report(
+                    .refused(.unknownFunction(service: header.service, function: header.function, from: sender))
+                )
                 return
             }
-            let message = ReceivedMessage(kind: kind, bytes: payload, generation: generation, byteOrder: byteOrder, sender: sender)
+            let message = ReceivedMessage(
+                kind: kind,
+                bytes: payload,
+                generation: generation,
+                byteOrder: byteOrder,
+                sender: sender
+            )
             if group == .services {
                 try receive(message, into: &effects)
             } else {
@@ -320,12 +336,16 @@ package struct ServiceStack: Sendable {
         do throws(WireError) {
             try firstCman?.receive(payload, byteOrder: byteOrder, from: sender, into: &serviceMessages, &effects)
         } catch {
-            effects.report(.refused(.malformed(service: ServiceGroup.cman.protocolName.description, error, from: sender)))
+            effects.report(
+                .refused(.malformed(service: ServiceGroup.cman.protocolName.description, error, from: sender))
+            )
         }
     }
 
     /// A message of groups `sync` and `syncv2`.
-    private mutating func receiveSynchronisation(_ message: ReceivedMessage, into effects: inout ProcessorEffects) throws(WireError) {
+    private mutating func receiveSynchronisation(_ message: ReceivedMessage, into effects: inout ProcessorEffects)
+        throws(WireError)
+    {
         let sender = message.sender
         switch message.kind {
         case .syncBarrier: receive(try message.read(SyncBarrier.self), from: sender, into: &effects)

@@ -31,12 +31,14 @@ extension ServiceStack {
     /// A message of group `a`.
     mutating func receive(_ message: ReceivedMessage, into effects: inout ProcessorEffects) throws(WireError) {
         switch message.kind {
-        case .cpgMulticast, .cpgPartialMulticast, .cpgProcessJoin, .cpgProcessLeave, .cpgJoinList, .cpgDownList, .cpgDownListOld:
+        case .cpgMulticast, .cpgPartialMulticast, .cpgProcessJoin, .cpgProcessLeave, .cpgJoinList, .cpgDownList,
+            .cpgDownListOld:
             try receiveProcessGroup(message, into: &effects)
         case .voteQuorumNodeInfo, .voteQuorumReconfigure, .voteQuorumKillNode, .voteQuorumQdeviceRegistration,
             .voteQuorumQdeviceReconfigure:
             try receiveVoteQuorum(message, into: &effects)
-        case .cfgKillNode, .cfgRingReenable, .cfgShutdown, .cfgReload, .cfgCryptoSet, .cfgCryptoReconfig, .cmapMulticast:
+        case .cfgKillNode, .cfgRingReenable, .cfgShutdown, .cfgReload, .cfgCryptoSet, .cfgCryptoReconfig,
+            .cmapMulticast:
             try receiveConfiguration(message, into: &effects)
         case .clmNodeJoin: events.receive(try message.read(CLMNodeJoin.self), from: message.sender)
         case .evt(.channelCommand): events.receive(try message.read(EVTChannelCommand.self), from: message.sender)
@@ -52,7 +54,9 @@ extension ServiceStack {
         }
     }
 
-    private mutating func receiveProcessGroup(_ message: ReceivedMessage, into effects: inout ProcessorEffects) throws(WireError) {
+    private mutating func receiveProcessGroup(_ message: ReceivedMessage, into effects: inout ProcessorEffects)
+        throws(WireError)
+    {
         let sender = message.sender
         switch message.kind {
         case .cpgMulticast:
@@ -62,7 +66,8 @@ extension ServiceStack {
             let multicast = try message.read(CPGPartialMulticast.self)
             processGroups.receive(multicast, message.content(multicast.content), from: sender, into: &effects)
         case .cpgProcessJoin: processGroups.receive(try message.read(CPGProcessJoin.self), from: sender, into: &effects)
-        case .cpgProcessLeave: processGroups.receive(try message.read(CPGProcessLeave.self), from: sender, into: &effects)
+        case .cpgProcessLeave:
+            processGroups.receive(try message.read(CPGProcessLeave.self), from: sender, into: &effects)
         case .cpgJoinList: processGroups.receive(try message.read(CPGJoinList.self), from: sender, into: &effects)
         case .cpgDownList: processGroups.receive(try message.read(CPGDownList.self), from: sender, into: &effects)
         case .cpgDownListOld: processGroups.receive(try message.read(CPGDownListOld.self), from: sender, into: &effects)
@@ -70,7 +75,9 @@ extension ServiceStack {
         }
     }
 
-    private mutating func receiveVoteQuorum(_ message: ReceivedMessage, into effects: inout ProcessorEffects) throws(WireError) {
+    private mutating func receiveVoteQuorum(_ message: ReceivedMessage, into effects: inout ProcessorEffects)
+        throws(WireError)
+    {
         let sender = message.sender
         switch (message.kind, generation) {
         case (.voteQuorumNodeInfo, ...TotemGeneration.corosync1):
@@ -81,18 +88,23 @@ extension ServiceStack {
             corosync1VoteQuorum?.receive(try message.read(Corosync1VoteQuorumKill.self), from: sender, into: &effects)
         case (.voteQuorumNodeInfo, _):
             voteQuorum?.receive(try message.read(VoteQuorumNodeInfo.self), from: sender, into: &effects)
-        case (.voteQuorumReconfigure, _): voteQuorum?.receive(try message.read(VoteQuorumReconfigure.self), into: &effects)
+        case (.voteQuorumReconfigure, _):
+            voteQuorum?.receive(try message.read(VoteQuorumReconfigure.self), into: &effects)
         case (.voteQuorumQdeviceRegistration, _):
             voteQuorum?.receive(try message.read(VoteQuorumQdeviceRegistration.self), from: sender)
-        case (.voteQuorumQdeviceReconfigure, _): voteQuorum?.receive(try message.read(VoteQuorumQdeviceReconfigure.self))
+        case (.voteQuorumQdeviceReconfigure, _):
+            voteQuorum?.receive(try message.read(VoteQuorumQdeviceReconfigure.self))
         default: break
         }
     }
 
-    private mutating func receiveConfiguration(_ message: ReceivedMessage, into effects: inout ProcessorEffects) throws(WireError) {
+    private mutating func receiveConfiguration(_ message: ReceivedMessage, into effects: inout ProcessorEffects)
+        throws(WireError)
+    {
         let sender = message.sender
         switch message.kind {
-        case .cfgKillNode: configurationService.receive(try message.read(CFGKillNode.self), from: sender, into: &effects)
+        case .cfgKillNode:
+            configurationService.receive(try message.read(CFGKillNode.self), from: sender, into: &effects)
         case .cmapMulticast: configurationService.receive(try message.read(CMAPMulticast.self), from: sender)
         case .cfgRingReenable:
             _ = try message.read(CFGRingReenable.self)
@@ -105,7 +117,11 @@ extension ServiceStack {
             _ = try message.read(CFGReload.self)
             configurationService.receive(.reload, from: sender, into: &effects)
         case .cfgCryptoSet:
-            configurationService.receive(.setCrypto(try message.read(CFGCryptoSet.self).type), from: sender, into: &effects)
+            configurationService.receive(
+                .setCrypto(try message.read(CFGCryptoSet.self).type),
+                from: sender,
+                into: &effects
+            )
         case .cfgCryptoReconfig:
             let phase = try message.read(CFGCryptoReconfig.self).phase
             configurationService.receive(.reconfigureCrypto(phase: phase), from: sender, into: &effects)

@@ -155,7 +155,8 @@ public enum CmanEvent: Sendable {
 
 /// State of the membership machine (docs/protocol/cman-membership.md#states).
 public enum CmanState: String, Sendable, Hashable, CaseIterable {
-    case idle, starting, newCluster, joining, joinWait, joinAck, transition, transitionComplete, member, rejected, left, master
+    case idle, starting, newCluster, joining, joinWait, joinAck, transition, transitionComplete, member, rejected, left,
+        master
 }
 
 /// Why a message was not sent.

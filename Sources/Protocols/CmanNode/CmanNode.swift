@@ -128,7 +128,9 @@ public struct CmanNode: NodeEngine {
     }
 
     /// Whether `node` is a member in this node's view.
-    package func isMember(_ node: UInt32) -> Bool { table.index(ofID: node).map { table[$0].state == .member } ?? false }
+    package func isMember(_ node: UInt32) -> Bool {
+        table.index(ofID: node).map { table[$0].state == .member } ?? false
+    }
 
     /// Quorum as of the last transition or reconfiguration.
     public var quorum: CmanQuorum { quorumNow }

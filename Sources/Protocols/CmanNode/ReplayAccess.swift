@@ -21,7 +21,12 @@ extension CmanNode {
 
     /// Makes an idle node a member of a cluster that formed before the capture began. `others` are in table order,
     /// oldest first.
-    package mutating func resume(among others: [CmanMember], generation: UInt32, at now: Instant, into effects: inout CmanEffects) {
+    package mutating func resume(
+        among others: [CmanMember],
+        generation: UInt32,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         self.now = now
         adoptTable(others)
         currentGeneration = generation

@@ -34,10 +34,14 @@ public struct ClvmdMessage: WireStructure {
         }
 
         @inlinable
-        static func label(_ value: UInt64) -> StaticString? { Command(rawValue: UInt8(truncatingIfNeeded: value))?.name }
+        static func label(_ value: UInt64) -> StaticString? {
+            Command(rawValue: UInt8(truncatingIfNeeded: value))?.name
+        }
     }
 
-    @usableFromInline static let flagLabels = [FlagLabel(1, "LOCAL"), FlagLabel(2, "SYSTEMLV"), FlagLabel(4, "NODEERRS")]
+    @usableFromInline static let flagLabels = [
+        FlagLabel(1, "LOCAL"), FlagLabel(2, "SYSTEMLV"), FlagLabel(4, "NODEERRS"),
+    ]
     /// The arguments are not in the message but on a logical volume that all nodes read.
     @usableFromInline static let systemVolumeFlag: UInt8 = 2
 

@@ -15,7 +15,9 @@ public struct CmanGenerations: OptionSet, Hashable, Sendable {
     /// The generations whose header takes 16 bytes.
     public static let short: CmanGenerations = [CmanGenerations(.cman2a), CmanGenerations(.cman2b)]
     /// The generations whose header takes 20 bytes.
-    public static let long: CmanGenerations = [CmanGenerations(.cman3), CmanGenerations(.cman4), CmanGenerations(.cman5)]
+    public static let long: CmanGenerations = [
+        CmanGenerations(.cman3), CmanGenerations(.cman4), CmanGenerations(.cman5),
+    ]
 
     /// The last of them.
     public var latest: CmanGeneration? { CmanGeneration.allCases.last { contains(CmanGenerations($0)) } }
@@ -41,7 +43,9 @@ public struct CmanEvidence: Sendable {
         self.init(hasShortHeader ? .short : .long)
         let headerSize = hasShortHeader ? CmanHeader.shortSize : CmanHeader.size
         guard datagram.count > headerSize else { return }
-        if hasShortHeader, CmanFlags(rawValue: UInt32(datagram[1]) << CmanFlags.shortHeaderShift).isDisjoint(with: Self.flagsOf2b) == false
+        if hasShortHeader,
+            CmanFlags(rawValue: UInt32(datagram[1]) << CmanFlags.shortHeaderShift).isDisjoint(with: Self.flagsOf2b)
+                == false
         {
             self = CmanEvidence(CmanGenerations(.cman2b), "a flag that cman-2a does not have")
             return
@@ -55,14 +59,17 @@ public struct CmanEvidence: Sendable {
             if body > 1 { self = CmanEvidence(CmanGenerations(.cman2b), "a NEWCLUSTER with a value") }
         case .startAck where !hasShortHeader:
             if body == Self.startAckLengthTo3 { self = CmanEvidence(CmanGenerations(.cman3), "a STARTACK of 36 bytes") }
-            if body == Self.startAckLength { self = CmanEvidence(.long.subtracting(CmanGenerations(.cman3)), "a STARTACK of 28 bytes") }
+            if body == Self.startAckLength {
+                self = CmanEvidence(.long.subtracting(CmanGenerations(.cman3)), "a STARTACK of 28 bytes")
+            }
         case .nodeDown where !hasShortHeader:
             self = CmanEvidence(CmanGenerations(.cman5), "a NODEDOWN")
         case .joinReq where !hasShortHeader:
             let offset = headerSize + Self.majorOffset
             guard datagram.count >= offset + MemoryLayout<UInt32>.size else { return }
             let major = UInt32(littleEndian: datagram.loadUnaligned(fromByteOffset: offset, as: UInt32.self))
-            guard let generation = CmanGeneration.allCases.first(where: { $0 >= .cman3 && $0.majorVersion == major }) else { return }
+            guard let generation = CmanGeneration.allCases.first(where: { $0 >= .cman3 && $0.majorVersion == major })
+            else { return }
             self = CmanEvidence(CmanGenerations(generation), "the version in a JOINREQ", isClaim: true)
         default: break
         }

@@ -98,7 +98,9 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
     public static let broadcastSelf = CmanFlags(rawValue: 0x40_0000)
 
     /// All meaningful flags. Other bits are garbage.
-    public static let known: CmanFlags = [.dontWait, .noAck, .queue, .multicast, .allInterfaces, .replyExpected, .broadcastSelf]
+    public static let known: CmanFlags = [
+        .dontWait, .noAck, .queue, .multicast, .allInterfaces, .replyExpected, .broadcastSelf,
+    ]
 
     /// Whether the flags are valid only in big-endian order. ACK of every generation, and every message of cman-3
     /// before 2004-11-30, has its flags in the sender's order (docs/protocol/cman.md#byte-order,
@@ -117,7 +119,8 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
         .map { FlagLabel($0.mask >> UInt64(shortHeaderShift), $0.name) }
 
     public static let labels = [
-        FlagLabel(0x40, "DONTWAIT"), FlagLabel(0x1_0000, "NOACK"), FlagLabel(0x2_0000, "QUEUE"), FlagLabel(0x8_0000, "MULTICAST"),
+        FlagLabel(0x40, "DONTWAIT"), FlagLabel(0x1_0000, "NOACK"), FlagLabel(0x2_0000, "QUEUE"),
+        FlagLabel(0x8_0000, "MULTICAST"),
         FlagLabel(0x10_0000, "ALLINT"), FlagLabel(0x20_0000, "REPLYEXP"), FlagLabel(0x40_0000, "BCASTSELF"),
     ]
 }

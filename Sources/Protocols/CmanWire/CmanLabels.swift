@@ -95,7 +95,9 @@ public enum CmanServiceStatus: UInt8, Hashable, Sendable, CaseIterable {
 
 extension CmanLeave {
     /// The name of a leave reason.
-    public static func name(ofReason number: UInt8) -> String { leaveReasonLabel(UInt64(number))?.description ?? "reason \(number)" }
+    public static func name(ofReason number: UInt8) -> String {
+        leaveReasonLabel(UInt64(number))?.description ?? "reason \(number)"
+    }
 }
 
 /// Why a node left; the upper digit 1 means "forced" (docs/protocol/cman-messages.md#leave).

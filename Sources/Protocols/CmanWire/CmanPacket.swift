@@ -35,7 +35,9 @@ public struct CmanPacket: WireStructure {
         let command = datagram.count > headerSize ? datagram[headerSize] : 0
         switch port {
         case CmanPort.protocol, CmanPort.membership:
-            body = CmanMessageKind(port: port, command: command, in: generation).map(CmanBody.init) ?? .unknown(command: command)
+            body =
+                CmanMessageKind(port: port, command: command, in: generation).map(CmanBody.init)
+                ?? .unknown(command: command)
         case CmanPort.serviceManager:
             // The userland of 2005 uses the same port with its own format, so anything that does not match exactly is
             // data.

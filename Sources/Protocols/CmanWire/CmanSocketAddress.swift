@@ -85,7 +85,9 @@ public struct CmanSocketAddress: WireStructure, Hashable {
         try visitor.field("port", &port, order: .big, .decimal)
         if visitor.includes(isIPv6) {
             try visitor.field("flowinfo", &flowInformation, order: .big, .decimal)
-            var bytes = InlineArray<16, UInt8> { UInt8(truncatingIfNeeded: ($0 < 8 ? high : low) >> (56 - 8 * UInt64($0 % 8))) }
+            var bytes = InlineArray<16, UInt8> {
+                UInt8(truncatingIfNeeded: ($0 < 8 ? high : low) >> (56 - 8 * UInt64($0 % 8)))
+            }
             try visitor.field("ip", &bytes, .ipAddress)
             high = 0
             low = 0

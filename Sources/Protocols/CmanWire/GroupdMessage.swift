@@ -88,7 +88,8 @@ public struct GroupdMessage: WireStructure {
     /// Whether `payload`, a message on port 2 after cman's header, is groupd's, judging by its length and field ranges.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count == size, let message = try? GroupdMessage(reading: payload) else { return false }
-        return message.kind != nil && message.status <= CmanServiceStatus.wait.rawValue && message.level < 4 && message.targetID >= 0
+        return message.kind != nil && message.status <= CmanServiceStatus.wait.rawValue && message.level < 4
+            && message.targetID >= 0
     }
 
     @inlinable

@@ -51,7 +51,9 @@ public struct CmanJoinRequest: Sendable {
             return text
         }
         set {
-            for index in clusterNameField.indices { clusterNameField[index] = index < newValue.count ? newValue[index] : 0 }
+            for index in clusterNameField.indices {
+                clusterNameField[index] = index < newValue.count ? newValue[index] : 0
+            }
         }
     }
 

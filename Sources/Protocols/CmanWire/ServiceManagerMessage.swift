@@ -29,7 +29,9 @@ public struct CmanServiceManagerMessage: WireStructure {
     /// Whether `message`, starting at its type, is the service manager's: its length field matches, or it is a reply,
     /// in which that field is uninitialised.
     public static func matches(_ message: UnsafeRawBufferPointer) -> Bool {
-        guard message.count >= headerSize, let kind = CmanMessageKind(port: CmanPort.serviceManager, command: message[0]) else {
+        guard message.count >= headerSize,
+            let kind = CmanMessageKind(port: CmanPort.serviceManager, command: message[0])
+        else {
             return false
         }
         if kind.isUnsetServiceReply { return message.count == headerSize }

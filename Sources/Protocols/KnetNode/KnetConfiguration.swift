@@ -66,7 +66,12 @@ public struct KnetConfiguration: Sendable {
         interfaceMTU: Int = 1500
     ) {
         let link = KnetLinkSettings(timers: timers, interfaceMTU: interfaceMTU)
-        self.init(hostID: hostID, peers: peers, links: Array(repeating: link, count: Self.linkLimit), security: security)
+        self.init(
+            hostID: hostID,
+            peers: peers,
+            links: Array(repeating: link, count: Self.linkLimit),
+            security: security
+        )
     }
 
     func validate() throws(Failure) {
@@ -77,13 +82,17 @@ public struct KnetConfiguration: Sendable {
                 throw .links(host: peer.id, count: peer.links.count)
             }
             for (number, endpoint) in peer.links.enumerated() {
-                guard !peer.links[..<number].contains(endpoint) else { throw .repeatedEndpoint(host: peer.id, endpoint) }
+                guard !peer.links[..<number].contains(endpoint) else {
+                    throw .repeatedEndpoint(host: peer.id, endpoint)
+                }
                 try Self.validate(links[number].interfaceMTU, endpoint.address.family)
             }
         }
     }
 
     static func validate(_ interfaceMTU: Int, _ family: IPAddress.Family) throws(Failure) {
-        guard PacketSizes.smallestMTU(family)...PacketSizes.largestMTU ~= interfaceMTU else { throw .interfaceMTU(interfaceMTU) }
+        guard PacketSizes.smallestMTU(family)...PacketSizes.largestMTU ~= interfaceMTU else {
+            throw .interfaceMTU(interfaceMTU)
+        }
     }
 }

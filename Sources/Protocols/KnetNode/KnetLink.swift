@@ -24,7 +24,10 @@ struct KnetLink: Sendable {
     init(to endpoint: Endpoint, _ settings: KnetLinkSettings) {
         self.endpoint = endpoint
         self.settings = settings
-        discovery = PathDiscovery(smallest: PacketSizes.smallestMTU(endpoint.address.family), largest: settings.interfaceMTU)
+        discovery = PathDiscovery(
+            smallest: PacketSizes.smallestMTU(endpoint.address.family),
+            largest: settings.interfaceMTU
+        )
     }
 
     /// The next deadline of `takeDuePing`, `expire` or path MTU discovery.

@@ -60,7 +60,9 @@ public struct KnetNode: NodeEngine {
     public mutating func setPeers(_ new: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) {
         try KnetConfiguration(hostID: hostID, peers: new, links: links).validate()
         peers = new.map { configuration in
-            guard var peer = peers.first(where: { $0.id == configuration.id }) else { return KnetPeer(configuration, links) }
+            guard var peer = peers.first(where: { $0.id == configuration.id }) else {
+                return KnetPeer(configuration, links)
+            }
             peer.setLinks(configuration.links, links)
             return peer
         }

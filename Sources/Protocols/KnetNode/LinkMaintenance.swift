@@ -11,7 +11,12 @@ extension KnetNode {
         guard sequence.isMultiple(of: 8191) else { return }
         for peer in peers.indices where peers[peer].hasSeenRestart {
             for link in peers[peer].links.indices {
-                transmit(.ping(KnetPing(link: link, sequence: sequence, isTimed: false, at: now)), to: peer, link, into: &effects)
+                transmit(
+                    .ping(KnetPing(link: link, sequence: sequence, isTimed: false, at: now)),
+                    to: peer,
+                    link,
+                    into: &effects
+                )
             }
         }
     }
@@ -20,7 +25,9 @@ extension KnetNode {
     /// its window (`KnetPeer`).
     mutating func ping(_ peer: Int, _ link: Int, at now: Instant, into effects: inout Output) {
         let isKnown = peers[peer].hasSeenRestart
-        if !isKnown { transmit(.ping(KnetPing(link: link, sequence: 1, isTimed: true, at: now)), to: peer, link, into: &effects) }
+        if !isKnown {
+            transmit(.ping(KnetPing(link: link, sequence: 1, isTimed: true, at: now)), to: peer, link, into: &effects)
+        }
         let number = isKnown ? sequence : 0
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
@@ -47,7 +54,12 @@ extension KnetNode {
         for peer in peers.indices {
             for link in peers[peer].links.indices {
                 for _ in 0...max(0, peers[peer].links[link].settings.timers.pongCount) {
-                    transmit(.pong(KnetPing(link: link, sequence: 0, isTimed: true, at: now)), to: peer, link, into: &effects)
+                    transmit(
+                        .pong(KnetPing(link: link, sequence: 0, isTimed: true, at: now)),
+                        to: peer,
+                        link,
+                        into: &effects
+                    )
                     ping(peer, link, at: now, into: &effects)
                 }
             }

@@ -32,9 +32,12 @@ struct Reassembly: Sendable {
         buffers: inout BufferPool
     ) -> Outcome {
         guard 1...data.fragmentCount ~= data.fragmentSequence, data.fragmentCount < UInt8.max else { return .invalid }
-        let index = unfinished.firstIndex { $0.sequence == data.sequence } ?? begin(data, newest: newest, buffers: &buffers)
+        let index =
+            unfinished.firstIndex { $0.sequence == data.sequence } ?? begin(data, newest: newest, buffers: &buffers)
         let isOfOneMessage = unfinished[index].fragments.count == Int(data.fragmentCount)
-        switch isOfOneMessage ? unfinished[index].fragments.add(fragment, sequence: Int(data.fragmentSequence)) : .contradictory {
+        switch isOfOneMessage
+            ? unfinished[index].fragments.add(fragment, sequence: Int(data.fragmentSequence)) : .contradictory
+        {
         case .stored, .repeated: return .incomplete
         case .complete: return .complete(remove(index))
         case .contradictory:
@@ -54,7 +57,10 @@ struct Reassembly: Sendable {
         }
         if unfinished.count == Self.limit { buffers.give(remove(0)) }
         unfinished.append(
-            Unfinished(sequence: data.sequence, fragments: KnetFragments(count: Int(data.fragmentCount), buffer: buffers.take()))
+            Unfinished(
+                sequence: data.sequence,
+                fragments: KnetFragments(count: Int(data.fragmentCount), buffer: buffers.take())
+            )
         )
         return unfinished.count - 1
     }

@@ -14,9 +14,13 @@ extension KnetNode {
         // Move the buffer out, so that `self` can be mutated while the bytes are read.
         var room: [UInt8] = []
         swap(&room, &opened)
-        if security.hasKey, room.count < datagram.count { room = [UInt8](repeating: 0, count: max(2048, datagram.count)) }
+        if security.hasKey, room.count < datagram.count {
+            room = [UInt8](repeating: 0, count: max(2048, datagram.count))
+        }
         room.withUnsafeMutableBytes { room in
-            guard let packet = security.open(datagram, to: room) else { return effects.report(.refused(.unconfirmed, from: source)) }
+            guard let packet = security.open(datagram, to: room) else {
+                return effects.report(.refused(.unconfirmed, from: source))
+            }
             do throws(KnetRefusal) {
                 try handlePacket(packet, from: source, datagramSize: datagram.count, at: now, into: &effects)
             } catch {
@@ -34,15 +38,24 @@ extension KnetNode {
         into effects: inout Output
     ) throws(KnetRefusal) {
         let packet: KnetPacket
-        do throws(WireError) { packet = try KnetPacket(reading: bytes, byteOrder: .host) } catch { throw .malformed(error) }
+        do throws(WireError) { packet = try KnetPacket(reading: bytes, byteOrder: .host) } catch {
+            throw .malformed(error)
+        }
         guard let peer = peers.firstIndex(where: { $0.id == packet.node }) else { throw .unknownHost(packet.node) }
         switch packet.body {
         case .data(let data):
-            guard let link = peers[peer].links.firstIndex(where: { $0.endpoint == source }) else { throw .wrongLink(host: packet.node) }
+            guard let link = peers[peer].links.firstIndex(where: { $0.endpoint == source }) else {
+                throw .wrongLink(host: packet.node)
+            }
             if peers[peer][link].receiveData(isKnown: peers[peer].hasSeenRestart, at: now) {
                 effects.report(.linkUp(host: packet.node, link: UInt8(link)))
             }
-            try handleData(data, UnsafeRawBufferPointer(rebasing: bytes[data.payload.range]), from: peer, into: &effects)
+            try handleData(
+                data,
+                UnsafeRawBufferPointer(rebasing: bytes[data.payload.range]),
+                from: peer,
+                into: &effects
+            )
         case .ping(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             if peers[peer].window.note(ping) { peers[peer].reassembly.removeAll(to: &buffers) }
@@ -110,6 +123,8 @@ extension KnetNode {
         into effects: inout Output
     ) {
         let range = effects.keep(message)
-        effects.report(compression == .none ? .received(range, from: host) : .compressed(range, by: compression, from: host))
+        effects.report(
+            compression == .none ? .received(range, from: host) : .compressed(range, by: compression, from: host)
+        )
     }
 }

@@ -21,7 +21,9 @@ extension KnetNode {
         at now: Instant,
         into effects: inout Output
     ) -> Bool {
-        guard 1...KnetFragments.messageLimit ~= message.count, let size = chooseRoutes(for: target) else { return false }
+        guard 1...KnetFragments.messageLimit ~= message.count, let size = chooseRoutes(for: target) else {
+            return false
+        }
         sequence = sequence == .max ? 1 : sequence + 1
         announceSequenceIfDue(at: now, into: &effects)
         let count = (message.count + size - 1) / size
@@ -32,9 +34,18 @@ extension KnetNode {
         packets.removeAll(keepingCapacity: true)
         for index in 0..<count {
             if count > 1 { data.fragmentSequence = UInt8(index + 1) }
-            let fragment = UnsafeRawBufferPointer(rebasing: message[index * size..<min(message.count, (index + 1) * size)])
+            let fragment = UnsafeRawBufferPointer(
+                rebasing: message[index * size..<min(message.count, (index + 1) * size)]
+            )
             // All hosts get the same bytes, so encrypt them once.
-            guard let packet = writer.write(KnetPacket(node: hostID, .data(data)), fragment, security.active, into: &effects) else {
+            guard
+                let packet = writer.write(
+                    KnetPacket(node: hostID, .data(data)),
+                    fragment,
+                    security.active,
+                    into: &effects
+                )
+            else {
                 return false
             }
             packets.append(packet)
@@ -80,7 +91,9 @@ extension KnetNode {
         _ link: Int,
         into effects: inout Output
     ) {
-        guard let packet = writer.write(KnetPacket(node: hostID, body), payload, security.active, into: &effects) else { return }
+        guard let packet = writer.write(KnetPacket(node: hostID, body), payload, security.active, into: &effects) else {
+            return
+        }
         transmit(packet, to: peer, link, into: &effects)
     }
 

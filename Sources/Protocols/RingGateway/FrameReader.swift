@@ -12,14 +12,17 @@ public enum LinkFault: Error, Sendable, Equatable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .oversizeFrame(let length): "the far side announced a frame of \(length) bytes, but the limit is \(GatewayFrame.largestLength)"
+        case .oversizeFrame(let length):
+            "the far side announced a frame of \(length) bytes, but the limit is \(GatewayFrame.largestLength)"
         case .malformed(let what): "protocol error from the far gateway: \(what)"
         case .version(let version):
             "the far side speaks version \(version) of the protocol, and this gateway version \(GatewayFrame.version): upgrade the older one"
-        case .otherGroups(let groups): "the far side carries the groups \(groups): configure the same groups on both sides"
+        case .otherGroups(let groups):
+            "the far side carries the groups \(groups): configure the same groups on both sides"
         case .stopped: "the far gateway has stopped"
         case .sameRingName: "the far ring has the same name as this one: change rings[].name at one site"
-        case .silence(let milliseconds): "nothing received for \(milliseconds) ms: check the network and the far gateway"
+        case .silence(let milliseconds):
+            "nothing received for \(milliseconds) ms: check the network and the far gateway"
         }
     }
 }
@@ -48,7 +51,9 @@ public struct FrameReader: Sendable {
         cursor.rest = cursor.rest.prefix(Int(length))
         start += 4 + Int(length)
         let frame = try cursor.frame()
-        guard cursor.rest.isEmpty else { throw .malformed("\(cursor.rest.count) bytes follow the last field of a frame") }
+        guard cursor.rest.isEmpty else {
+            throw .malformed("\(cursor.rest.count) bytes follow the last field of a frame")
+        }
         return frame
     }
 }
@@ -97,15 +102,26 @@ private struct Cursor {
         var ring = RingSummary(node: try number(), members: [])
         let state = try byte()
         guard state <= 2 else { throw .malformed("unknown quorum state \(state)") }
-        if state > 0 { ring.quorum = try RingSummary.Quorum(isQuorate: state == 2, total: number(), expected: number(), needed: number()) }
-        guard rest.count <= 4 * Self.memberLimit else { throw .malformed("a ring has more than \(Self.memberLimit) members") }
+        if state > 0 {
+            ring.quorum = try RingSummary.Quorum(
+                isQuorate: state == 2,
+                total: number(),
+                expected: number(),
+                needed: number()
+            )
+        }
+        guard rest.count <= 4 * Self.memberLimit else {
+            throw .malformed("a ring has more than \(Self.memberLimit) members")
+        }
         while !rest.isEmpty { ring.members.append(try number()) }
         return ring
     }
 
     private mutating func name() throws(LinkFault) -> String {
         let count = Int(try byte())
-        guard let name = String(validating: try read(count), as: UTF8.self) else { throw .malformed("a name is not UTF-8") }
+        guard let name = String(validating: try read(count), as: UTF8.self) else {
+            throw .malformed("a name is not UTF-8")
+        }
         return name
     }
 

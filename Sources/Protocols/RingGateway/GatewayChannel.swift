@@ -2,9 +2,9 @@ import EngineKit
 
 /// An ordered, bounded stream of records in each direction, which survives the connections that carry it.
 ///
-/// A record stays queued until the far half has handed it to its ring. After a reconnect all unacknowledged records are sent again, and the
-/// receiver skips those that it has. A restarted far half cannot tell which it had, so those that were sent to its
-/// predecessor are discarded, unless that said goodbye: a gap, not duplicates.
+/// A record stays queued until the far half has handed it to its ring. After a reconnect all unacknowledged records are
+/// sent again, and the receiver skips those that it has. A restarted far half cannot tell which it had, so those that
+/// were sent to its predecessor are discarded, unless that said goodbye: a gap, not duplicates.
 public struct GatewayChannel: Sendable {
     private struct Connection: Sendable {
         var reader = FrameReader()
@@ -80,7 +80,8 @@ public struct GatewayChannel: Sendable {
         overflow? += 1
     }
 
-    /// Announces a gap at this place of the stream. During an overflow, the announcement at its end stands for this one too.
+    /// Announces a gap at this place of the stream. During an overflow, the announcement at its end stands for this one
+    /// too.
     mutating func addGap(_ reason: GapReason, lost: UInt64 = 0) {
         _ = enqueue(.gap(reason, lost: lost))
         noteGap(reason, lost: lost)
@@ -180,7 +181,9 @@ public struct GatewayChannel: Sendable {
             hasFarHalfStopped = true
             throw .stopped
         case (.pong(let stamp), true):
-            guard let sent = Int64(exactly: stamp), sent <= now.nanoseconds else { throw .malformed("a pong answers no ping") }
+            guard let sent = Int64(exactly: stamp), sent <= now.nanoseconds else {
+                throw .malformed("a pong answers no ping")
+            }
             connection?.roundTrip = now - Instant(nanoseconds: sent)
         }
     }
@@ -205,7 +208,10 @@ public struct GatewayChannel: Sendable {
         }
         hasFarHalfStopped = false
         let received = peers.first { $0.incarnation == hello.incarnation }?.received ?? 0
-        peers = peers.filter { $0.incarnation != hello.incarnation }.suffix(Self.rememberedPeers) + [(hello.incarnation, received)]
+        peers =
+            peers.filter { $0.incarnation != hello.incarnation }.suffix(Self.rememberedPeers) + [
+                (hello.incarnation, received)
+            ]
     }
 
     private mutating func discardOutbox() {
@@ -231,8 +237,12 @@ public struct GatewayChannel: Sendable {
         let received = peers[peers.count - 1].received
         guard sequence > received else { return }
         if case .message(let group, _, _) = record {
-            guard group < configuration.groups.count else { throw .malformed("a message for the unknown group \(group)") }
-            guard received == 0 || sequence - 1 == received else { throw .malformed("message \(sequence) follows record \(received)") }
+            guard group < configuration.groups.count else {
+                throw .malformed("a message for the unknown group \(group)")
+            }
+            guard received == 0 || sequence - 1 == received else {
+                throw .malformed("message \(sequence) follows record \(received)")
+            }
         }
         guard inbox.count == 0 || inbox.cost + record.cost <= configuration.queueLimit else {
             throw .malformed("more than \(configuration.queueLimit) bytes are unacknowledged")
@@ -241,7 +251,8 @@ public struct GatewayChannel: Sendable {
         peers[peers.count - 1].received = sequence
     }
 
-    /// The bytes to send now: control frames, then records until there are `limit` bytes or the far half's window is full.
+    /// The bytes to send now: control frames, then records until there are `limit` bytes or the far half's window is
+    /// full.
     public mutating func output(limit: Int, ring: @autoclosure () -> RingSummary, at now: Instant) -> [UInt8] {
         guard var link = connection.take() else { return [] }
         defer { connection = link }
@@ -249,8 +260,10 @@ public struct GatewayChannel: Sendable {
         if !link.hasSentHello {
             link.hasSentHello = true
             let window = UInt32(clamping: configuration.queueLimit)
-            GatewayFrame.hello(.init(incarnation: incarnation, window: window, ring: configuration.ring, groups: configuration.groups))
-                .write(to: &bytes)
+            GatewayFrame.hello(
+                .init(incarnation: incarnation, window: window, ring: configuration.ring, groups: configuration.groups)
+            )
+            .write(to: &bytes)
         }
         guard let window = link.hello?.window, let received = peers.last?.received else { return bytes }
         if link.nextPing <= now {

@@ -4,10 +4,12 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// One half of a gateway, without I/O: a member of one ring, and the channel to the half in the other ring (docs/upgrade/gateway.md).
+/// One half of a gateway, without I/O: a member of one ring, and the channel to the half in the other ring
+/// (docs/upgrade/gateway.md).
 ///
-/// All groups share one stream in the ring's delivery order, and the far half multicasts it in that order. Between two rings, that preserves
-/// causal order. A gap is announced in CPG's own terms: the gateway's process is replaced by one with another pid.
+/// All groups share one stream in the ring's delivery order, and the far half multicasts it in that order. Between two
+/// rings, that preserves causal order. A gap is announced in CPG's own terms: the gateway's process is replaced by one
+/// with another pid.
 public struct GatewayEngine: NodeEngine {
     public typealias Destination = TotemDestination
     public typealias Event = ProcessorEvent
@@ -39,8 +41,14 @@ public struct GatewayEngine: NodeEngine {
     private static let pidMark: UInt32 = 0x4000_0000
     private static let messagesPerTurn = 64
 
-    /// The node's `processor` configuration must give it no votes. The same seed gives the same behaviour; no two runs may share one.
-    public init(_ configuration: GatewayConfiguration, of generation: TotemGeneration, processor: ProcessorConfiguration, seed: UInt64) {
+    /// The node's `processor` configuration must give it no votes. The same seed gives the same behaviour; no two runs
+    /// may share one.
+    public init(
+        _ configuration: GatewayConfiguration,
+        of generation: TotemGeneration,
+        processor: ProcessorConfiguration,
+        seed: UInt64
+    ) {
         var random = RandomSource(seed: seed)
         var settings = processor
         settings.keptBytesOfPieces = GatewayFrame.largestPayload + 1
@@ -69,8 +77,8 @@ public struct GatewayEngine: NodeEngine {
         return channel.events
     }
 
-    /// The bytes to send to the far half now; see `GatewayChannel.output`. Records wait until a new ring is synchronised: it may have a
-    /// second gateway, which has received the same messages.
+    /// The bytes to send to the far half now; see `GatewayChannel.output`. Records wait until a new ring is
+    /// synchronised: it may have a second gateway, which has received the same messages.
     public mutating func output(limit: Int, at now: Instant) -> [UInt8] {
         let mayForward = phase == .carrying && processor.isSynchronised
         return channel.output(limit: mayForward ? limit : 0, ring: RingSummary(of: processor), at: now)
@@ -82,7 +90,9 @@ public struct GatewayEngine: NodeEngine {
         mutating get { hasMoreWork ? .zero : processor.nextDeadline }
     }
 
-    public mutating func start(at now: Instant, into effects: inout ProcessorEffects) { processor.start(at: now, into: &effects) }
+    public mutating func start(at now: Instant, into effects: inout ProcessorEffects) {
+        processor.start(at: now, into: &effects)
+    }
 
     /// Leaves the ring cleanly. What is queued here is lost, and the next start announces the gap. `output` then has a
     /// goodbye, which lets the far half keep its whole queue.
@@ -93,7 +103,11 @@ public struct GatewayEngine: NodeEngine {
     }
 
     /// Applies new nodes and timers. Votes are left out, so that the gateway never changes the ring's expected votes.
-    public mutating func reconfigure(_ settings: ProcessorConfiguration, at now: Instant, into effects: inout ProcessorEffects) {
+    public mutating func reconfigure(
+        _ settings: ProcessorConfiguration,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) {
         var settings = settings
         settings.quorum = nil
         observing(&effects, at: now) { $0.reconfigure(settings, at: now, into: &$1) }
@@ -107,7 +121,9 @@ public struct GatewayEngine: NodeEngine {
         at now: Instant,
         into effects: inout ProcessorEffects
     ) {
-        observing(&effects, at: now) { $0.receiveBeforeDelivery(datagram, from: source, arrival: arrival, at: now, into: &$1) }
+        observing(&effects, at: now) {
+            $0.receiveBeforeDelivery(datagram, from: source, arrival: arrival, at: now, into: &$1)
+        }
     }
 
     public mutating func advance(to now: Instant, into effects: inout ProcessorEffects) {
@@ -164,7 +180,9 @@ public struct GatewayEngine: NodeEngine {
             let pid = pid
             var isSent = false
             observing(&effects, at: now) { processor, effects in
-                isSent = payload.withUnsafeBytes { (try? processor.send($0, group: group, from: pid, at: now, into: &effects)) != nil }
+                isSent = payload.withUnsafeBytes {
+                    (try? processor.send($0, group: group, from: pid, at: now, into: &effects)) != nil
+                }
             }
             // The ring's queue is full, and empties with the token.
             guard isSent else { return false }
@@ -174,7 +192,8 @@ public struct GatewayEngine: NodeEngine {
         return true
     }
 
-    /// Joins with the next pid before the old one leaves, so that the gateway misses nothing. False while the last join is under way.
+    /// Joins with the next pid before the old one leaves, so that the gateway misses nothing. False while the last join
+    /// is under way.
     private mutating func announceGap(at now: Instant, into effects: inout ProcessorEffects) -> Bool {
         guard unjoined.isEmpty else { return false }
         let groups = channel.configuration.groups
@@ -221,15 +240,18 @@ public struct GatewayEngine: NodeEngine {
             guard payload.count <= GatewayFrame.largestPayload else { return channel.dropOversizeMessage() }
             channel.add(.message(group: index, from: sender, payload: effects.bytes(payload)))
         case .membership(let membership) where phase == .carrying:
-            // Only Totem reliably reports a node that was in another ring. CPG shows nothing of a process that came and went there, and
-            // nothing of one whose departure it has missed. The new pid also restores the gateway's own membership, which a downlist
-            // from before the merge removes in openais (docs/protocol/cpg.md#downlist).
-            let hasLostSender = membership.isTransitional && senders.values.contains { !$0.isDisjoint(with: membership.left) }
+            // Only Totem reliably reports a node that was in another ring. CPG shows nothing of a process that came and
+            // went there, and nothing of one whose departure it has missed. The new pid also restores the gateway's own
+            // membership, which a downlist from before the merge removes in openais (docs/protocol/cpg.md#downlist).
+            let hasLostSender =
+                membership.isTransitional && senders.values.contains { !$0.isDisjoint(with: membership.left) }
             if hasLostSender || !membership.joined.isEmpty { channel.addGap(.partition) }
         case .group(let change):
             if groupIndices[change.group] != nil {
                 observe(change, at: now, &effects)
-            } else if let program = OrderedProgram(group: change.group), program.fencesAtStartup, let process = change.members.first {
+            } else if let program = OrderedProgram(group: change.group), program.fencesAtStartup,
+                let process = change.members.first
+            {
                 refuse(.fencer(program, node: process.node), at: now, into: &effects)
             }
         default: break
@@ -238,9 +260,11 @@ public struct GatewayEngine: NodeEngine {
 
     private mutating func observe(_ change: CPGMembership, at now: Instant, _ effects: inout ProcessorEffects) {
         senders[change.group] = Set(change.members.filter { !Self.isGateway($0) }.map(\.node))
-        // Of two gateways that have joined without seeing each other, the lower node id stays. The reason for the join does not matter:
-        // after a merge, openais delivers a queued join before the joinlists.
-        if phase != .waiting, let rival = change.joined.map(\.process).first(where: { isRival($0) && $0.node < processor.id }) {
+        // Of two gateways that have joined without seeing each other, the lower node id stays. The reason for the join
+        // does not matter: after a merge, openais delivers a queued join before the joinlists.
+        if phase != .waiting,
+            let rival = change.joined.map(\.process).first(where: { isRival($0) && $0.node < processor.id })
+        {
             return refuse(.rival(node: rival.node, group: change.group), at: now, into: &effects)
         }
         guard change.members.contains(CPGProcess(node: processor.id, pid: pid)) else { return }

@@ -100,7 +100,9 @@ public enum GatewayFrame: Sendable, Equatable {
             bytes.put(stamp)
             bytes.put(ring.node)
             bytes.append(ring.quorum.map { $0.isQuorate ? 2 : 1 } ?? 0)
-            if let quorum = ring.quorum { for votes in [quorum.total, quorum.expected, quorum.needed] { bytes.put(votes) } }
+            if let quorum = ring.quorum {
+                for votes in [quorum.total, quorum.expected, quorum.needed] { bytes.put(votes) }
+            }
             for member in ring.members { bytes.put(member) }
         case .pong(let stamp):
             bytes.append(6)
@@ -114,5 +116,7 @@ public enum GatewayFrame: Sendable, Equatable {
 
 extension [UInt8] {
     /// Appends `number`, little-endian.
-    mutating func put(_ number: some FixedWidthInteger) { Swift.withUnsafeBytes(of: number.littleEndian) { append(contentsOf: $0) } }
+    mutating func put(_ number: some FixedWidthInteger) {
+        Swift.withUnsafeBytes(of: number.littleEndian) { append(contentsOf: $0) }
+    }
 }

@@ -47,7 +47,8 @@ public struct EmulatedKnetPeer: Sendable {
     }
 
     /// Sends a Totem packet to the daemon.
-    public mutating func deliver(_ packet: UnsafeRawBufferPointer, at now: Instant, into effects: inout KnetNode.Output) {
+    public mutating func deliver(_ packet: UnsafeRawBufferPointer, at now: Instant, into effects: inout KnetNode.Output)
+    {
         if !isSilent { host.send(packet, to: .host(daemon), at: now, into: &effects) }
     }
 

@@ -29,7 +29,8 @@ public enum RelayEvent: Sendable, Hashable {
     case standing(node: UInt32, RelayStanding)
     /// Packets of the daemon to other nodes have to come to the relay from now on, or go to them directly.
     case intercepts(Bool)
-    /// The end of the upgrade has been committed or reopened. It must be recorded before the effects that follow are carried out.
+    /// The end of the upgrade has been committed or reopened. It must be recorded before the effects that follow are
+    /// carried out.
     case completion(RelayCompletion)
     /// The progress of the upgrade has changed.
     case progress(RelayProgress)

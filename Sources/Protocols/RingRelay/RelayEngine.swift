@@ -82,7 +82,12 @@ public struct RelayEngine: Sendable {
     public func findings(at now: Instant) -> PeerFindings { neighbours.findings(at: now) }
 
     /// The node's record has `completion`, which this relay or `ringbridge reopen` has written.
-    public mutating func noteRecord(_ completion: RelayCompletion, isOnDisk: Bool, at now: Instant, into effects: inout RelayEffects) {
+    public mutating func noteRecord(
+        _ completion: RelayCompletion,
+        isOnDisk: Bool,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         neighbours.noteRecord(completion, isOnDisk: isOnDisk, at: now, into: &effects)
     }
 
@@ -127,20 +132,25 @@ public struct RelayEngine: Sendable {
         guard let (node, network) = senders[source.address] else {
             return refuse(.unknownAddress(source.address), from: nil, into: &effects)
         }
-        guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
+        guard RingTest.identify(datagram) == nil else {
+            return passOn(test: datagram, from: node, over: network, into: &effects)
+        }
         let form = RingForm(of: datagram)
         if source.port == configuration.relayPort {
             // The sender's relay does not know yet that this node is upgraded.
             neighbours.noteRelay(of: node, at: now)
         } else if neighbours.state(of: node) != .old || neighbours.oldForm != form {
             guard !neighbours.isVerified(node) else { return refuse(.notOld, from: node, into: &effects) }
-            let sender = form == .addressed ? Self.sender(datagram, of: Corosync2.self) : Self.sender(datagram, of: Corosync3.self)
+            let sender =
+                form == .addressed
+                ? Self.sender(datagram, of: Corosync2.self) : Self.sender(datagram, of: Corosync3.self)
             // No envelope covers the source address.
             if sender == node { neighbours.noteOldNode(node, form, at: now, into: &effects) }
         }
         guard !completion.isBypassed, isFirstCopy(datagram, of: node, over: network, at: now) else { return }
         lastPacket = now
-        let isToken = form == .addressed ? Self.isToken(datagram, of: Corosync2.self) : Self.isToken(datagram, of: Corosync3.self)
+        let isToken =
+            form == .addressed ? Self.isToken(datagram, of: Corosync2.self) : Self.isToken(datagram, of: Corosync3.self)
         if isToken { return tokens.hold(datagram, from: .old(node)) }
         upgrade(datagram, from: node, at: now, into: &effects)
     }
@@ -163,9 +173,13 @@ public struct RelayEngine: Sendable {
         guard let (node, network) = senders[source] else {
             return refuse(.unknownAddress(source), from: nil, into: &effects)
         }
-        guard !RelayGreeting.begins(datagram) else { return handle(greeting: datagram, from: node, on: path, at: now, into: &effects) }
+        guard !RelayGreeting.begins(datagram) else {
+            return handle(greeting: datagram, from: node, on: path, at: now, into: &effects)
+        }
         guard completion.phase != .committed else { return }
-        guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
+        guard RingTest.identify(datagram) == nil else {
+            return passOn(test: datagram, from: node, over: network, into: &effects)
+        }
         neighbours.noteRelay(of: node, at: now)
         guard isFirstCopy(datagram, of: node, over: network, at: now) else { return }
         lastPacket = now
@@ -184,7 +198,13 @@ public struct RelayEngine: Sendable {
     ) {
         guard neighbours.directPaths.indices.contains(link) else { return }
         let greeting = datagram.dropFirst(configuration.isOverKnet ? 0 : Greeter.udpuPrefixLength)
-        handle(greeting: UnsafeRawBufferPointer(rebasing: greeting), from: node, on: .direct(link: link), at: now, into: &effects)
+        handle(
+            greeting: UnsafeRawBufferPointer(rebasing: greeting),
+            from: node,
+            on: .direct(link: link),
+            at: now,
+            into: &effects
+        )
     }
 
     private mutating func handle(
@@ -198,7 +218,9 @@ public struct RelayEngine: Sendable {
             let greeting = try RelayGreeting(reading: datagram)
             let rest = UnsafeRawBufferPointer(rebasing: datagram.dropFirst(GreetingExtension.offset))
             let tail = rest.isEmpty ? nil : try GreetingExtension(reading: rest)
-            if neighbours.receive(greeting, tail, from: node, on: path, at: now, into: &effects) { translator.memory.names.forget(node) }
+            if neighbours.receive(greeting, tail, from: node, on: path, at: now, into: &effects) {
+                translator.memory.names.forget(node)
+            }
         } catch {
             refuse(.unreadable(error), from: node, into: &effects)
         }
@@ -241,15 +263,26 @@ public struct RelayEngine: Sendable {
     }
 
     /// False for a duplicate of a packet that arrived over the other network.
-    private mutating func isFirstCopy(_ datagram: UnsafeRawBufferPointer, of node: UInt32, over network: Int, at now: Instant) -> Bool {
+    private mutating func isFirstCopy(
+        _ datagram: UnsafeRawBufferPointer,
+        of node: UInt32,
+        over network: Int,
+        at now: Instant
+    ) -> Bool {
         guard configuration.hasTwoNetworks else { return true }
         return duplicates[node, default: DuplicateFilter()].admits(datagram, over: network, at: now)
     }
 
     /// Forwards an old node's test of a faulty network along the token's route
     /// (docs/protocol/totem-redundant-ring.md#faulty-networks).
-    private func passOn(test datagram: UnsafeRawBufferPointer, from node: UInt32, over network: Int, into effects: inout RelayEffects) {
-        guard let (_, byteOrder) = RingTest.identify(datagram), let test = try? RingTest(reading: datagram, byteOrder: byteOrder),
+    private func passOn(
+        test datagram: UnsafeRawBufferPointer,
+        from node: UInt32,
+        over network: Int,
+        into effects: inout RelayEffects
+    ) {
+        guard let (_, byteOrder) = RingTest.identify(datagram),
+            let test = try? RingTest(reading: datagram, byteOrder: byteOrder),
             // A test that the local node started before its upgrade would circulate for ever.
             UInt32(bitPattern: test.activator) != configuration.node, let successor
         else { return }
@@ -257,12 +290,16 @@ public struct RelayEngine: Sendable {
         effects.transmit(effects.keep(datagram), to: .successor(successor, isOld: isOld, over: network))
     }
 
-    private static func isToken<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type) -> Bool {
+    private static func isToken<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type)
+        -> Bool
+    {
         (try? TotemPacket<Dialect>.identify(datagram))?.0 == .token
     }
 
     /// The node that a well-formed packet names as its sender.
-    private static func sender<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type) -> UInt32? {
+    private static func sender<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type)
+        -> UInt32?
+    {
         guard let packet = try? TotemPacket<Dialect>(reading: datagram) else { return nil }
         return (try? Dialect.Header(reading: datagram, byteOrder: packet.byteOrder))?.sender
     }
@@ -275,11 +312,18 @@ public struct RelayEngine: Sendable {
     // MARK: Forwarding
 
     /// Forwards a packet from an old node to the daemon.
-    private mutating func upgrade(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects)
-    {
+    private mutating func upgrade(
+        _ datagram: UnsafeRawBufferPointer,
+        from node: UInt32,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         do throws(TranslationError) {
             let isNumbered = RingForm(of: datagram) == .numbered
-            guard let range = try isNumbered ? copyClearingTarget(datagram, into: &effects) : translator.upgrade(datagram, into: &effects) else {
+            guard
+                let range = try isNumbered
+                    ? copyClearingTarget(datagram, into: &effects) : translator.upgrade(datagram, into: &effects)
+            else {
                 // Accept its next copy, over either network.
                 duplicates[node]?.admitNextCopy()
                 return counters.withheld += 1
@@ -293,27 +337,43 @@ public struct RelayEngine: Sendable {
 
     /// Copies a packet of corosync 3 over udpu into the store, clearing its target. The header may name any node as the
     /// receiver (docs/protocol/totem.md#common-header), and over knet a daemon drops packets that name another node.
-    private func copyClearingTarget(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects) throws(TranslationError) -> ByteRange {
+    private func copyClearingTarget(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects)
+        throws(TranslationError) -> ByteRange
+    {
         do throws(WireError) {
             let byteOrder = Corosync3.byteOrder(of: datagram) ?? .little
             var header = Corosync3.Header()
             var reader = WireReader(datagram, byteOrder: byteOrder)
             try header.visit(&reader)
             header.targetNodeID = 0
-            return try effects.keep(&header, byteOrder: byteOrder, payload: UnsafeRawBufferPointer(rebasing: datagram[reader.offset...]))
+            return try effects.keep(
+                &header,
+                byteOrder: byteOrder,
+                payload: UnsafeRawBufferPointer(rebasing: datagram[reader.offset...])
+            )
         } catch {
             throw .unreadable(error)
         }
     }
 
     /// Forwards a packet from the relay of an upgraded node to the daemon.
-    private mutating func forwardToDaemon(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
+    private mutating func forwardToDaemon(
+        _ datagram: UnsafeRawBufferPointer,
+        from node: UInt32,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         counters.passedOn += 1
         deliver(effects.keep(datagram), from: node, at: now, into: &effects)
     }
 
     /// Forwards a packet from the daemon to another node.
-    private mutating func send(_ datagram: UnsafeRawBufferPointer, to node: UInt32, at now: Instant, into effects: inout RelayEffects) {
+    private mutating func send(
+        _ datagram: UnsafeRawBufferPointer,
+        to node: UInt32,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         if case .start(let token, let source) = observeMembership(datagram, of: configuration.node, at: now) {
             start(token, from: source, into: &effects)
         }
@@ -360,7 +420,12 @@ public struct RelayEngine: Sendable {
     }
 
     /// Sends the daemon a corosync 3 packet from the store, as if from `node`.
-    private mutating func deliver(_ range: ByteRange, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
+    private mutating func deliver(
+        _ range: ByteRange,
+        from node: UInt32,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         guard !configuration.hasTwoNetworks || !effects.withBytes(range, isStray) else { return counters.withheld += 1 }
         switch effects.withBytes(range, { observeMembership($0, of: node, at: now) }) {
         case .passOn: effects.transmit(range, to: .daemon(inNameOf: node))
@@ -392,7 +457,9 @@ public struct RelayEngine: Sendable {
     // MARK: Election
 
     /// Passes a packet of `node` to the election of the next ring's representative. Leaves a JOIN in `join`.
-    private mutating func observeMembership(_ datagram: UnsafeRawBufferPointer, of node: UInt32, at now: Instant) -> Election.Verdict {
+    private mutating func observeMembership(_ datagram: UnsafeRawBufferPointer, of node: UInt32, at now: Instant)
+        -> Election.Verdict
+    {
         guard let (kind, byteOrder) = try? TotemPacket<Corosync3>.identify(datagram) else { return .passOn }
         var reader = WireReader(datagram, byteOrder: byteOrder)
         switch kind {
@@ -415,7 +482,8 @@ public struct RelayEngine: Sendable {
     }
 
     /// Injects a commit token that makes the daemon form a ring, as if `source` had forwarded it.
-    private mutating func start(_ token: CommitToken<Corosync3>, from source: UInt32, into effects: inout RelayEffects) {
+    private mutating func start(_ token: CommitToken<Corosync3>, from source: UInt32, into effects: inout RelayEffects)
+    {
         var token = token
         guard let range = try? effects.keep(&token) else { return }
         counters.startedTokens += 1

@@ -38,7 +38,9 @@ public struct RingWatch: Sendable {
     init(remembering ring: RelayMemory.Ring? = nil) { remembered = ring }
 
     var memory: RelayMemory.Ring? {
-        current.map { RelayMemory.Ring(representative: $0.ring.representative, sequence: $0.ring.sequence, members: $0.members) }
+        current.map {
+            RelayMemory.Ring(representative: $0.ring.representative, sequence: $0.ring.sequence, members: $0.members)
+        }
             ?? remembered
     }
 
@@ -52,7 +54,9 @@ public struct RingWatch: Sendable {
     /// A token has come from another node.
     mutating func noteToken(at now: Instant) { lastToken = now }
 
-    mutating func note(_ token: CommitToken<Corosync3>) { forming = (token.ring, token.addresses.map(\.nodeID).sorted()) }
+    mutating func note(_ token: CommitToken<Corosync3>) {
+        forming = (token.ring, token.addresses.map(\.nodeID).sorted())
+    }
 
     /// Whether the next token should be read.
     func wantsSample(at now: Instant) -> Bool { now >= nextSample || forming != nil }

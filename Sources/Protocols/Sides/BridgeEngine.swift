@@ -91,7 +91,12 @@ public struct BridgeEngine: Sendable {
     public var heirs: PerSide<[UInt32]> { PerSide(legacy: sides.legacy[0].heirs, totem: sides.totem[0].heirs) }
 
     /// The address that `node` has on `side` is held and announced, and its sockets are open; answers `acquireAddress`.
-    public mutating func addressHeld(_ node: UInt32, on side: SideID, at now: Instant, into effects: inout BridgeEffects) {
+    public mutating func addressHeld(
+        _ node: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         if !sides[side][0].giveToHeir(node) { bridge.addressHeld(node, on: side, at: now, into: &actions) }
         settle(at: now, into: &effects)
     }
@@ -106,7 +111,9 @@ public struct BridgeEngine: Sendable {
         into effects: inout BridgeEffects
     ) {
         let wasForHeir = sides[side][0].disinherit(node, at: now)
-        if wasForHeir?.isWanted ?? true { bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions) }
+        if wasForHeir?.isWanted ?? true {
+            bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions)
+        }
         settle(at: now, into: &effects)
     }
 
@@ -151,8 +158,8 @@ public struct BridgeEngine: Sendable {
     /// The status at `now`.
     public func status(at now: Instant) -> BridgeStatus { bridge.status(at: now) }
 
-    /// Members of the ring of Totem proxy `node`, ascending, the proxy included; nil while the ring changes. With `udpu` a datagram for
-    /// `TotemDestination.members` goes to these, and while there are none to all nodes.
+    /// Members of the ring of Totem proxy `node`, ascending, the proxy included; nil while the ring changes. With
+    /// `udpu` a datagram for `TotemDestination.members` goes to these, and while there are none to all nodes.
     public func ringMembers(of node: UInt32) -> [UInt32]? {
         sides.totem[0].ringMembers(of: node)
     }
@@ -161,7 +168,9 @@ public struct BridgeEngine: Sendable {
     public func bootTime(of node: UInt32, on side: SideID) -> UInt64? { sides[side][0].bootTime(of: node) }
 
     /// Packets that proxies refused, by side. Each was reported as `BridgeEvent.refusedPacket`.
-    public var refusedPackets: PerSide<UInt64> { PerSide(legacy: sides.legacy[0].refusedPackets, totem: sides.totem[0].refusedPackets) }
+    public var refusedPackets: PerSide<UInt64> {
+        PerSide(legacy: sides.legacy[0].refusedPackets, totem: sides.totem[0].refusedPackets)
+    }
 
     /// The engines of the legacy proxies, for the simulator's control runs.
     package var legacyEngines: [CmanNode] { (sides.legacy[0] as? LegacySide)?.proxies.map(\.node) ?? [] }

@@ -71,10 +71,11 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         public var timers: TotemTimers
         /// Largest Totem packet, in bytes.
         public var networkMTU: Int
-        /// `totem.config_version` of corosync.conf; nil without one. A proxy with a lower version than the ring's would have to leave.
+        /// `totem.config_version` of corosync.conf; nil without one. A proxy with a lower version than the ring's would
+        /// have to leave.
         public var configurationVersion: UInt64?
-        /// `quorum.expected_votes` of corosync.conf; nil expects the same as the legacy side. They differ in two-node mode, where
-        /// cluster.conf expects 1.
+        /// `quorum.expected_votes` of corosync.conf; nil expects the same as the legacy side. They differ in two-node
+        /// mode, where cluster.conf expects 1.
         public var expectedVotes: UInt32?
         /// The votequorum options of corosync.conf.
         public var quorumOptions = VoteQuorumOptions()
@@ -87,7 +88,11 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
 
         /// The defaults of the daemons of `generation` for `nodes` nodes.
         public init(nodes: Int, generation: TotemGeneration = .corosync3) {
-            let template = TotemConfiguration(nodeID: 1, nodes: (0..<UInt32(nodes)).map { $0 + 1 }, generation: generation)
+            let template = TotemConfiguration(
+                nodeID: 1,
+                nodes: (0..<UInt32(nodes)).map { $0 + 1 },
+                generation: generation
+            )
             self.generation = generation
             timers = template.timers
             networkMTU = template.networkMTU
@@ -114,7 +119,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
     public var unfinishedJoin: UnfinishedJoin?
 
-    /// A bridge for `nodes` of cluster `clusterName`; expected votes are those of all nodes, the rest has the protocols' defaults.
+    /// A bridge for `nodes` of cluster `clusterName`; expected votes are those of all nodes, the rest has the
+    /// protocols' defaults.
     public init(clusterName: String, nodes: [Node]) {
         self.clusterName = clusterName
         self.nodes = nodes
@@ -136,5 +142,7 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
 
 extension BridgeEngineConfiguration.Totem {
     /// The Totem id of node `id`. In 2005 Totem had no node ids, so it is the address as a number.
-    func ringID(of id: UInt32, at address: IPAddress) -> UInt32 { generation == .totem2005 ? address.ipv4Number ?? id : id }
+    func ringID(of id: UInt32, at address: IPAddress) -> UInt32 {
+        generation == .totem2005 ? address.ipv4Number ?? id : id
+    }
 }

@@ -22,7 +22,8 @@ public struct PortMap: Sendable, Hashable {
         }
     }
 
-    /// Ports 0, 1 and 2 belong to the legacy protocol itself (docs/protocol/cman-services.md#ports) and are never mapped.
+    /// Ports 0, 1 and 2 belong to the legacy protocol itself (docs/protocol/cman-services.md#ports) and are never
+    /// mapped.
     public static let mappablePorts: ClosedRange<UInt8> = 3...255
 
     /// Ports with an entry of their own.
@@ -52,7 +53,8 @@ public struct PortMap: Sendable, Hashable {
     /// The port that `group` is mapped to, if any.
     public func port(for group: String) -> UInt8? {
         if let port = portsByGroup[group] { return port }
-        guard mapsOtherPorts, group.hasPrefix(Self.defaultPrefix), let port = UInt8(group.dropFirst(Self.defaultPrefix.count)),
+        guard mapsOtherPorts, group.hasPrefix(Self.defaultPrefix),
+            let port = UInt8(group.dropFirst(Self.defaultPrefix.count)),
             Self.mappablePorts.contains(port), entries[port] == nil, group == "\(Self.defaultPrefix)\(port)"
         else { return nil }
         return port

@@ -45,7 +45,11 @@ protocol SideAdapter: SideSuccession {
     mutating func addressLost(_ node: UInt32)
 
     /// Applies the ring's reloaded `settings`.
-    mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects)
+    mutating func reconfigure(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    )
 }
 
 extension SideAdapter {
@@ -57,7 +61,11 @@ extension SideAdapter {
 
     mutating func addressLost(_ node: UInt32) {}
 
-    mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {}
+    mutating func reconfigure(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {}
 }
 
 extension BridgeEngineConfiguration {

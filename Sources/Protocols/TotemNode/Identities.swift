@@ -66,7 +66,8 @@ struct Identities<Dialect: TotemDialect>: Sendable {
 
     /// Adopts the `address` that a processor uses for itself as its wire identifier.
     mutating func remember(_ address: Dialect.Address) {
-        for index in entries.indices where entries[index].identity == address.identity && entries[index].node == address.nodeID {
+        for index in entries.indices
+        where entries[index].identity == address.identity && entries[index].node == address.nodeID {
             entries[index].address = address
         }
     }
@@ -76,7 +77,8 @@ struct Identities<Dialect: TotemDialect>: Sendable {
         entries.compactMap { list.contains($0.node) ? $0.node : nil }
     }
 
-    /// The first of `list` in that order: the one that makes the commit token (lowest, docs/protocol/totem-ring.md#representative).
+    /// The first of `list` in that order: the one that makes the commit token (lowest,
+    /// docs/protocol/totem-ring.md#representative).
     func first(of list: NodeList) -> UInt32? {
         for entry in entries where list.contains(entry.node) { return entry.node }
         return nil

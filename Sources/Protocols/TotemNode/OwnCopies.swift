@@ -3,8 +3,8 @@ import TotemWire
 import WireFormat
 
 extension TotemNode {
-    /// A multicast of this processor that it must hear itself (docs/protocol/totem.md#multicast-loopback): a processor that is alone forms its ring
-    /// because it hears its own JOIN.
+    /// A multicast of this processor that it must hear itself (docs/protocol/totem.md#multicast-loopback): a processor
+    /// that is alone forms its ring because it hears its own JOIN.
     enum OwnCopy: Sendable {
         case join(ReceivedJoin)
         case holdCancel(Dialect.Ring)

@@ -43,7 +43,9 @@ extension TotemNode {
             case .join:
                 let join = try Join(reading: datagram, byteOrder: byteOrder)
                 guard let sender = otherNode(join.systemFrom, source, into: &effects) else { return }
-                guard let processors = identities.nodes(of: join.processors), let failed = identities.nodes(of: join.failed) else {
+                guard let processors = identities.nodes(of: join.processors),
+                    let failed = identities.nodes(of: join.failed)
+                else {
                     let unknown = (join.processors + join.failed).first { identities.node(of: $0) == nil }
                     if let unknown { refuseUnknownProcessor(unknown, source, into: &effects) }
                     return
@@ -59,7 +61,8 @@ extension TotemNode {
                 receiveJoin(received, at: now, into: &effects)
             case .commitToken:
                 let commit = try Commit(reading: datagram, byteOrder: byteOrder)
-                guard isFromOther(commit.header, mayNameReceiver: rules.tokenMayNameReceiver, source, into: &effects) else {
+                guard isFromOther(commit.header, mayNameReceiver: rules.tokenMayNameReceiver, source, into: &effects)
+                else {
                     return
                 }
                 receiveCommitToken(commit, at: now, into: &effects)
@@ -79,9 +82,16 @@ extension TotemNode {
     }
 
     /// Refuses a message that names a processor at an address without a configured node.
-    private mutating func refuseUnknownProcessor(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output) {
+    private mutating func refuseUnknownProcessor(
+        _ address: Dialect.Address,
+        _ source: Endpoint,
+        into effects: inout Output
+    ) {
         let isKnown = identities.contains(address.nodeID)
-        refuse(isKnown ? .unknownAddress(of: address.nodeID, from: source) : .unknownNode(address.nodeID, from: source), into: &effects)
+        refuse(
+            isKnown ? .unknownAddress(of: address.nodeID, from: source) : .unknownNode(address.nodeID, from: source),
+            into: &effects
+        )
     }
 
     /// The node that sent a message in which it is named `address`. In 2005 most messages name no sender, and the UDP
@@ -93,7 +103,9 @@ extension TotemNode {
     }
 
     /// The node that sent a message in which it is named `address`, when that is not this one.
-    private mutating func otherNode(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output) -> UInt32? {
+    private mutating func otherNode(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output)
+        -> UInt32?
+    {
         let named = Dialect.hasLayoutOf2005 ? Dialect.Address(nodeID: source.address.ipv4Number ?? 0, at: []) : address
         guard let node = node(of: named, source, into: &effects) else { return nil }
         guard node != nodeID else {

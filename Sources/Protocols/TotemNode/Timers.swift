@@ -1,5 +1,5 @@
-/// The timers of a Totem processor (docs/protocol/totem-ring.md#timers). Where two are due at the same time the one declared first goes
-/// first.
+/// The timers of a Totem processor (docs/protocol/totem-ring.md#timers). Where two are due at the same time the one
+/// declared first goes first.
 enum TotemTimer: Int, CaseIterable, Sendable {
     /// A token that this processor sent to itself, alone in its ring, arrives.
     case ownToken

@@ -14,7 +14,8 @@ public struct TotemConfiguration: Sendable, Hashable {
     public var addresses: [UInt32: [IPAddress]] = [:]
     /// Timers and limits.
     public var timers: TotemTimers
-    /// Largest totempg packet this processor sends, in bytes: `net_mtu` after all adjustments (docs/protocol/totem.md#packet-sizes).
+    /// Largest totempg packet this processor sends, in bytes: `net_mtu` after all adjustments
+    /// (docs/protocol/totem.md#packet-sizes).
     public var networkMTU: Int
     /// The ring sequence number that was stored last (docs/protocol/totem-ring.md#ring-id-file); 0 when there is none.
     public var storedRingSequence: UInt64 = 0
@@ -30,10 +31,10 @@ public struct TotemConfiguration: Sendable, Hashable {
         networkMTU = Self.networkMTU(of: generation, envelope: generation == .corosync2 ? 4 : 0)
     }
 
-    /// Largest totempg packet of `generation` over networks with IP packets of `packetSize` bytes (docs/protocol/totem.md#packet-sizes),
-    /// with `envelope` bytes of security around it; corosync 1 and 2 take the headers and the envelope off once for every network. For
-    /// corosync 3 it is what 3.1.7 has, over IPv6 too, where IP fragments it: its largest datagram holds 45 + 1410 bytes (capture
-    /// 3.1.7-udpu-form, frame 9).
+    /// Largest totempg packet of `generation` over networks with IP packets of `packetSize` bytes
+    /// (docs/protocol/totem.md#packet-sizes), with `envelope` bytes of security around it; corosync 1 and 2 take the
+    /// headers and the envelope off once for every network. For corosync 3 it is what 3.1.7 has, over IPv6 too, where
+    /// IP fragments it: its largest datagram holds 45 + 1410 bytes (capture 3.1.7-udpu-form, frame 9).
     public static func networkMTU(
         of generation: TotemGeneration,
         packetSize: Int = 1500,

@@ -111,7 +111,8 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// When this processor hears its next hold cancel itself; for replays of recorded daemons.
     package var ownHoldCancel = OwnHoldCancel.atOnce
 
-    /// Time that a datagram takes from a host to itself; keeps a processor that is alone from passing the token infinitely fast.
+    /// Time that a datagram takes from a host to itself; keeps a processor that is alone from passing the token
+    /// infinitely fast.
     package var loopbackDelay = Interval.microseconds(100)
 
     /// Bytes in front of an mcast's payload.
@@ -136,7 +137,11 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
         recoveryQueue = SortQueue(head: 0)
         outgoing = PacketQueue(limit: configuration.queueLimit)
         transitionalOutgoing = PacketQueue(limit: configuration.queueLimit)
-        packer = Packer(packetLimit: configuration.networkMTU, fillsPackets: rules.fillsPackets, packsRests: rules.packsRests)
+        packer = Packer(
+            packetLimit: configuration.networkMTU,
+            fillsPackets: rules.fillsPackets,
+            packsRests: rules.packsRests
+        )
         awaitsTransAck = rules.waitsForSynchronisation
     }
 
@@ -159,7 +164,8 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// Makes the consensus timer expire at `time`, when a captured daemon lists more failed processors than this one
     /// knows of and the timer is due by then.
     package mutating func expectConsensus(at time: Instant, failed count: Int) {
-        guard state == .gather, count > gathering.failed.count, let deadline = deadlines[.consensus], deadline <= time else { return }
+        guard state == .gather, count > gathering.failed.count, let deadline = deadlines[.consensus], deadline <= time
+        else { return }
         deadlines[.consensus] = .zero
     }
 

@@ -61,7 +61,8 @@ package enum OwnHoldCancel: Sendable {
     case atOnce
     /// After the next packet, which was already queued.
     case afterPacket
-    /// Not at all: openais 0.80 drops everything but messages that it finds waiting when a token comes (docs/protocol/totem.md#multicast-loopback).
+    /// Not at all: openais 0.80 drops everything but messages that it finds waiting when a token comes
+    /// (docs/protocol/totem.md#multicast-loopback).
     case never
 }
 

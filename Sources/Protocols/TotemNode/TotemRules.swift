@@ -50,7 +50,8 @@ struct TotemRules: Sendable, Hashable {
     /// A JOIN that reaches an operational ring ends it even if it has no news, like that of a member that restarts
     /// quickly. openais 0.80 returned early.
     var anyJoinEndsRing: Bool
-    /// An operational ring ignores a JOIN from a member that has not heard of the ring (docs/protocol/totem-ring.md#receiving-a-join).
+    /// An operational ring ignores a JOIN from a member that has not heard of the ring
+    /// (docs/protocol/totem-ring.md#receiving-a-join).
     var ignoresOutdatedJoins: Bool
     /// The fail list of any JOIN is trusted, not only those from members of the last ring.
     var trustsNonMembers: Bool
@@ -64,8 +65,8 @@ struct TotemRules: Sendable, Hashable {
     var indexNamesLastWriter: Bool
     /// A commit token is retransmitted until the ring makes progress (docs/protocol/totem-ring.md#commit).
     var repeatsCommitToken: Bool
-    /// The first commit token of a ring is sent when a network has its new target, and so once for each network, numbered apart
-    /// (docs/protocol/totem-ring.md#commit).
+    /// The first commit token of a ring is sent when a network has its new target, and so once for each network,
+    /// numbered apart (docs/protocol/totem-ring.md#commit).
     var repeatsCommitTokenPerNetwork: Bool
 
     // MARK: Token
@@ -76,8 +77,9 @@ struct TotemRules: Sendable, Hashable {
     var packsForEveryToken: Bool
     /// A copy of the token restarts the timers of loss and retransmission.
     var copiesRestartTimers: Bool
-    /// The copy of a token for the retransmit timer is taken before the sender's node id is put in, so a token that is sent again names the
-    /// one before its sender; so does a commit token in its second round (docs/protocol/totem-ring.md#token).
+    /// The copy of a token for the retransmit timer is taken before the sender's node id is put in, so a token that is
+    /// sent again names the one before its sender; so does a commit token in its second round
+    /// (docs/protocol/totem-ring.md#token).
     var repeatedTokenNamesPredecessor: Bool
     /// A token from another processor may therefore name the receiver. This also applies in a corosync 1 ring, which
     /// admits openais 0.80.
@@ -87,8 +89,8 @@ struct TotemRules: Sendable, Hashable {
     var accusesOthers: Bool
     /// When a missing message is asked for (docs/protocol/totem-ring.md#retransmission).
     var requestDelay: RequestDelay
-    /// `fcc` and `backlog` limit what is sent; otherwise a window of 128 messages behind the last `aru` and 30 a visit do
-    /// (docs/protocol/totem-ring.md#flow-control).
+    /// `fcc` and `backlog` limit what is sent; otherwise a window of 128 messages behind the last `aru` and 30 a visit
+    /// do (docs/protocol/totem-ring.md#flow-control).
     var hasFlowControl: Bool
     /// A processor that is alone in its ring does not transmit its messages (docs/protocol/totem.md#singleton-rings).
     var isSilentAlone: Bool
@@ -116,7 +118,8 @@ struct TotemRules: Sendable, Hashable {
     /// The remainder of a message that does not fill a packet waits for later messages. Later generations wait only if
     /// the whole piece does not fill one (docs/protocol/process-groups.md#sending).
     var packsRests: Bool
-    /// A packet that is full is sent with the greatest length, whatever is in it (docs/protocol/process-groups.md#packet).
+    /// A packet that is full is sent with the greatest length, whatever is in it
+    /// (docs/protocol/process-groups.md#packet).
     var fillsPackets: Bool
 
     /// The rules of `generation`.

@@ -25,16 +25,16 @@ public struct TotemTimers: Sendable, Hashable {
     public var maxMessages: UInt32 = 17
     /// Visits of the token before a missing message is asked for.
     public var missCount: UInt8 = 5
-    /// `heartbeat_failures_allowed`: so many retransmit times without the token of a ring that is not idle count as its loss; 0 switches it
-    /// off. Not there in 2005.
+    /// `heartbeat_failures_allowed`: so many retransmit times without the token of a ring that is not idle count as its
+    /// loss; 0 switches it off. Not there in 2005.
     public var heartbeatFailuresAllowed = 0
     /// `max_network_delay`, for the heartbeat.
     public var maxNetworkDelay = Interval.milliseconds(50)
     /// `cancel_token_hold_on_retransmit`: a token with requests is not held (corosync 2 and later).
     public var cancelsHoldOnRetransmit = false
 
-    /// The derived values of openais and corosync for a token timeout: retransmit = token / (`retransmitsBeforeLoss` + 0.2), hold =
-    /// 0.8 retransmit - 10 ms, consensus = 1.2 token.
+    /// The derived values of openais and corosync for a token timeout: retransmit = token / (`retransmitsBeforeLoss` +
+    /// 0.2), hold = 0.8 retransmit - 10 ms, consensus = 1.2 token.
     public init(token: Interval, retransmitsBeforeLoss: Int = 4) {
         self.token = token
         let milliseconds = Double(token.milliseconds)

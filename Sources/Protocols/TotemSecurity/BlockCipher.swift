@@ -22,22 +22,32 @@ final class BlockCipher: Sendable {
 
     /// Decrypts `ciphertext`, a non-zero multiple of the block size, to the start of `output`. Returns the length
     /// without the padding; nil if the padding is wrong.
-    func decrypt(_ ciphertext: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer) -> Int? {
+    func decrypt(
+        _ ciphertext: UnsafeRawBufferPointer,
+        salt: UnsafeRawBufferPointer,
+        to output: UnsafeMutableRawBufferPointer
+    ) -> Int? {
         guard let count = decryptBlocks(ciphertext, salt: salt, to: output), count > 0 else { return nil }
         let padding = Int(output[count - 1])
-        guard 1...blockSize ~= padding, output[count - padding..<count].allSatisfy({ Int($0) == padding }) else { return nil }
+        guard 1...blockSize ~= padding, output[count - padding..<count].allSatisfy({ Int($0) == padding }) else {
+            return nil
+        }
         return count - padding
     }
 
     /// Decrypts without checking the padding, so the blocks may be the start of a longer packet. `output` must not
     /// overlap them.
-    func decryptBlocks(_ ciphertext: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer) -> Int?
-    {
+    func decryptBlocks(
+        _ ciphertext: UnsafeRawBufferPointer,
+        salt: UnsafeRawBufferPointer,
+        to output: UnsafeMutableRawBufferPointer
+    ) -> Int? {
         guard ciphertext.count.isMultiple(of: blockSize) else { return nil }
         return decryption.withLock { context in
             // CBC chains each block to the ciphertext before it, so decrypting the salt first makes it the IV. Setting
             // the IV instead costs OpenSSL 3 more than decrypting a token does.
-            guard salt.count >= blockSize, context.update(UnsafeRawBufferPointer(rebasing: salt[..<blockSize]), output: output) != nil
+            guard salt.count >= blockSize,
+                context.update(UnsafeRawBufferPointer(rebasing: salt[..<blockSize]), output: output) != nil
             else {
                 return nil
             }
@@ -46,7 +56,9 @@ final class BlockCipher: Sendable {
     }
 
     /// Appends the encrypted `plaintext` to `output`.
-    func encrypt(_ plaintext: UnsafeRawBufferPointer, salt: EnvelopeSalt, to output: inout [UInt8]) throws(EnvelopeSealer.Failure) {
+    func encrypt(_ plaintext: UnsafeRawBufferPointer, salt: EnvelopeSalt, to output: inout [UInt8])
+        throws(EnvelopeSealer.Failure)
+    {
         let start = output.count
         let padding = blockSize - plaintext.count % blockSize
         output.append(contentsOf: plaintext)
@@ -54,7 +66,9 @@ final class BlockCipher: Sendable {
         let count = output.withUnsafeMutableBytes { buffer in
             let text = UnsafeMutableRawBufferPointer(rebasing: buffer[start...])
             return salt.withUnsafeBytes { salt in
-                encryption.withLock { $0.restart(salt: salt) ? $0.update(UnsafeRawBufferPointer(text), output: text) : nil }
+                encryption.withLock {
+                    $0.restart(salt: salt) ? $0.update(UnsafeRawBufferPointer(text), output: text) : nil
+                }
             }
         }
         guard count == plaintext.count + padding else { throw .cryptography("libcrypto failed to encrypt") }
@@ -77,7 +91,8 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
             case .tripleDES: EVP_des_ede3_cbc()
             case .none, .sober128: nil
             }
-        guard let algorithm, key.count >= 32, let context = Self.scheduled(algorithm, key: key, encrypts: encrypts) else { return nil }
+        guard let algorithm, key.count >= 32, let context = Self.scheduled(algorithm, key: key, encrypts: encrypts)
+        else { return nil }
         self.context = context
     }
 
@@ -85,7 +100,9 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
         guard let context = EVP_CIPHER_CTX_new() else { return nil }
         // Padding is added and checked here, so that the library holds back no block.
         let salt = [UInt8](repeating: 0, count: EnvelopeSalt.size)
-        if EVP_CipherInit_ex(context, algorithm, nil, key, salt, encrypts ? 1 : 0) == 1, EVP_CIPHER_CTX_set_padding(context, 0) == 1 {
+        if EVP_CipherInit_ex(context, algorithm, nil, key, salt, encrypts ? 1 : 0) == 1,
+            EVP_CIPHER_CTX_set_padding(context, 0) == 1
+        {
             return context
         }
         EVP_CIPHER_CTX_free(context)

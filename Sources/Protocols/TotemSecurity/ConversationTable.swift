@@ -72,7 +72,9 @@ struct ConversationTable {
     mutating func isWorthTrying(_ conversation: Conversation, at time: Int64?) -> Bool {
         makeRoom()
         var memory = memories[conversation, default: Memory()]
-        guard memory.failures >= Self.failureLimit else { return Self.isWorthTrying(&total, limit: Self.totalFailureLimit) }
+        guard memory.failures >= Self.failureLimit else {
+            return Self.isWorthTrying(&total, limit: Self.totalFailureLimit)
+        }
         defer { memories[conversation] = memory }
         let previous = memory.time
         memory.time = time

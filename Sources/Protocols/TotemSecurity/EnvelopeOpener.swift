@@ -39,9 +39,13 @@ public struct EnvelopeOpener {
 
     private func open(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout) -> UnsafeRawBufferPointer? {
         guard layout.scheme.cipher == .none else {
-            return material.open(datagram, layout, to: output.bytes).map { UnsafeRawBufferPointer(rebasing: output.bytes[..<$0]) }
+            return material.open(datagram, layout, to: output.bytes).map {
+                UnsafeRawBufferPointer(rebasing: output.bytes[..<$0])
+            }
         }
-        let isRight = layout.scheme.hash == .none ? material.hasPrefix(datagram, layout) : material.authenticates(datagram, layout)
+        let isRight =
+            layout.scheme.hash == .none
+            ? material.hasPrefix(datagram, layout) : material.authenticates(datagram, layout)
         return isRight ? UnsafeRawBufferPointer(rebasing: datagram[layout.body.range]) : nil
     }
 }

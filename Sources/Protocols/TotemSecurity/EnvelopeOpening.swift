@@ -9,7 +9,9 @@ extension KeyMaterial {
         let message = UnsafeRawBufferPointer(rebasing: datagram[layout.authenticated.range])
         let digest = UnsafeRawBufferPointer(rebasing: datagram[layout.digest.range])
         if layout.scheme.cipher == .sober128 {
-            return withPacketKeys(UnsafeRawBufferPointer(rebasing: datagram[layout.salt.range])) { $0.isCode(digest, of: message) }
+            return withPacketKeys(UnsafeRawBufferPointer(rebasing: datagram[layout.salt.range])) {
+                $0.isCode(digest, of: message)
+            }
         }
         return authentication(of: layout.scheme)?.isCode(digest, of: message) ?? false
     }
@@ -22,13 +24,17 @@ extension KeyMaterial {
 
     /// Authenticates `datagram` and decrypts it to the start of `output`, which must be at least as long. Returns the
     /// plaintext length; nil if it is not authentic, or not a valid ciphertext.
-    func open(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, to output: UnsafeMutableRawBufferPointer) -> Int? {
+    func open(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, to output: UnsafeMutableRawBufferPointer)
+        -> Int?
+    {
         let body = UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])
         let salt = UnsafeRawBufferPointer(rebasing: datagram[layout.salt.range])
         if layout.scheme.cipher == .sober128 {
             return withPacketKeys(salt) { keys in
                 let message = UnsafeRawBufferPointer(rebasing: datagram[layout.authenticated.range])
-                guard keys.isCode(UnsafeRawBufferPointer(rebasing: datagram[layout.digest.range]), of: message) else { return nil }
+                guard keys.isCode(UnsafeRawBufferPointer(rebasing: datagram[layout.digest.range]), of: message) else {
+                    return nil
+                }
                 output.copyMemory(from: body)
                 keys.apply(to: UnsafeMutableRawBufferPointer(rebasing: output[..<body.count]))
                 return body.count

@@ -41,13 +41,16 @@ enum EnvelopeRecognition {
     /// detector (docs/protocol/totem.md#common-header). Types 6 and 7 belong to the redundant ring protocol.
     static func isTotemHeader(_ bytes: UnsafeRawBufferPointer, at offset: Int) -> Bool {
         guard bytes.count >= offset + 4, bytes[offset] <= 7 else { return false }
-        return (bytes[offset + 2] == 0x22 && bytes[offset + 3] == 0xFF) || (bytes[offset + 2] == 0xFF && bytes[offset + 3] == 0x22)
+        return (bytes[offset + 2] == 0x22 && bytes[offset + 3] == 0xFF)
+            || (bytes[offset + 2] == 0xFF && bytes[offset + 3] == 0x22)
     }
 
     /// Whether `bytes` start with a header of corosync 2.0. Packets of other protocols also start with two small
     /// numbers and two zeros, so the next bytes must be a plaintext header or look like a digest.
     private static func isCorosync20(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        guard let cipher = SecurityCipher(rawValue: bytes[0]), let hash = SecurityHash(rawValue: bytes[1]) else { return false }
+        guard let cipher = SecurityCipher(rawValue: bytes[0]), let hash = SecurityHash(rawValue: bytes[1]) else {
+            return false
+        }
         return cipher == .none
             ? isTotemHeader(bytes, at: 4 + hash.digestSize)
             : hash != .none && isMixed(UnsafeRawBufferPointer(rebasing: bytes[4...]))
@@ -88,7 +91,8 @@ enum EnvelopeRecognition {
             seen[Int(byte >> 6)] |= 1 &<< UInt64(byte & 63)
             high &+= Int(byte >> 7)
         }
-        let different = seen[0].nonzeroBitCount + seen[1].nonzeroBitCount + seen[2].nonzeroBitCount + seen[3].nonzeroBitCount
+        let different =
+            seen[0].nonzeroBitCount + seen[1].nonzeroBitCount + seen[2].nonzeroBitCount + seen[3].nonzeroBitCount
         return different >= 20 && 4...28 ~= high
     }
 }
@@ -97,7 +101,8 @@ enum EnvelopeRecognition {
 package enum RelayDatagram {
     /// Whether `bytes` begin with the magic number, version and progress of a relay's heartbeat.
     package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        bytes.count >= 16 && bytes[0] == UInt8(ascii: "R") && bytes[1] == UInt8(ascii: "B") && bytes[2] == 1 && bytes[3] <= 2
+        bytes.count >= 16 && bytes[0] == UInt8(ascii: "R") && bytes[1] == UInt8(ascii: "B") && bytes[2] == 1
+            && bytes[3] <= 2
     }
 }
 
@@ -124,7 +129,9 @@ struct EnvelopeCandidate {
     /// Whether the authentication code of `datagram` verifies with `key`.
     func isAuthentic(_ datagram: UnsafeRawBufferPointer, _ key: KeyMaterial) -> Bool {
         for cipher in ciphers {
-            guard let layout = EnvelopeLayout(SecurityScheme(envelope, cipher: cipher, hash: hash), count: datagram.count) else { continue }
+            guard
+                let layout = EnvelopeLayout(SecurityScheme(envelope, cipher: cipher, hash: hash), count: datagram.count)
+            else { continue }
             return key.authenticates(datagram, layout)
         }
         return false
@@ -149,7 +156,8 @@ extension EnvelopeRecognition {
             all = []
         case .corosync2(.corosync20):
             // This header names the real cipher and hash (docs/protocol/totem-security.md#corosync-2).
-            guard let cipher = SecurityCipher(rawValue: datagram[0]), let hash = SecurityHash(rawValue: datagram[1]) else { return [] }
+            guard let cipher = SecurityCipher(rawValue: datagram[0]), let hash = SecurityHash(rawValue: datagram[1])
+            else { return [] }
             all = [EnvelopeCandidate(envelope: .corosync20, hash: hash, ciphers: [cipher])]
         case .corosync2(let envelope):
             all = hashes.map { EnvelopeCandidate(envelope: envelope, hash: $0, ciphers: ciphers) }
@@ -157,7 +165,9 @@ extension EnvelopeRecognition {
             all = hashes.map { EnvelopeCandidate(envelope: .knet, hash: $0, ciphers: [.none]) }
         case .random:
             let sober = EnvelopeCandidate(envelope: .openais, hash: .sha1, ciphers: [.sober128])
-            let encrypted = hashes.map { EnvelopeCandidate(envelope: .knet, hash: $0, ciphers: ciphers.filter { $0 != .none }) }
+            let encrypted = hashes.map {
+                EnvelopeCandidate(envelope: .knet, hash: $0, ciphers: ciphers.filter { $0 != .none })
+            }
             let trailer: [EnvelopeCandidate] =
                 switch wholeCount == nil ? datagram.last : nil {
                 case 0: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.sober128])]

@@ -38,11 +38,15 @@ public struct EnvelopeSealer: Sendable {
     }
 
     /// How many bytes an envelope around `plaintextCount` bytes has.
-    public func sealedSize(_ plaintextCount: Int) -> Int { EnvelopeLayout(scheme, plaintextCount: plaintextCount).count }
+    public func sealedSize(_ plaintextCount: Int) -> Int {
+        EnvelopeLayout(scheme, plaintextCount: plaintextCount).count
+    }
 
     /// Appends the envelope around `plaintext` to `output`. `salt` must be fresh and random for every packet; it is
     /// unused without a cipher. If it throws, `output` is unchanged.
-    public func seal(_ plaintext: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8]) throws(Failure) {
+    public func seal(_ plaintext: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8])
+        throws(Failure)
+    {
         let layout = EnvelopeLayout(scheme, plaintextCount: plaintext.count)
         let start = output.count
         if let prefix = scheme.prefix {
@@ -68,7 +72,9 @@ public struct EnvelopeSealer: Sendable {
             } else {
                 output.append(contentsOf: plaintext)
             }
-            if !scheme.envelope.startsWithDigest { output.append(contentsOf: repeatElement(0, count: layout.digest.count)) }
+            if !scheme.envelope.startsWithDigest {
+                output.append(contentsOf: repeatElement(0, count: layout.digest.count))
+            }
             sign(layout, in: &output, from: start)
         }
         if let type = scheme.cryptographyType { output.append(type) }
@@ -86,7 +92,12 @@ public struct EnvelopeSealer: Sendable {
     }
 
     /// Encrypts and signs the envelope that begins at `start`, with the keys that openais derives from the salt.
-    private func seal(_ salt: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, in output: inout [UInt8], from start: Int) {
+    private func seal(
+        _ salt: UnsafeRawBufferPointer,
+        _ layout: EnvelopeLayout,
+        in output: inout [UInt8],
+        from start: Int
+    ) {
         output.withUnsafeMutableBytes { buffer in
             let envelope = UnsafeMutableRawBufferPointer(rebasing: buffer[start...])
             material.withPacketKeys(salt) { keys in

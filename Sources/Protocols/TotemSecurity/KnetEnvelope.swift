@@ -28,16 +28,24 @@ public struct KnetEnvelope: Sendable {
 
     /// Appends the envelope around `packet` to `output`. `salt` must be fresh and random for every packet. If it
     /// throws, `output` is unchanged.
-    public func seal(_ packet: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8]) throws(EnvelopeSealer.Failure) {
+    public func seal(_ packet: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8])
+        throws(EnvelopeSealer.Failure)
+    {
         try sealer.seal(packet, salt: salt, into: &output)
     }
 
     /// The plaintext of `datagram`; nil if authentication fails. The result points into `room`, which must be at least
     /// as long as the datagram, or without a cipher into the datagram itself.
-    public func open(_ datagram: UnsafeRawBufferPointer, to room: UnsafeMutableRawBufferPointer) -> UnsafeRawBufferPointer? {
-        guard room.count >= datagram.count, let layout = EnvelopeLayout(scheme, count: datagram.count) else { return nil }
+    public func open(_ datagram: UnsafeRawBufferPointer, to room: UnsafeMutableRawBufferPointer)
+        -> UnsafeRawBufferPointer?
+    {
+        guard room.count >= datagram.count, let layout = EnvelopeLayout(scheme, count: datagram.count) else {
+            return nil
+        }
         guard scheme.cipher == .none else {
-            return sealer.material.open(datagram, layout, to: room).map { UnsafeRawBufferPointer(rebasing: room[..<$0]) }
+            return sealer.material.open(datagram, layout, to: room).map {
+                UnsafeRawBufferPointer(rebasing: room[..<$0])
+            }
         }
         guard sealer.material.authenticates(datagram, layout) else { return nil }
         return UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])

@@ -33,7 +33,8 @@ public struct EnvelopeContent {
     /// The same packet, with an unverifiable digest removed from the end of its plaintext. Nil if the packet is
     /// protected in another way, or too short.
     public func withUnverifiedDigest(_ hash: SecurityHash) -> EnvelopeContent? {
-        guard !scheme.needsKey, let layout = EnvelopeLayout(SecurityScheme(scheme.envelope, cipher: .none, hash: hash), count: layout.count)
+        guard !scheme.needsKey,
+            let layout = EnvelopeLayout(SecurityScheme(scheme.envelope, cipher: .none, hash: hash), count: layout.count)
         else { return nil }
         let plaintext = UnsafeRawBufferPointer(rebasing: plaintext[..<layout.body.count])
         return EnvelopeContent(layout: layout, keyName: nil, isAuthentic: false, plaintext: plaintext)

@@ -43,7 +43,10 @@ public enum SecurityKeyFile {
         }
         let key = SecurityKey(name: path, bytes: bytes, isFromFile: true)
         let isOpen = mode & 0o044 != 0
-        return Loaded(key: key, warnings: isOpen ? ["\(path): \(permissions): others may read the key; run chmod 0400 on it"] : [])
+        return Loaded(
+            key: key,
+            warnings: isOpen ? ["\(path): \(permissions): others may read the key; run chmod 0400 on it"] : []
+        )
     }
 
     /// Reads every regular file in the directory `path`, in name order. A file that cannot be a key is skipped with a
@@ -56,7 +59,9 @@ public enum SecurityKeyFile {
             let file = path.hasSuffix("/") ? path + name : "\(path)/\(name)"
             guard isRegularFile(file) else { continue }
             guard keys.count < directoryKeyLimit else {
-                warnings.append("\(path): has more than \(directoryKeyLimit) key files; \(name) and the files after it are skipped")
+                warnings.append(
+                    "\(path): has more than \(directoryKeyLimit) key files; \(name) and the files after it are skipped"
+                )
                 break
             }
             do throws(Failure) {
@@ -76,7 +81,9 @@ public enum SecurityKeyFile {
         var names: [String] = []
         while let entry = readdir(directory) {
             names.append(
-                withUnsafePointer(to: &entry.pointee.d_name) { $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) } }
+                withUnsafePointer(to: &entry.pointee.d_name) {
+                    $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
+                }
             )
         }
         return names.sorted()
@@ -88,7 +95,9 @@ public enum SecurityKeyFile {
         case 0: ["is empty: the key of the first cman on Totem, which is tried anyway"]
         case KeyMaterial.daemonKeySize: []
         case ..<KeyMaterial.daemonKeySize:
-            ["has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), knet at least as many"]
+            [
+                "has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), knet at least as many"
+            ]
         // corosync 1 and 2 read only the first 128 bytes.
         default: []
         }
@@ -112,12 +121,16 @@ public enum SecurityKeyFile {
         var buffer = [UInt8](repeating: 0, count: sizeLimit + 1)
         var count = 0
         while count < buffer.count {
-            let result = buffer.withUnsafeMutableBytes { read(descriptor, $0.baseAddress?.advanced(by: count), $0.count - count) }
+            let result = buffer.withUnsafeMutableBytes {
+                read(descriptor, $0.baseAddress?.advanced(by: count), $0.count - count)
+            }
             guard result >= 0 else { throw Failure(path: path, reason: String(cString: strerror(errno))) }
             if result == 0 { break }
             count += result
         }
-        guard count <= sizeLimit else { throw Failure(path: path, reason: "is longer than \(sizeLimit) bytes, so it is not a key file") }
+        guard count <= sizeLimit else {
+            throw Failure(path: path, reason: "is longer than \(sizeLimit) bytes, so it is not a key file")
+        }
         return (Array(buffer[..<count]), information.st_mode)
     }
 }

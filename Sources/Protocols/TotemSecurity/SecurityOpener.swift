@@ -90,7 +90,9 @@ public struct SecurityOpener {
         for candidate in recognition.candidates(datagram) where candidate.isAuthentic(datagram, keys[index]) {
             for cipher in candidate.ciphers {
                 let scheme = SecurityScheme(candidate.envelope, cipher: cipher, hash: candidate.hash)
-                guard let layout = EnvelopeLayout(scheme, count: datagram.count), let content = content(datagram, layout, key: index) else {
+                guard let layout = EnvelopeLayout(scheme, count: datagram.count),
+                    let content = content(datagram, layout, key: index)
+                else {
                     continue
                 }
                 conversations.remember(ConversationTable.Fit(scheme: scheme, key: index), in: conversation)
@@ -98,7 +100,10 @@ public struct SecurityOpener {
             }
             // If the code does not depend on the key, another key may still decrypt the packet.
             guard !candidate.envelope.hasKeylessCode else { continue }
-            return .unsupported(SecurityScheme(candidate.envelope, cipher: .none, hash: candidate.hash), keyName: keys[index].key.name)
+            return .unsupported(
+                SecurityScheme(candidate.envelope, cipher: .none, hash: candidate.hash),
+                keyName: keys[index].key.name
+            )
         }
         return nil
     }
@@ -119,7 +124,8 @@ public struct SecurityOpener {
             return .unknownKey(EnvelopeSuspicion(envelopes: [envelope], wasTried: wasTried))
         case .random:
             var envelopes: [SecurityEnvelope] = []
-            for candidate in recognition.candidates(datagram, wholeCount: wholeCount) where envelopes.last != candidate.envelope {
+            for candidate in recognition.candidates(datagram, wholeCount: wholeCount)
+            where envelopes.last != candidate.envelope {
                 envelopes.append(candidate.envelope)
             }
             return envelopes.isEmpty ? .plain : .unknownKey(EnvelopeSuspicion(envelopes: envelopes, wasTried: wasTried))
@@ -141,12 +147,16 @@ public struct SecurityOpener {
     }
 
     /// Authenticates and decrypts.
-    private func content(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, key index: Int) -> EnvelopeContent? {
+    private func content(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, key index: Int)
+        -> EnvelopeContent?
+    {
         let needsNoKey = layout.scheme.cipher == .none && layout.scheme.envelope.hasKeylessCode
         let name = needsNoKey ? nil : keys[index].key.name
         if layout.scheme.cipher == .none {
             let plaintext = UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])
-            guard EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope), keys[index].authenticates(datagram, layout) else {
+            guard EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope),
+                keys[index].authenticates(datagram, layout)
+            else {
                 return nil
             }
             return EnvelopeContent(layout: layout, keyName: name, isAuthentic: true, plaintext: plaintext)
@@ -154,7 +164,9 @@ public struct SecurityOpener {
         guard let count = keys[index].open(datagram, layout, to: output.bytes) else { return nil }
         let plaintext = UnsafeRawBufferPointer(rebasing: output.bytes[..<count])
         // With SOBER-128, authentication is sufficient. In other schemes it does not identify the cipher.
-        guard layout.scheme.cipher == .sober128 || EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope) else {
+        guard
+            layout.scheme.cipher == .sober128 || EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope)
+        else {
             return nil
         }
         return EnvelopeContent(layout: layout, keyName: name, isAuthentic: true, plaintext: plaintext)
@@ -189,11 +201,14 @@ public struct SecurityOpener {
         return withoutKey(datagram, recognition, wasTried: false, wholeCount: wholeCount)
     }
 
-    private func part(of datagram: UnsafeRawBufferPointer, wholeCount: Int, _ fit: ConversationTable.Fit) -> EnvelopeContent? {
+    private func part(of datagram: UnsafeRawBufferPointer, wholeCount: Int, _ fit: ConversationTable.Fit)
+        -> EnvelopeContent?
+    {
         EnvelopeLayout(fit.scheme, count: wholeCount).flatMap { part(of: datagram, $0, key: fit.key) }
     }
 
-    private func part(of datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, key index: Int) -> EnvelopeContent? {
+    private func part(of datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, key index: Int) -> EnvelopeContent?
+    {
         guard datagram.count > layout.body.start else { return nil }
         let end = min(datagram.count, layout.body.end)
         let block = layout.scheme.cipher.blockSize
@@ -201,7 +216,9 @@ public struct SecurityOpener {
         guard count > 0 else { return nil }
         var plaintext = UnsafeRawBufferPointer(rebasing: datagram[layout.body.start..<layout.body.start + count])
         if layout.scheme.cipher != .none {
-            guard let size = keys[index].decryptPart(datagram, layout, bodyCount: count, to: output.bytes) else { return nil }
+            guard let size = keys[index].decryptPart(datagram, layout, bodyCount: count, to: output.bytes) else {
+                return nil
+            }
             plaintext = UnsafeRawBufferPointer(rebasing: output.bytes[..<size])
         }
         guard EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope) else { return nil }

@@ -23,5 +23,7 @@ public enum TotemMessageKind: Int8, Sendable, Hashable, CaseIterable {
     }
 
     /// The name of the message with this `type`, for listings of fields.
-    public static let label: @Sendable (UInt64) -> StaticString? = { TotemMessageKind(rawValue: Int8(truncatingIfNeeded: $0))?.name }
+    public static let label: @Sendable (UInt64) -> StaticString? = {
+        TotemMessageKind(rawValue: Int8(truncatingIfNeeded: $0))?.name
+    }
 }

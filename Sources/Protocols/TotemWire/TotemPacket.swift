@@ -38,7 +38,11 @@ public struct TotemPacket<Dialect: TotemDialect>: Sendable, Equatable {
         let byteOrder = Dialect.byteOrder(of: datagram) ?? .little
         let header = try Dialect.Header(reading: datagram, byteOrder: byteOrder)
         guard let kind = TotemMessageKind(rawValue: header.type) else {
-            throw WireError(.invalidValue(UInt64(UInt8(bitPattern: header.type))), field: "type", offset: Dialect.typeOffset)
+            throw WireError(
+                .invalidValue(UInt64(UInt8(bitPattern: header.type))),
+                field: "type",
+                offset: Dialect.typeOffset
+            )
         }
         return (kind, byteOrder)
     }

@@ -1,10 +1,14 @@
 /// The file systems of a host.
 enum Boot {
     /// The directories that survive a boot, relative to both the host's root and its disk.
-    static let persistentDirectories = ["etc/corosync", "var/log", "var/lib/corosync", "var/lib/pacemaker", "var/lib/ringbridge"]
+    static let persistentDirectories = [
+        "etc/corosync", "var/log", "var/lib/corosync", "var/lib/pacemaker", "var/lib/ringbridge",
+    ]
 
     /// Creates namespaces in which `system` runs with the given host name, disk and shared directory.
-    static func start(_ system: Laboratory.System, name: String, disk: String, shared: String) throws(LaboratoryError) -> Namespaces {
+    static func start(_ system: Laboratory.System, name: String, disk: String, shared: String) throws(LaboratoryError)
+        -> Namespaces
+    {
         let fixed = [name, system.root ?? "/", system.prefix ?? "", disk, shared, "\(system.layers.count)"]
         return try Namespaces(setup: script, arguments: fixed + system.layers + system.binds)
     }

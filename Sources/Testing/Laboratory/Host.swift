@@ -10,8 +10,9 @@ extension Laboratory {
     /// - /etc/corosync, /var/log, /var/lib/corosync, /var/lib/pacemaker and /var/lib/ringbridge from its ``disk``;
     /// - the laboratory's shared directory as /mnt.
     ///
-    /// A host cannot reset this machine by accident: it has no watchdog device, /proc/sysrq-trigger is hidden, /sys and /proc/sys are read-only
-    /// except for the host's network settings, and reboot(2) only powers the host off. It is no sandbox for hostile programs, which run as root.
+    /// A host cannot reset this machine by accident: it has no watchdog device, /proc/sysrq-trigger is hidden, /sys and
+    /// /proc/sys are read-only except for the host's network settings, and reboot(2) only powers the host off. It is no
+    /// sandbox for hostile programs, which run as root.
     public final class Host: Sendable {
         /// How to run programs on a host until its next power-off. After that, the command prefixes fail.
         public struct Access: Sendable, Equatable {
@@ -19,11 +20,12 @@ extension Laboratory {
             public let initPID: Int32
             /// The command prefix that runs a program on the host, with a clean environment and signal mask.
             ///
-            /// The process that the caller starts is the program's parent. It passes on the exit status, and SIGTERM, SIGINT, SIGHUP, SIGQUIT
-            /// and SIGKILL. For other signals, find the program with ``HostProcess/started(by:)``.
+            /// The process that the caller starts is the program's parent. It passes on the exit status, and SIGTERM,
+            /// SIGINT, SIGHUP, SIGQUIT and SIGKILL. For other signals, find the program with
+            /// ``HostProcess/started(by:)``.
             public let enter: [String]
-            /// The command prefix that runs a program of this machine in the host's network namespace only. The program replaces the process
-            /// that the caller starts. It is no process of the host: the caller has to end it.
+            /// The command prefix that runs a program of this machine in the host's network namespace only. The program
+            /// replaces the process that the caller starts. It is no process of the host: the caller has to end it.
             public let enterNetwork: [String]
         }
 
@@ -79,13 +81,16 @@ extension Laboratory {
         /// Kills every process at once, and returns when all are gone. Does nothing if the host is off.
         public func powerOff() { state.withLock { powerOff(&$0) } }
 
-        /// Stops every process, as when a hypervisor pauses a guest. Unlike there, the kernel still answers ARP and ping, and clocks keep running.
+        /// Stops every process, as when a hypervisor pauses a guest. Unlike there, the kernel still answers ARP and
+        /// ping, and clocks keep running.
         public func pause() throws(LaboratoryError) {
             try state.withLock { state throws(LaboratoryError) in
                 let namespaces = try running(state)
                 var signalled: Set<pid_t> = []
                 // A process may fork between the listing and the signal.
-                while case let rest = namespaces.processes.filter({ !$0.isStopped && !signalled.contains($0.pid) }), !rest.isEmpty {
+                while case let rest = namespaces.processes.filter({ !$0.isStopped && !signalled.contains($0.pid) }),
+                    !rest.isEmpty
+                {
                     for process in rest { kill(process.pid, SIGSTOP) }
                     signalled.formUnion(rest.map(\.pid))
                 }
@@ -96,14 +101,19 @@ extension Laboratory {
         /// Continues the processes that ``pause()`` has stopped. A process that was stopped before stays stopped.
         public func resume() {
             state.withLock { state in
-                for process in state.namespaces?.processes ?? [] where state.paused.contains(process.pid) { kill(process.pid, SIGCONT) }
+                for process in state.namespaces?.processes ?? [] where state.paused.contains(process.pid) {
+                    kill(process.pid, SIGCONT)
+                }
                 state.paused = []
             }
         }
 
-        /// Pulls or plugs the cable to a network: the interface loses or regains its carrier. The setting lasts across boots.
+        /// Pulls or plugs the cable to a network: the interface loses or regains its carrier. The setting lasts across
+        /// boots.
         public func setCable(network: Int, plugged: Bool) throws(LaboratoryError) {
-            guard interfaces.indices.contains(network) else { throw LaboratoryError("\(name) has no interface on network \(network)") }
+            guard interfaces.indices.contains(network) else {
+                throw LaboratoryError("\(name) has no interface on network \(network)")
+            }
             try state.withLock { state throws(LaboratoryError) in
                 if state.namespaces?.exist == true {
                     try networkSwitch.namespaces.ip(["link set \(interfaces[network].port) \(plugged ? "up" : "down")"])
@@ -112,7 +122,8 @@ extension Laboratory {
             }
         }
 
-        /// Deletes the interfaces and creates them again with the same names and addresses, as a network restart does with bonds and VLANs.
+        /// Deletes the interfaces and creates them again with the same names and addresses, as a network restart does
+        /// with bonds and VLANs.
         public func replug() throws(LaboratoryError) {
             try state.withLock { state throws(LaboratoryError) in
                 let namespaces = try running(state)
@@ -125,7 +136,9 @@ extension Laboratory {
         public var processes: [HostProcess] { state.withLock { $0.namespaces?.processes ?? [] }.map(\.process) }
 
         private func running(_ state: State) throws(LaboratoryError) -> Namespaces {
-            guard let namespaces = state.namespaces, namespaces.exist else { throw LaboratoryError("\(name) is off; boot it first") }
+            guard let namespaces = state.namespaces, namespaces.exist else {
+                throw LaboratoryError("\(name) is off; boot it first")
+            }
             return namespaces
         }
 
@@ -134,7 +147,8 @@ extension Laboratory {
             // The kernel closes the TCP connections of a killed process, which a host without power would not do.
             changePorts { "link set \($0) nomaster" }
             namespaces.end()
-            // The kernel removes a network namespace some time after its last process, and the next boot needs the names of the ports.
+            // The kernel removes a network namespace some time after its last process, and the next boot needs the
+            // names of the ports.
             changePorts { "link delete \($0)" }
             state.namespaces = nil
             state.paused = []

@@ -9,9 +9,11 @@ public struct HostProcess: Sendable, Equatable, Codable {
     /// The command line, including the program.
     public let arguments: [String]
 
-    /// The program that `parent` runs, a process that was started with ``Laboratory/Host/Access/enter`` or ``Laboratory/enterSwitch``. Nil
-    /// before the program's start and after its end.
-    public static func started(by parent: Int32) -> HostProcess? { ProcessStatus.all { _ in true }.first { $0.parent == parent }?.process }
+    /// The program that `parent` runs, a process that was started with ``Laboratory/Host/Access/enter`` or
+    /// ``Laboratory/enterSwitch``. Nil before the program's start and after its end.
+    public static func started(by parent: Int32) -> HostProcess? {
+        ProcessStatus.all { _ in true }.first { $0.parent == parent }?.process
+    }
 }
 
 /// The fields of /proc/PID/stat that the laboratory needs.
@@ -26,7 +28,8 @@ struct ProcessStatus {
     init?(of pid: pid_t) {
         // "PID (NAME) STATE PARENT ...", where NAME may contain spaces and parentheses.
         let line = Self.contents(of: "/proc/\(pid)/stat")
-        guard let open = line.firstIndex(of: UInt8(ascii: "(")), let close = line.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+        guard let open = line.firstIndex(of: UInt8(ascii: "(")), let close = line.lastIndex(of: UInt8(ascii: ")"))
+        else { return nil }
         let fields = String(decoding: line[(close + 1)...], as: UTF8.self).split(separator: " ")
         guard fields.count > 1, let parent = pid_t(fields[1]) else { return nil }
         self.pid = pid
@@ -48,7 +51,9 @@ struct ProcessStatus {
         defer { closedir(directory) }
         var found: [ProcessStatus] = []
         while let entry = readdir(directory) {
-            let name = String(cString: UnsafeRawPointer(entry.pointer(to: \.d_name)!).assumingMemoryBound(to: CChar.self))
+            let name = String(
+                cString: UnsafeRawPointer(entry.pointer(to: \.d_name)!).assumingMemoryBound(to: CChar.self)
+            )
             guard let pid = pid_t(name), isIncluded(pid) else { continue }
             if let status = ProcessStatus(of: pid), !status.isZombie { found.append(status) }
         }

@@ -12,7 +12,9 @@ extension Laboratory {
 
         init(host: Int, network: Int, addresses: [String]) throws(LaboratoryError) {
             for address in addresses where !Self.isValid(address) {
-                throw LaboratoryError("\(address) is not an address with a prefix length, such as 10.83.0.1/24 or fd83::1/64")
+                throw LaboratoryError(
+                    "\(address) is not an address with a prefix length, such as 10.83.0.1/24 or fd83::1/64"
+                )
             }
             self.host = host
             self.network = network
@@ -27,10 +29,12 @@ extension Laboratory {
 
         /// The MAC address: `02:77:00:00:01:03` for host 3 and network 1.
         public var hardwareAddress: String {
-            "02:77:00:00:" + [network, host].map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: ":")
+            "02:77:00:00:"
+                + [network, host].map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: ":")
         }
 
-        /// The ip(8) commands for the switch that create the pair, with the host's end in the network namespace at the path `namespace`.
+        /// The ip(8) commands for the switch that create the pair, with the host's end in the network namespace at the
+        /// path `namespace`.
         func creation(in namespace: String, plugged: Bool) -> [String] {
             [
                 "link add \(port) type veth peer name \(name) address \(hardwareAddress) netns \(namespace)",
@@ -49,7 +53,8 @@ extension Laboratory {
 
         private static func isValid(_ text: String) -> Bool {
             let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-            guard parts.count == 2, !text.utf8.contains(0), let length = UInt8(parts[1]), String(length) == parts[1] else { return false }
+            guard parts.count == 2, !text.utf8.contains(0), let length = UInt8(parts[1]), String(length) == parts[1]
+            else { return false }
             var address = in6_addr()
             let (family, bits) = parts[0].contains(":") ? (AF_INET6, 128) : (AF_INET, 32)
             return length <= bits && inet_pton(family, String(parts[0]), &address) == 1

@@ -1,4 +1,5 @@
-/// A request that the laboratory refuses or cannot carry out. The text gives the cause and, where there is one, the remedy.
+/// A request that the laboratory refuses or cannot carry out. The text gives the cause and, where there is one, the
+/// remedy.
 public struct LaboratoryError: Error, CustomStringConvertible, Equatable {
     public let description: String
 

@@ -65,14 +65,17 @@ public struct LineProtocol {
         }
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return (try? encoder.encode(reply)).map { String(decoding: $0, as: UTF8.self) } ?? #"{"error":"cannot encode the reply"}"#
+        return (try? encoder.encode(reply)).map { String(decoding: $0, as: UTF8.self) }
+            ?? #"{"error":"cannot encode the reply"}"#
     }
 
     private static func request(from line: String) throws(LaboratoryError) -> Request {
         do {
             return try JSONDecoder().decode(Request.self, from: Data(line.utf8))
         } catch DecodingError.typeMismatch(_, let context) where !context.codingPath.isEmpty {
-            throw LaboratoryError("\"\(context.codingPath[0].stringValue)\" has the wrong type; see ringbridge-lab --help")
+            throw LaboratoryError(
+                "\"\(context.codingPath[0].stringValue)\" has the wrong type; see ringbridge-lab --help"
+            )
         } catch {
             throw LaboratoryError("the line is not a request: a JSON object with an \"op\"; see ringbridge-lab --help")
         }
@@ -84,12 +87,16 @@ public struct LineProtocol {
             return value
         }
         func existing() throws(LaboratoryError) -> Laboratory {
-            guard let laboratory else { throw LaboratoryError("there is no switch yet; the first request must be \"switch\"") }
+            guard let laboratory else {
+                throw LaboratoryError("there is no switch yet; the first request must be \"switch\"")
+            }
             return laboratory
         }
         func host() throws(LaboratoryError) -> Laboratory.Host {
             let name = try required(request.host, "host")
-            guard let host = try existing().host(named: name) else { throw LaboratoryError("there is no host \(name); add it first") }
+            guard let host = try existing().host(named: name) else {
+                throw LaboratoryError("there is no host \(name); add it first")
+            }
             return host
         }
 
@@ -101,7 +108,13 @@ public struct LineProtocol {
         case "add":
             let name = try required(request.host, "host")
             let number = try required(request.number, "number")
-            return Reply(disk: try existing().addHost(name, number: number, interfaces: required(request.interfaces, "interfaces")).disk)
+            return Reply(
+                disk: try existing().addHost(
+                    name,
+                    number: number,
+                    interfaces: required(request.interfaces, "interfaces")
+                ).disk
+            )
         case "boot":
             let system = Laboratory.System(
                 root: request.root,
@@ -115,7 +128,11 @@ public struct LineProtocol {
         case "power-off": try host().powerOff()
         case "pause": try host().pause()
         case "resume": try host().resume()
-        case "cable": try host().setCable(network: required(request.network, "network"), plugged: required(request.plugged, "plugged"))
+        case "cable":
+            try host().setCable(
+                network: required(request.network, "network"),
+                plugged: required(request.plugged, "plugged")
+            )
         case "replug": try host().replug()
         default: throw LaboratoryError("unknown request \"\(request.op)\"; see ringbridge-lab --help")
         }

@@ -8,7 +8,8 @@ struct Subprocess {
     private let pid: pid_t
     private let socket: Int32
 
-    /// Starts a program with a clean environment and signal mask, in a process group of its own so that Ctrl-C reaches only the caller.
+    /// Starts a program with a clean environment and signal mask, in a process group of its own so that Ctrl-C reaches
+    /// only the caller.
     init(_ arguments: [String]) throws(LaboratoryError) {
         var ends: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
@@ -19,9 +20,13 @@ struct Subprocess {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
-        for stream in [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO] { posix_spawn_file_actions_adddup2(&actions, ends[1], stream) }
+        for stream in [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO] {
+            posix_spawn_file_actions_adddup2(&actions, ends[1], stream)
+        }
         // A host would keep open the pipe that another thread is reading to its end.
-        for number in STDERR_FILENO + 1..<min(getdtablesize(), 4096) { posix_spawn_file_actions_addclose(&actions, number) }
+        for number in STDERR_FILENO + 1..<min(getdtablesize(), 4096) {
+            posix_spawn_file_actions_addclose(&actions, number)
+        }
 
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)

@@ -5,7 +5,9 @@ final class Switch: Sendable {
     init(networks: Int) throws(LaboratoryError) {
         namespaces = try Namespaces(setup: "cd /; mount -n -t tmpfs dev dev")
         // No router asks for multicast memberships here, so a bridge that snoops on them would forget them.
-        try namespaces.ip(["link set lo up"] + (0..<networks).map { "link add br\($0) up type bridge mcast_snooping 0" })
+        try namespaces.ip(
+            ["link set lo up"] + (0..<networks).map { "link add br\($0) up type bridge mcast_snooping 0" }
+        )
     }
 
     deinit { namespaces.end() }

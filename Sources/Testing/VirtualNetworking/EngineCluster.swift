@@ -20,8 +20,9 @@ import WireFormat
 ///     cluster.command(0) { beacon, now, effects in beacon.greet(at: now, into: &effects) }
 ///     let isHeard = cluster.run(atMost: .seconds(5)) { cluster[1]?.heard == 1 }
 ///
-/// The same seed gives the same run, always. Hosts count from 0 in the order in which they were added. Clusters of different engines can
-/// share one network; then `hosts[0].number` is the number that the network knows a host by, and running one of them runs all.
+/// The same seed gives the same run, always. Hosts count from 0 in the order in which they were added. Clusters of
+/// different engines can share one network; then `hosts[0].number` is the number that the network knows a host by, and
+/// running one of them runs all.
 public final class EngineCluster<Engine: NodeEngine> {
     /// The engines' effects.
     public typealias Output = Effects<Engine.Destination, Engine.Event>
@@ -71,7 +72,9 @@ public final class EngineCluster<Engine: NodeEngine> {
     public subscript(host: Int) -> Engine? { hosts[host].engine }
 
     private func takeAddresses(_ host: Int) {
-        for (index, address) in addresses[host].enumerated() { network.bind(address, to: hosts[host].number, network: index) }
+        for (index, address) in addresses[host].enumerated() {
+            network.bind(address, to: hosts[host].number, network: index)
+        }
     }
 
     /// Starts a host with `engine`, replacing any earlier one, and runs the engine's timers. The host takes over its

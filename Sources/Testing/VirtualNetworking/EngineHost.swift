@@ -26,7 +26,11 @@ public protocol EngineEnvironment: AnyObject {
     func settle(_ engine: inout Engine, on host: EngineHost<Self>)
 
     /// Called after `settle`: the program around `engine` gives it commands that follow from what it reported.
-    func respond(_ engine: inout Engine, into effects: inout Effects<Engine.Destination, Engine.Event>, on host: EngineHost<Self>)
+    func respond(
+        _ engine: inout Engine,
+        into effects: inout Effects<Engine.Destination, Engine.Event>,
+        on host: EngineHost<Self>
+    )
 
     /// How a datagram that was sent to `destination` reached `host`.
     func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<Self>) -> Arrival
@@ -83,9 +87,13 @@ public final class EngineHost<Environment: EngineEnvironment>: SimulatedHost {
     /// Gives the engine a command and carries out its effects. Nil while the host is down or paused.
     @discardableResult
     public func command<Result>(
-        _ body: (inout Environment.Engine, Instant, inout Effects<Environment.Engine.Destination, Environment.Engine.Event>) -> Result
+        _ body: (
+            inout Environment.Engine, Instant, inout Effects<Environment.Engine.Destination, Environment.Engine.Event>
+        ) -> Result
     ) -> Result? {
-        guard !network.isPaused(number), let result = engine?.run({ body(&$0, network.now, &effects) }) else { return nil }
+        guard !network.isPaused(number), let result = engine?.run({ body(&$0, network.now, &effects) }) else {
+            return nil
+        }
         carryOut()
         network.rearm(number)
         return result

@@ -26,9 +26,16 @@ package struct PacketPool {
     }
 
     /// Stores a copy of a datagram, with no references yet.
-    package mutating func store(_ bytes: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint, viaGroup: Bool) -> Slot {
+    package mutating func store(
+        _ bytes: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        to destination: Endpoint,
+        viaGroup: Bool
+    ) -> Slot {
         guard let slot = free.popLast() else {
-            packets.append(Packet(bytes: Array(bytes), source: source, destination: destination, viaGroup: viaGroup, references: 0))
+            packets.append(
+                Packet(bytes: Array(bytes), source: source, destination: destination, viaGroup: viaGroup, references: 0)
+            )
             return packets.count - 1
         }
         packets[slot].bytes.removeAll(keepingCapacity: true)

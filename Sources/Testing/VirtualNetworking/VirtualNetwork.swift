@@ -3,7 +3,8 @@ import WireFormat
 
 /// Hosts, the links between them, and a clock that jumps from one event to the next.
 ///
-/// Everything random is drawn from one seed and everything happens in one thread, so that a run can be repeated exactly.
+/// Everything random is drawn from one seed and everything happens in one thread, so that a run can be repeated
+/// exactly.
 public final class VirtualNetwork {
     /// How many datagrams a paused host's sockets keep; a kernel's default buffer holds about as many small ones.
     public static let pausedBacklogLimit = 256
@@ -169,7 +170,8 @@ public final class VirtualNetwork {
         linkProfiles[Link(from: from, to: to)] = profile
     }
 
-    /// Makes every link on one of several networks behave like `profile`, except those set one by one; nil for like those of the others.
+    /// Makes every link on one of several networks behave like `profile`, except those set one by one; nil for like
+    /// those of the others.
     public func setProfile(_ profile: LinkProfile?, network: Int) {
         networkProfiles[network] = profile
     }
@@ -186,7 +188,9 @@ public final class VirtualNetwork {
     /// Blocks all traffic between `hosts` and the other hosts.
     public func isolate(_ hosts: Set<Int>) {
         for one in stations.indices {
-            for other in stations.indices where hosts.contains(one) != hosts.contains(other) { setBlocked(true, from: one, to: other) }
+            for other in stations.indices where hosts.contains(one) != hosts.contains(other) {
+                setBlocked(true, from: one, to: other)
+            }
         }
     }
 
@@ -213,12 +217,15 @@ public final class VirtualNetwork {
     // MARK: Datagrams
 
     /// Sends a datagram from `host` to an endpoint, or to a group: then every other host of the group gets a copy.
-    public func transmit(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, host: Int, to destination: Endpoint) {
+    public func transmit(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, host: Int, to destination: Endpoint)
+    {
         tap?(now, source, destination, datagram)
         guard cut.isEmpty || !cut.contains(networks[destination] ?? 0) else { return }
         if let members = groups[destination] {
             let slot = packets.store(datagram, from: source, to: destination, viaGroup: true)
-            for member in members where member.host != host || member.loopback { pass(slot, from: host, to: member.host) }
+            for member in members where member.host != host || member.loopback {
+                pass(slot, from: host, to: member.host)
+            }
             packets.recycle(slot)
         } else if let target = holders[destination] {
             let slot = packets.store(datagram, from: source, to: destination, viaGroup: false)
@@ -240,13 +247,18 @@ public final class VirtualNetwork {
         for _ in 0..<(random.chance(profile.duplication) ? 2 : 1) {
             let copy = random.chance(profile.damage) ? packets.damage(slot, random: &random) : slot
             packets.retain(copy)
-            queue.schedule(.arrival(packet: copy, host: to), at: now + profile.delay + random.interval(upTo: profile.jitter))
+            queue.schedule(
+                .arrival(packet: copy, host: to),
+                at: now + profile.delay + random.interval(upTo: profile.jitter)
+            )
         }
     }
 
     /// Whether both ends of a link have a connection to the network that a datagram is on.
     private func isConnected(_ link: Link, for slot: PacketPool.Slot) -> Bool {
-        guard !disconnected.isEmpty, let hosts = disconnected[number(ofNetworkWith: packets[slot].destination)] else { return true }
+        guard !disconnected.isEmpty, let hosts = disconnected[number(ofNetworkWith: packets[slot].destination)] else {
+            return true
+        }
         return !hosts.contains(link.from) && !hosts.contains(link.to)
     }
 
@@ -263,7 +275,8 @@ public final class VirtualNetwork {
         queue.schedule(.step(number), at: max(time, now))
     }
 
-    /// Makes sure that `host` is called when its next timer is due. To be called after everything that may have set a timer.
+    /// Makes sure that `host` is called when its next timer is due. To be called after everything that may have set a
+    /// timer.
     public func rearm(_ host: Int) {
         guard stations[host].isUp, let deadline = stations[host].host.nextDeadline else { return }
         if let wake = stations[host].wake, wake <= deadline { return }
@@ -292,7 +305,9 @@ public final class VirtualNetwork {
 
     /// Processes the next event. Returns false if none is due by `end`.
     private func processNextEvent(until end: Instant, perform: (Int) -> Void) -> Bool {
-        guard stalledHost == nil, let time = queue.nextTime, time <= end, let (_, event) = queue.takeNext() else { return false }
+        guard stalledHost == nil, let time = queue.nextTime, time <= end, let (_, event) = queue.takeNext() else {
+            return false
+        }
         now = time
         switch event {
         case .arrival(let slot, let host): arrive(slot, at: host)
@@ -315,7 +330,13 @@ public final class VirtualNetwork {
         digest.add(host)
         packet.bytes.withUnsafeBytes { bytes in
             digest.add(bytes)
-            stations[host].host.receive(bytes, from: packet.source, to: packet.destination, viaGroup: packet.viaGroup, on: self)
+            stations[host].host.receive(
+                bytes,
+                from: packet.source,
+                to: packet.destination,
+                viaGroup: packet.viaGroup,
+                on: self
+            )
         }
         packets.release(slot)
         rearm(host)
@@ -330,7 +351,9 @@ public final class VirtualNetwork {
         // Wakeups that an earlier one has superseded, or that predate a crash, are recognised by their time.
         guard stations[host].wake == now else { return }
         stations[host].wake = nil
-        guard stations[host].isUp, !stations[host].isPaused, let deadline = stations[host].host.nextDeadline else { return }
+        guard stations[host].isUp, !stations[host].isPaused, let deadline = stations[host].host.nextDeadline else {
+            return
+        }
         if deadline <= now {
             stations[host].wakesAtThatTime = stations[host].lastWake == now ? stations[host].wakesAtThatTime + 1 : 0
             stations[host].lastWake = now

@@ -13,7 +13,9 @@ public struct PacemakerVersion: Sendable, Hashable, Comparable, CustomStringConv
 
     public var description: String { numbers.map(String.init).joined(separator: ".") }
 
-    public static func < (left: PacemakerVersion, right: PacemakerVersion) -> Bool { left.numbers.lexicographicallyPrecedes(right.numbers) }
+    public static func < (left: PacemakerVersion, right: PacemakerVersion) -> Bool {
+        left.numbers.lexicographicallyPrecedes(right.numbers)
+    }
 
     package var major: Int { numbers[0] }
 

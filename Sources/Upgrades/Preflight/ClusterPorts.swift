@@ -8,5 +8,7 @@ package enum ClusterPorts {
     package static let firewalldOption = "--add-port=5404-5412/udp"
 
     /// The ports of `networks`, for messages.
-    static func list(_ networks: [TotemNetwork]) -> String { Set(networks.map(\.port)).sorted().map { "\($0)" }.joined(separator: " and ") }
+    static func list(_ networks: [TotemNetwork]) -> String {
+        Set(networks.map(\.port)).sorted().map { "\($0)" }.joined(separator: " and ")
+    }
 }

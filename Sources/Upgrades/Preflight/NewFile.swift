@@ -4,9 +4,11 @@ import Reporting
 
 /// Writes a file atomically.
 public enum NewFile {
-    /// Writes `text` to `path`, over an existing file only with `replaces`. A file that is made from the one at `source` is readable by
-    /// others only if that one is.
-    public static func write(_ text: String, to path: String, replaces: Bool, madeFrom source: String? = nil) throws(ConfigurationError) {
+    /// Writes `text` to `path`, over an existing file only with `replaces`. A file that is made from the one at
+    /// `source` is readable by others only if that one is.
+    public static func write(_ text: String, to path: String, replaces: Bool, madeFrom source: String? = nil)
+        throws(ConfigurationError)
+    {
         try refuse(path, ifItIsOneOf: source.map { [$0] } ?? [])
         try check(path, replaces: replaces)
         // A temporary file first, so that a full disk leaves the old file as it was.
@@ -36,11 +38,16 @@ public enum NewFile {
             throw ConfigurationError(place, "is not a regular file", remedy: "choose another name")
         }
         guard replaces else {
-            throw ConfigurationError(place, "already exists", remedy: "choose another name, or overwrite it with --force")
+            throw ConfigurationError(
+                place,
+                "already exists",
+                remedy: "choose another name, or overwrite it with --force"
+            )
         }
     }
 
-    /// Refuses `path` if it is the same file as one of `others`, by any name or link, or would be once both are created.
+    /// Refuses `path` if it is the same file as one of `others`, by any name or link, or would be once both are
+    /// created.
     package static func refuse(_ path: String, ifItIsOneOf others: [String]) throws(ConfigurationError) {
         guard let file = Identity(path), let other = others.first(where: { Identity($0) == file }) else { return }
         throw ConfigurationError(

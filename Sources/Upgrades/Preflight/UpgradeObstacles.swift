@@ -12,10 +12,12 @@ extension CorosyncConf {
         return all + inlineKeys + misplacedKeys + duplicateNames
     }
 
-    /// Copies of the file go to every node, where all users can read them. A key that is misplaced or unused is as secret as one that works.
+    /// Copies of the file go to every node, where all users can read them. A key that is misplaced or unused is as
+    /// secret as one that works.
     package var inlineKeys: [ConfigurationError] {
         func keys(in section: CorosyncSection) -> [Entry] {
-            section.entries.filter { ["key", "totem.key"].contains($0.key.lowercased()) } + section.sections.flatMap { keys(in: $0) }
+            section.entries.filter { ["key", "totem.key"].contains($0.key.lowercased()) }
+                + section.sections.flatMap { keys(in: $0) }
         }
         return keys(in: root).map { refusal(ofInlineKey: $0) }
     }
@@ -33,7 +35,9 @@ extension CorosyncConf {
             let entry = entries.first(where: { $0.key.lowercased() == "totem.transport" })?.value
         {
             let problem = "corosync ignores \(entry.line) (keys are case-sensitive), so running nodes use multicast"
-            errors.append(ConfigurationError(entry.place, problem, remedy: "write transport: udp, which is what they use"))
+            errors.append(
+                ConfigurationError(entry.place, problem, remedy: "write transport: udp, which is what they use")
+            )
         }
         return errors
     }
@@ -46,7 +50,11 @@ extension CorosyncConf {
                 other.address != node.address
             else { return nil }
             let problem = "nodes \(other.id) and \(node.id) are both named \(name)"
-            return ConfigurationError(node.place, problem, remedy: "give each node the name that `crm_node -l` shows for its id")
+            return ConfigurationError(
+                node.place,
+                problem,
+                remedy: "give each node the name that `crm_node -l` shows for its id"
+            )
         }
     }
 

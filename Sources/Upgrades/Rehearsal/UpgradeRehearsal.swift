@@ -30,7 +30,9 @@ public struct UpgradeRehearsal: Sendable {
     ///   - seeds: each gives one upgrade and one rollback, with different faults.
     ///   - command: the command that repeats the rehearsal, for the report.
     ///   - progress: called on any thread with the number of finished runs and the total.
-    public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void) -> RehearsalReport {
+    public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void)
+        -> RehearsalReport
+    {
         var report = RehearsalReport(
             plan: plan,
             instructions: instructions,
@@ -71,7 +73,8 @@ public struct UpgradeRehearsal: Sendable {
         .warning,
         "quorum was calculated for each step, but not simulated",
         cause: "the simulator has no quorum device",
-        remedy: "before and after each node, check that the device votes (`ringbridge status`, or `cman_tool status` for a quorum disk)"
+        remedy:
+            "before and after each node, check that the device votes (`ringbridge status`, or `cman_tool status` for a quorum disk)"
     )
 
     private static func outcomes(of runs: [UpgradeRun.Record]) -> [RehearsalReport.Outcome] {
@@ -80,9 +83,13 @@ public struct UpgradeRehearsal: Sendable {
             let broken = Set(run.violations.map(\.place))
             for episode in run.episodes {
                 let isRollback = episode.direction == .back
-                let index = outcomes.firstIndex { $0.step == episode.step && $0.isRollback == isRollback && $0.fault == episode.fault }
+                let index = outcomes.firstIndex {
+                    $0.step == episode.step && $0.isRollback == isRollback && $0.fault == episode.fault
+                }
                 if index == nil {
-                    outcomes.append(.init(step: episode.step, isRollback: isRollback, fault: episode.fault, count: 0, broken: 0))
+                    outcomes.append(
+                        .init(step: episode.step, isRollback: isRollback, fault: episode.fault, count: 0, broken: 0)
+                    )
                 }
                 let place = index ?? outcomes.count - 1
                 outcomes[place].count += 1

@@ -29,7 +29,11 @@ enum NodeChecks {
         var findings: [Finding]
         do throws(ConfigurationError) {
             let cib = try PacemakerCIB.named(nil)
-            var plan = try PreflightInput(old: "\(directory)/\(old.name)", new: "\(directory)/\(new.name)", pacemaker: cib)
+            var plan = try PreflightInput(
+                old: "\(directory)/\(old.name)",
+                new: "\(directory)/\(new.name)",
+                pacemaker: cib
+            )
             if let cib {
                 plan.pacemakerTarget = try PacemakerTarget(
                     version: target.pacemaker.flatMap { .init($0) },

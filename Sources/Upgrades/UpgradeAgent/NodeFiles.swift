@@ -15,7 +15,10 @@ enum NodeFiles {
             free(resolved)
         }
         let exists = stat(target, &status) == 0
-        try FileManager.default.createDirectory(atPath: FilePaths.directory(of: target), withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(
+            atPath: FilePaths.directory(of: target),
+            withIntermediateDirectories: true
+        )
         let temporary = "\(target).ringbridge-new"
         try SmallFile.replace(temporary, with: bytes, isDurable: true)
         // A key that others could read must not stay so.

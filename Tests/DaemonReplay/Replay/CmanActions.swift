@@ -33,7 +33,9 @@ public struct CmanActions: Sendable {
             if words.contains("cman_tool"), words.contains("join") { joins += Self.joins(words) }
             // The node's name follows the option, or the action names several nodes.
             if words.contains("-9") {
-                killed.formUnion(words.filter { $0.hasPrefix("node") }.map { String($0.prefix { $0.isLetter || $0.isNumber }) })
+                killed.formUnion(
+                    words.filter { $0.hasPrefix("node") }.map { String($0.prefix { $0.isLetter || $0.isNumber }) }
+                )
             }
         }
         self.joins = joins

@@ -51,8 +51,10 @@ extension CmanReplay {
             let gone = remaining.filter { !found.rest.contains($0.key) }
             let leaves = found.deviations.contains { $0.leavesRecording }
             if !leaves {
-                for other in gone where !found.deviations.contains(where: { $0.isShown(by: other.value) || $0.isFollowed(by: other.value) })
-                {
+                for other in gone
+                where !found.deviations.contains(where: {
+                    $0.isShown(by: other.value) || $0.isFollowed(by: other.value)
+                }) {
                     if isKnown { outcome.known += 1 } else { outcome.unexplained.append(words(other.value)) }
                 }
             }
@@ -107,7 +109,8 @@ extension CmanReplay {
         let place = discrepancy.recorded.map { "frame \($0.frame)" } ?? "at \(discrepancy.time.nanoseconds)"
         let name = discrepancy.packet?.body.name.description ?? "unreadable"
         switch discrepancy.kind {
-        case .field(let field): return "\(place), \(name): \(field.field) is \(field.recorded), replayed \(field.replayed)"
+        case .field(let field):
+            return "\(place), \(name): \(field.field) is \(field.recorded), replayed \(field.replayed)"
         case .time(let distance): return "\(place), \(name): \(distance) later"
         case .missing: return "\(place), \(name): not sent"
         case .additional:
@@ -144,7 +147,8 @@ struct Differences: Sendable {
             case .additional:
                 let bytes = discrepancy.replayed?.bytes ?? []
                 if let packet = discrepancy.packet, case .ack = packet.body {
-                    key.place = "ack \(packet.header.acknowledgement) \(discrepancy.replayed?.destination?.description ?? "")"
+                    key.place =
+                        "ack \(packet.header.acknowledgement) \(discrepancy.replayed?.destination?.description ?? "")"
                 } else {
                     // Port, command and body.
                     key.place = "\(bytes.prefix(1)) \(bytes.dropFirst(CmanHeader.size).prefix(12))"
@@ -163,7 +167,9 @@ struct Differences: Sendable {
 
     func contains(_ key: Key) -> Bool { keys.contains(key) }
 
-    func filter(_ isIncluded: ((key: Key, value: CmanReplay.Discrepancy)) -> Bool) -> [(key: Key, value: CmanReplay.Discrepancy)] {
+    func filter(_ isIncluded: ((key: Key, value: CmanReplay.Discrepancy)) -> Bool) -> [(
+        key: Key, value: CmanReplay.Discrepancy
+    )] {
         elements.filter(isIncluded)
     }
 

@@ -9,17 +9,21 @@ import EngineKit
 /// setting.
 public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     // Message format, and the timing of acknowledgements
-    case startTransExpectsReply, startAckExpectsReply, acknowledgesBeforeReply, invertsAckStatus, acknowledgesWithoutListener
-    case acknowledgesFirst, acknowledgesUnknownCommands, repeatsAcknowledgements, marksImmediateMessages, marksImmediateBarriers
+    case startTransExpectsReply, startAckExpectsReply, acknowledgesBeforeReply, invertsAckStatus,
+        acknowledgesWithoutListener
+    case acknowledgesFirst, acknowledgesUnknownCommands, repeatsAcknowledgements, marksImmediateMessages,
+        marksImmediateBarriers
     case listsNewestFirst, fitsViews, leaveSourcePort, answerToIDZero
     // Additional or omitted messages
     case copiesPerInterval, copiesInTime, asksSilentNodes, isSilentWhileJoining, greetsWithoutID, announcesWhenForming
     case saysLeaveToAnybody, saysLeaveWhenKilled, servesServiceManager
     // Which messages are accepted, and from which senders
-    case checksAcknowledgements, readsSwappedFlags, verifiesAddressFirst, refusesLateCopies, refusesStrangers, checksConfirmation
+    case checksAcknowledgements, readsSwappedFlags, verifiesAddressFirst, refusesLateCopies, refusesStrangers,
+        checksConfirmation
     case refusesNewAddress, givesWayToDouble
     // Membership transitions
-    case forgetsDeadNodes, sendsQueuedBeforeDeaths, actsOnNodeDown, resolvesStuckTransitions, checkLosesElection, abandonsBarrier
+    case forgetsDeadNodes, sendsQueuedBeforeDeaths, actsOnNodeDown, resolvesStuckTransitions, checkLosesElection,
+        abandonsBarrier
     case keepsHellos, excusesStaleHellos, excusesOwnPauses, joinsPersistently, leaveUnderWay, countsWholeSeconds
     case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease, completesFirst
     // Bugs of the kernel module
@@ -91,9 +95,12 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     /// peers answer the daemon. Otherwise the rule affects only single messages, as `isShown(by:)` describes.
     var leavesRecording: Bool {
         switch self {
-        case .startTransExpectsReply, .startAckExpectsReply, .acknowledgesBeforeReply, .invertsAckStatus, .acknowledgesWithoutListener,
-            .acknowledgesFirst, .acknowledgesUnknownCommands, .repeatsAcknowledgements, .marksImmediateMessages, .marksImmediateBarriers,
-            .listsNewestFirst, .fitsViews, .leaveSourcePort, .isSilentWhileJoining, .greetsWithoutID, .announcesWhenForming,
+        case .startTransExpectsReply, .startAckExpectsReply, .acknowledgesBeforeReply, .invertsAckStatus,
+            .acknowledgesWithoutListener,
+            .acknowledgesFirst, .acknowledgesUnknownCommands, .repeatsAcknowledgements, .marksImmediateMessages,
+            .marksImmediateBarriers,
+            .listsNewestFirst, .fitsViews, .leaveSourcePort, .isSilentWhileJoining, .greetsWithoutID,
+            .announcesWhenForming,
             .saysLeaveToAnybody, .saysLeaveWhenKilled, .saysLeaveToMaster:
             false
         default: true
@@ -125,7 +132,8 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case (.listsNewestFirst, .field(let field), .leave), (.saysLeaveToMaster, .field(let field), .leave):
             return field.field == "cman.target_id" || field.field == "cman.ack"
         // Nodes that fell silent together are reported in the order of the list.
-        case (.listsNewestFirst, .missing, .nodeDown), (.listsNewestFirst, .additional, .nodeDown), (.listsNewestFirst, .time, .nodeDown):
+        case (.listsNewestFirst, .missing, .nodeDown), (.listsNewestFirst, .additional, .nodeDown),
+            (.listsNewestFirst, .time, .nodeDown):
             return true
         case (.fitsViews, _, .masterView), (.fitsViews, _, .joinConf): return true
         case (.leaveSourcePort, .field(let field), .leave): return field.field == "cman.source_port"
@@ -140,7 +148,8 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case (.announcesWhenForming, .missing, .newCluster): return true
         case (.saysLeaveToAnybody, .missing, .leave): return true
         case (.saysLeaveWhenKilled, .additional, .leave): return true
-        case (.countsWholeSeconds, .time, _), (.countsWholeSeconds, .missing, _), (.countsWholeSeconds, .additional, _): return true
+        case (.countsWholeSeconds, .time, _), (.countsWholeSeconds, .missing, _), (.countsWholeSeconds, .additional, _):
+            return true
         case (_, .field, .hello): return leavesRecording
         case (.guardsDecrease, .field(let field), .endTrans): return field.field == "cman.quorum"
         // Once the replay has diverged, the last received message differs too.
@@ -155,8 +164,12 @@ extension CmanPacketDifference {
     private func flags(_ text: String) -> CmanFlags { CmanFlags(rawValue: UInt32(text) ?? 0) }
 
     /// The engine sets `flag`, and nothing else is different.
-    fileprivate func adds(_ flag: CmanFlags) -> Bool { flags(replayed) == flags(recorded).union(flag) && recorded != replayed }
+    fileprivate func adds(_ flag: CmanFlags) -> Bool {
+        flags(replayed) == flags(recorded).union(flag) && recorded != replayed
+    }
 
     /// The engine does not set `flag`, and nothing else is different.
-    fileprivate func removes(_ flag: CmanFlags) -> Bool { flags(replayed) == flags(recorded).subtracting(flag) && recorded != replayed }
+    fileprivate func removes(_ flag: CmanFlags) -> Bool {
+        flags(replayed) == flags(recorded).subtracting(flag) && recorded != replayed
+    }
 }

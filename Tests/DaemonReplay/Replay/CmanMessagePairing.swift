@@ -65,14 +65,17 @@ struct CmanMessagePairing: Sendable {
     /// Whether the engine has not sent some message that the daemon sent before `sequence`, at `time` or later.
     func lacksMessages(before sequence: UInt16, since time: Instant) -> Bool {
         messages.contains {
-            $0.packet.time >= time && $0.packet.packet.header.sequence < sequence && $0.pair == nil && !$0.identity.isHello
+            $0.packet.time >= time && $0.packet.packet.header.sequence < sequence && $0.pair == nil
+                && !$0.identity.isHello
         }
     }
 
     /// Records the engine's packet at `position`. Returns the acknowledgements that were waiting for it.
     mutating func pair(_ packet: CmanReplayPlayer.Sent, at position: Int) -> [Waiting] {
         let parsed = packet.bytes.withUnsafeBytes { try? CmanPacket(reading: $0) }
-        guard let parsed, let identity = CmanMessageIdentity(parsed, packet.bytes, to: packet.destination) else { return [] }
+        guard let parsed, let identity = CmanMessageIdentity(parsed, packet.bytes, to: packet.destination) else {
+            return []
+        }
         let number = parsed.header.sequence
         guard seen.insert(number).inserted else {
             copies[number, default: 0] += 1
@@ -95,8 +98,12 @@ struct CmanMessagePairing: Sendable {
     private func match(_ identity: CmanMessageIdentity, at time: Instant) -> Int? {
         if identity.isHello {
             let near = messages.indices.filter { messages[$0].pair == nil && messages[$0].identity.isHello }
-            let best = near.min { abs((messages[$0].packet.time - time).nanoseconds) < abs((messages[$1].packet.time - time).nanoseconds) }
-            return best.flatMap { abs((messages[$0].packet.time - time).nanoseconds) <= CmanReplay.timeBound.nanoseconds ? $0 : nil }
+            let best = near.min {
+                abs((messages[$0].packet.time - time).nanoseconds) < abs((messages[$1].packet.time - time).nanoseconds)
+            }
+            return best.flatMap {
+                abs((messages[$0].packet.time - time).nanoseconds) <= CmanReplay.timeBound.nanoseconds ? $0 : nil
+            }
         }
         return messages[next...].indices.first {
             messages[$0].pair == nil && messages[$0].identity == identity
@@ -110,7 +117,9 @@ struct CmanMessagePairing: Sendable {
         let recorded = packet.packet.header.acknowledgement
         // An acknowledgement that arrives before the daemon has used the number is stale, but the daemon still counts
         // it (docs/protocol/cman-membership.md#b7).
-        guard recorded != 0, let position = positions[recorded], messages[position].packet.time <= packet.time else { return true }
+        guard recorded != 0, let position = positions[recorded], messages[position].packet.time <= packet.time else {
+            return true
+        }
         if let number = numbers[recorded] {
             Self.write(number, into: &bytes)
             return true
@@ -120,7 +129,9 @@ struct CmanMessagePairing: Sendable {
         acknowledgement.header.flags = .noAck
         acknowledgement.header.sourceID = packet.packet.header.sourceID
         acknowledgement.body = .ack(CmanAck())
-        if let bytes = try? acknowledgement.bytes() { waiting[recorded, default: []].append(Waiting(source: packet.source, bytes: bytes)) }
+        if let bytes = try? acknowledgement.bytes() {
+            waiting[recorded, default: []].append(Waiting(source: packet.source, bytes: bytes))
+        }
         if case .ack = packet.packet.body { return false }
         Self.write(0, into: &bytes)
         return true
@@ -149,11 +160,13 @@ struct CmanMessageIdentity: Sendable, Hashable {
         name = packet.body.name.description
         switch packet.body {
         case .ack: return nil
-        case .hello(let hello): isHello = hello.flags & CmanHello.masterFlag == 0 && packet.header.flags.contains(.noAck)
+        case .hello(let hello):
+            isHello = hello.flags & CmanHello.masterFlag == 0 && packet.header.flags.contains(.noAck)
         case .data:
             values = [Int64(packet.header.targetPort), Int64(packet.header.targetID)]
             bytes = Array(datagram[packet.payload.range])
-        case .startTrans(let start), .nominate(let start): values = [Int64(start.reason), Int64(start.generation), Int64(start.nodeID)]
+        case .startTrans(let start), .nominate(let start):
+            values = [Int64(start.reason), Int64(start.generation), Int64(start.nodeID)]
         case .startAck(let answer): values = [Int64(answer.generation)]
         case .viewAck(let answer): values = [Int64(answer.opinion)]
         case .joinAck(let answer):

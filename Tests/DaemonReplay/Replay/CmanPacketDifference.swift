@@ -31,11 +31,21 @@ public struct CmanPacketDifference: Sendable, Hashable {
         var result: [CmanPacketDifference] = []
         for (one, other) in zip(left, right) where one != other {
             result.append(
-                CmanPacketDifference(field: one.name, recorded: one.value, replayed: other.name == one.name ? other.value : other.name)
+                CmanPacketDifference(
+                    field: one.name,
+                    recorded: one.value,
+                    replayed: other.name == one.name ? other.value : other.name
+                )
             )
         }
         if left.count != right.count {
-            result.append(CmanPacketDifference(field: "length", recorded: "\(left.count) fields", replayed: "\(right.count) fields"))
+            result.append(
+                CmanPacketDifference(
+                    field: "length",
+                    recorded: "\(left.count) fields",
+                    replayed: "\(right.count) fields"
+                )
+            )
         }
         return result
     }
@@ -53,7 +63,8 @@ public struct CmanPacketDifference: Sendable, Hashable {
 
         init(_ bytes: [UInt8]) {
             self.bytes = bytes
-            isNewCluster = bytes[0] == CmanPort.membership && bytes[CmanHeader.size] == CmanMessageKind.newCluster.command
+            isNewCluster =
+                bytes[0] == CmanPort.membership && bytes[CmanHeader.size] == CmanMessageKind.newCluster.command
         }
 
         mutating func field(_ name: StaticString, _ value: FieldValue, at range: ByteRange, _ format: FieldFormat) {
@@ -88,7 +99,8 @@ public struct CmanPacketDifference: Sendable, Hashable {
             var packet = CmanPacket(shapeOf: buffer)
             var dissector = WireDissector(buffer, sink: Collector(bytes))
             let isReadable = (try? packet.visit(&dissector)) != nil
-            return [Field(name: "message", value: isReadable ? packet.body.name.description : "unreadable")] + dissector.sink.fields
+            return [Field(name: "message", value: isReadable ? packet.body.name.description : "unreadable")]
+                + dissector.sink.fields
         }
     }
 }

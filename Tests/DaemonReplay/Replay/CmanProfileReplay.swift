@@ -70,7 +70,11 @@ extension CmanReplay {
             let sent = player.sent[pair]
             // A message without any acknowledgement is not the result of a race.
             let isRacing = sent.bytes[4..<6].contains { $0 != 0 } && isRacing(message.packet, sent)
-            result += fields(message.packet, sent, ignoring: isRacing ? ["cman.sequence", "cman.ack"] : ["cman.sequence"])
+            result += fields(
+                message.packet,
+                sent,
+                ignoring: isRacing ? ["cman.sequence", "cman.ack"] : ["cman.sequence"]
+            )
             let copies = player.pairing.copies[Self.sequence(of: sent.bytes)] ?? 0
             if copies != message.copies {
                 result.append(
@@ -93,11 +97,15 @@ extension CmanReplay {
 
     private static func sequence(of bytes: [UInt8]) -> UInt16 { UInt16(bytes[2]) | UInt16(bytes[3]) << 8 }
 
-    private func fields(_ recorded: CmanRecording.Packet, _ replayed: CmanReplayPlayer.Sent, ignoring: Set<String>) -> [Discrepancy] {
+    private func fields(_ recorded: CmanRecording.Packet, _ replayed: CmanReplayPlayer.Sent, ignoring: Set<String>)
+        -> [Discrepancy]
+    {
         var result: [Discrepancy] = []
         let time = min(recorded.time, replayed.time)
         // Most messages differ only in their sequence number.
-        let isEqual = recorded.bytes.prefix(2) == replayed.bytes.prefix(2) && recorded.bytes.dropFirst(4) == replayed.bytes.dropFirst(4)
+        let isEqual =
+            recorded.bytes.prefix(2) == replayed.bytes.prefix(2)
+            && recorded.bytes.dropFirst(4) == replayed.bytes.dropFirst(4)
         for difference in isEqual ? [] : CmanPacketDifference.all(recorded: recorded.bytes, replayed: replayed.bytes)
         where !ignoring.contains(difference.field) {
             result.append(Discrepancy(time: time, kind: .field(difference), recorded: recorded, replayed: replayed))
@@ -120,7 +128,9 @@ extension CmanReplay {
 
     /// Compares the acknowledgements for each receiver, matching them by sequence number.
     private func acknowledgements(of player: CmanReplayPlayer) -> [Discrepancy] {
-        let isAck = { (bytes: [UInt8]) in bytes[0] == CmanPort.protocol && bytes[CmanHeader.size] == CmanMessageKind.ack.command }
+        let isAck = { (bytes: [UInt8]) in
+            bytes[0] == CmanPort.protocol && bytes[CmanHeader.size] == CmanMessageKind.ack.command
+        }
         var recorded = player.life.life.sent.map { recording.packets[$0] }.filter { isAck($0.bytes) }
         var result: [Discrepancy] = []
         for sent in player.sent where isAck(sent.bytes) {

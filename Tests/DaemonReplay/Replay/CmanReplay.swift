@@ -94,7 +94,12 @@ public struct CmanReplay: Sendable {
             }
             guard let join else { return nil }
             count[join.name, default: 0] += 1
-            return Life(life: life, join: join, isKilled: actions.killed.contains(join.name), number: count[join.name, default: 1])
+            return Life(
+                life: life,
+                join: join,
+                isKilled: actions.killed.contains(join.name),
+                number: count[join.name, default: 1]
+            )
         }
     }
 
@@ -107,7 +112,9 @@ public struct CmanReplay: Sendable {
 
     private func compare(_ life: Life, _ replayed: [CmanReplayPlayer.Sent]) -> Outcome {
         let recorded = life.life.sent.map { recording.packets[$0] }
-        let isAck = { (bytes: [UInt8]) in bytes[0] == CmanPort.protocol && bytes[CmanHeader.size] == CmanMessageKind.ack.command }
+        let isAck = { (bytes: [UInt8]) in
+            bytes[0] == CmanPort.protocol && bytes[CmanHeader.size] == CmanMessageKind.ack.command
+        }
         var outcome = Outcome(sent: recorded.count)
         func add(_ one: [CmanRecording.Packet], _ other: [CmanReplayPlayer.Sent]) {
             let (equal, difference) = compare(life, one, other)
@@ -128,7 +135,9 @@ public struct CmanReplay: Sendable {
 
     /// The thread that acknowledges races with the thread that learns the node's id from ENDTRANS, so an
     /// acknowledgement without an id matches one with it.
-    private func matchingIDs(_ replayed: [CmanReplayPlayer.Sent], _ recorded: [CmanRecording.Packet]) -> [CmanReplayPlayer.Sent] {
+    private func matchingIDs(_ replayed: [CmanReplayPlayer.Sent], _ recorded: [CmanRecording.Packet])
+        -> [CmanReplayPlayer.Sent]
+    {
         var result = replayed
         for index in result.indices.prefix(recorded.count) {
             let isWithoutID = result[index].bytes[12..<16].allSatisfy { $0 == 0 }
@@ -154,7 +163,9 @@ public struct CmanReplay: Sendable {
         _ recorded: [CmanRecording.Packet],
         _ replayed: [CmanReplayPlayer.Sent]
     ) -> (equal: Int, difference: Difference?) {
-        func report(_ packet: CmanRecording.Packet?, _ message: String, _ field: String, _ one: String, _ other: String) -> Difference {
+        func report(_ packet: CmanRecording.Packet?, _ message: String, _ field: String, _ one: String, _ other: String)
+            -> Difference
+        {
             Difference(
                 capture: recording.name,
                 node: life.description,
@@ -176,16 +187,29 @@ public struct CmanReplay: Sendable {
             }
             let isGroup = recording.groups.contains(one.destination)
             if other.destination.map({ $0 != one.destination }) ?? !isGroup {
-                return (index, report(one, name, "destination", one.destination.description, other.destination?.description ?? "group"))
+                return (
+                    index,
+                    report(
+                        one,
+                        name,
+                        "destination",
+                        one.destination.description,
+                        other.destination?.description ?? "group"
+                    )
+                )
             }
             let distance = one.time - other.time
             if distance > Self.timeBound || distance < Interval.zero - Self.timeBound {
-                return (index, report(one, name, "time", "\(one.time.nanoseconds)", "\(Interval.zero - distance) later"))
+                return (
+                    index, report(one, name, "time", "\(one.time.nanoseconds)", "\(Interval.zero - distance) later")
+                )
             }
         }
         if recorded.count > replayed.count {
             let missing = recorded[replayed.count]
-            return (replayed.count, report(missing, missing.packet.body.name.description, "missing", "sent", "not sent"))
+            return (
+                replayed.count, report(missing, missing.packet.body.name.description, "missing", "sent", "not sent")
+            )
         }
         if replayed.count > recorded.count {
             let more = replayed[recorded.count]

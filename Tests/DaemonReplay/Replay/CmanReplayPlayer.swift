@@ -69,7 +69,8 @@ struct CmanReplayPlayer {
         let rules = profile.rules(for: recording, withholding: withheld)
         if !rules.countsWholeSeconds {
             // The daemon's rounding turns 16 s into 15 s.
-            configuration.timers.joinWait = configuration.timers.joinWait == .seconds(16) ? .seconds(15) : configuration.timers.joinWait
+            configuration.timers.joinWait =
+                configuration.timers.joinWait == .seconds(16) ? .seconds(15) : configuration.timers.joinWait
             configuration.timers.newCluster = Self.announcing(sent) ?? configuration.timers.newCluster
         }
         node = CmanNode(configuration: configuration, seed: 1, rules: rules)
@@ -85,7 +86,9 @@ struct CmanReplayPlayer {
     /// The daemon counts whole seconds, so that forming a cluster takes a step more or less.
     private static func newCluster(_ sent: [CmanRecording.Packet]) -> Interval? {
         let announcements = sent.prefix { if case .newCluster = $0.packet.body { true } else { false } }
-        guard announcements.count > 1, sent.count > announcements.count, case .hello = sent[announcements.count].packet.body else {
+        guard announcements.count > 1, sent.count > announcements.count,
+            case .hello = sent[announcements.count].packet.body
+        else {
             return nil
         }
         let step: Int64 = announcements[1].time - announcements[0].time < .seconds(2) ? 1 : 3
@@ -140,7 +143,9 @@ struct CmanReplayPlayer {
             guard case .joinReq = recording.packets[own].packet.body else { continue }
             let target = recording.packets[own].destination
             for earlier in position + 1..<own where recording.packets[earlier].source == target {
-                guard case .hello = recording.packets[earlier].packet.body, received.insert(earlier).inserted else { continue }
+                guard case .hello = recording.packets[earlier].packet.body, received.insert(earlier).inserted else {
+                    continue
+                }
                 receive(recording.packets[earlier])
             }
         }
@@ -177,7 +182,8 @@ struct CmanReplayPlayer {
     private mutating func receiveStartTransEarlier(than position: Int) {
         let time = recording.packets[position].time
         guard let next = nextMessage(after: time), case .startAck = next.packet.body else { return }
-        for later in position + 1..<recording.packets.count where recording.packets[later].time < min(next.time, time + Self.race) {
+        for later in position + 1..<recording.packets.count
+        where recording.packets[later].time < min(next.time, time + Self.race) {
             guard case .startTrans = recording.packets[later].packet.body, receives(recording.packets[later]),
                 received.insert(later).inserted
             else { continue }
@@ -287,7 +293,8 @@ struct CmanReplayPlayer {
     }
 
     private func receives(_ packet: CmanRecording.Packet) -> Bool {
-        packet.source != life.life.address && (packet.destination == life.life.address || recording.groups.contains(packet.destination))
+        packet.source != life.life.address
+            && (packet.destination == life.life.address || recording.groups.contains(packet.destination))
     }
 
     private mutating func receive(_ packet: CmanRecording.Packet) {
@@ -299,7 +306,9 @@ struct CmanReplayPlayer {
             guard pairing.translate(&bytes, of: packet) else { return }
         }
         run(at: packet.time) { node, effects in
-            bytes.withUnsafeBytes { node.receive($0, from: packet.source, arrival: arrival, at: packet.time, into: &effects) }
+            bytes.withUnsafeBytes {
+                node.receive($0, from: packet.source, arrival: arrival, at: packet.time, into: &effects)
+            }
         }
     }
 

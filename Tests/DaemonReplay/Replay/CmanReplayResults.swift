@@ -26,11 +26,13 @@ extension CmanReplay {
 }
 
 extension CmanProfileOutcome {
-    /// The rules with the number of differences that each makes: `announcesWhenForming 1, copiesInTime+forgetsDeadNodes 9 from frame 166`.
+    /// The rules with the number of differences that each makes: `announcesWhenForming 1, copiesInTime+forgetsDeadNodes
+    /// 9 from frame 166`.
     fileprivate var words: String {
         var words = causes.map { cause in
             let names = cause.deviations.map(\.rawValue).joined(separator: "+")
-            let place = cause.leavesRecording ? cause.frame.map { " from frame \($0)" } ?? " from a message of its own" : ""
+            let place =
+                cause.leavesRecording ? cause.frame.map { " from frame \($0)" } ?? " from a message of its own" : ""
             return "\(names) \(cause.count)\(place)"
         }
         if known > 0 { words.append("\(known) as with the daemon's rules") }

@@ -43,12 +43,16 @@ public struct KernelReplay: Sendable {
     /// A replay of the capture `name`.
     public init(name: String, datagrams: [CapturedDatagram]) {
         self.name = name
-        recording = CmanRecording(name: name, datagrams: datagrams.filter { $0.destination.port == Self.address(of: 1).port })
+        recording = CmanRecording(
+            name: name,
+            datagrams: datagrams.filter { $0.destination.port == Self.address(of: 1).port }
+        )
     }
 
     static func address(of node: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4F_0100 + node), 6809) }
 
-    /// The lives of `node`. A kernel's sequence numbers survive a leave, so a new life shows only by a request that follows an ending.
+    /// The lives of `node`. A kernel's sequence numbers survive a leave, so a new life shows only by a request that
+    /// follows an ending.
     public func lives(of node: UInt32) -> [Life] {
         var lives: [Life] = []
         var hasEnded = true
@@ -100,8 +104,12 @@ public struct KernelReplay: Sendable {
     func table(of node: UInt32) -> [CmanMember] {
         let members = (1...8 as ClosedRange<UInt32>).filter { wasMember($0) == true }
         let own = views.filter { $0.source == Self.address(of: node) }
-        let view = (own.first { Set($0.entries.map(\.nodeID)).isSuperset(of: members) } ?? own.first ?? views.first)?.entries ?? []
-        let listed = view.reversed().filter { members.contains($0.nodeID) || $0.state == CmanMember.State.dead.rawValue }.map(\.nodeID)
+        let view =
+            (own.first { Set($0.entries.map(\.nodeID)).isSuperset(of: members) } ?? own.first ?? views.first)?.entries
+            ?? []
+        let listed = view.reversed().filter {
+            members.contains($0.nodeID) || $0.state == CmanMember.State.dead.rawValue
+        }.map(\.nodeID)
         let unlisted = members.filter { !listed.contains($0) }
         var order = listed + unlisted
         if !own.isEmpty {
@@ -110,7 +118,9 @@ public struct KernelReplay: Sendable {
             let older = unlisted.filter { picks.contains($0) && picks.first != $0 }
             order = older + order.filter { !older.contains($0) }
         } else {
-            for choice in choices(of: node).reversed() where order.contains(choice) { order = order.filter { $0 != choice } + [choice] }
+            for choice in choices(of: node).reversed() where order.contains(choice) {
+                order = order.filter { $0 != choice } + [choice]
+            }
         }
         return order.map { id in
             CmanMember(
@@ -127,7 +137,8 @@ public struct KernelReplay: Sendable {
     private func choices(of node: UInt32) -> [UInt32] {
         recording.packets.filter { $0.source == Self.address(of: node) }.compactMap { packet in
             switch packet.packet.body {
-            case .leave, .kill: packet.packet.header.flags.contains(.noAck) ? UInt32(bitPattern: packet.packet.header.targetID) : nil
+            case .leave, .kill:
+                packet.packet.header.flags.contains(.noAck) ? UInt32(bitPattern: packet.packet.header.targetID) : nil
             case .nodeDown(let message) where message.reason == CmanLeaveReason.noResponse.rawValue: message.nodeID
             default: nil
             }
@@ -137,7 +148,9 @@ public struct KernelReplay: Sendable {
     /// The kernel's generation before `life`, unless its host was rebooted in between and numbers its messages from 1
     /// again.
     func generation(before life: Life) -> UInt32? {
-        guard let first = life.sent.first, life.sent.prefix(2).allSatisfy({ $0.packet.header.sequence != 1 }) else { return nil }
+        guard let first = life.sent.first, life.sent.prefix(2).allSatisfy({ $0.packet.header.sequence != 1 }) else {
+            return nil
+        }
         for packet in recording.packets.reversed() where packet.frame < first.frame && packet.source == first.source {
             if case .hello(let hello) = packet.packet.body { return hello.generation }
         }

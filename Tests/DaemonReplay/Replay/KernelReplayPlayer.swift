@@ -29,10 +29,14 @@ struct KernelReplayPlayer {
     private static let reach = Interval.seconds(6)
 
     /// How long a timer may be overdue before it expires without a sign in the capture.
-    private static func lateness(of timer: CmanTimer) -> Interval { timer == .retransmit ? .milliseconds(700) : .seconds(6) }
+    private static func lateness(of timer: CmanTimer) -> Interval {
+        timer == .retransmit ? .milliseconds(700) : .seconds(6)
+    }
 
     /// How early a timer may expire. One clock ran 3 % fast.
-    private static func earliness(of timer: CmanTimer) -> Interval { timer == .transition ? .milliseconds(600) : CmanReplay.timeBound }
+    private static func earliness(of timer: CmanTimer) -> Interval {
+        timer == .transition ? .milliseconds(600) : CmanReplay.timeBound
+    }
 
     private let replay: KernelReplay
     private let life: KernelReplay.Life
@@ -73,7 +77,8 @@ struct KernelReplayPlayer {
         let announcements = life.sent.prefix { if case .newCluster = $0.packet.body { true } else { false } }
         if let first = announcements.first, life.sent.count > announcements.count {
             configuration.timers.newCluster = life.sent[announcements.count].time - first.time
-            configuration.timers.joinWait = configuration.timers.newCluster / Int64(announcements.count) * 5 + .milliseconds(5)
+            configuration.timers.joinWait =
+                configuration.timers.newCluster / Int64(announcements.count) * 5 + .milliseconds(5)
         }
         // The service manager counts as an application here, because its groups are not part of the engine.
         configuration.listeningPorts = [CmanPort.serviceManager]
@@ -94,12 +99,16 @@ struct KernelReplayPlayer {
         }
     }
 
-    private func destination(of packet: CmanRecording.Packet) -> Endpoint? { Self.isGroup(packet.destination) ? nil : packet.destination }
+    private func destination(of packet: CmanRecording.Packet) -> Endpoint? {
+        Self.isGroup(packet.destination) ? nil : packet.destination
+    }
 
     private static func isGroup(_ endpoint: Endpoint) -> Bool { endpoint == KernelReplay.address(of: 255) }
 
     private static func identity(_ bytes: [UInt8], to destination: Endpoint?) -> CmanMessageIdentity? {
-        bytes.withUnsafeBytes { try? CmanPacket(reading: $0) }.flatMap { CmanMessageIdentity($0, bytes, to: destination) }
+        bytes.withUnsafeBytes { try? CmanPacket(reading: $0) }.flatMap {
+            CmanMessageIdentity($0, bytes, to: destination)
+        }
     }
 
     // MARK: Running
@@ -110,7 +119,8 @@ struct KernelReplayPlayer {
         let start = begin(with: first)
         var packets = replay.recording.packets.filter { $0.frame >= start && $0.frame <= max(end, last.frame) }
         for case .read(let late, let early) in races {
-            guard let from = packets.firstIndex(where: { $0.frame == late }), let to = packets.firstIndex(where: { $0.frame == early })
+            guard let from = packets.firstIndex(where: { $0.frame == late }),
+                let to = packets.firstIndex(where: { $0.frame == early })
             else { continue }
             packets[from].time = packets[to].time
             packets.insert(packets.remove(at: from), at: to)
@@ -145,7 +155,11 @@ struct KernelReplayPlayer {
             }
             let request = requests.min { $0.packet.header.sequence < $1.packet.header.sequence }
             let hello = packets.last {
-                if case .hello = $0.packet.body { $0.frame < first.frame && $0.source == request?.destination } else { false }
+                if case .hello = $0.packet.body {
+                    $0.frame < first.frame && $0.source == request?.destination
+                } else {
+                    false
+                }
             }
             let start = hello ?? first
             let time = hello == nil ? start.time - node.configuration.timers.joinWait : start.time
@@ -159,7 +173,9 @@ struct KernelReplayPlayer {
         }
         let (time, table, generation) = (packets[0].time, replay.table(of: life.node), replay.firstGeneration)
         run(at: time) { $0.resume(among: table, generation: generation, at: time, into: &$1) }
-        if let hello = messages.first(where: { $0.identity.isHello }) { node.setDeadline(of: .hello, to: hello.packet.time) }
+        if let hello = messages.first(where: { $0.identity.isHello }) {
+            node.setDeadline(of: .hello, to: hello.packet.time)
+        }
         return 0
     }
 
@@ -170,7 +186,8 @@ struct KernelReplayPlayer {
         var early: [CmanRecording.Packet] = []
         for effect in effects.effects {
             switch effect {
-            case .transmit(let range, let destination): early += pair(effects.bytes(range), to: Self.endpoint(destination))
+            case .transmit(let range, let destination):
+                early += pair(effects.bytes(range), to: Self.endpoint(destination))
             case .event(let event): events.append(event)
             }
         }
@@ -187,7 +204,9 @@ struct KernelReplayPlayer {
         guard let packet = bytes.withUnsafeBytes({ try? CmanPacket(reading: $0) }) else { return [] }
         guard let identity = CmanMessageIdentity(packet, bytes, to: destination) else {
             if let destination {
-                replayedAcknowledgements.insert(Acknowledgement(destination: destination, sequence: packet.header.acknowledgement))
+                replayedAcknowledgements.insert(
+                    Acknowledgement(destination: destination, sequence: packet.header.acknowledgement)
+                )
             }
             return []
         }
@@ -208,13 +227,14 @@ struct KernelReplayPlayer {
     // MARK: Receiving
 
     private func acknowledgement(of packet: CmanRecording.Packet) -> CmanRecording.Packet? {
-        recordedAcknowledgements[Acknowledgement(destination: packet.source, sequence: packet.packet.header.sequence)]?.first {
-            $0.time >= packet.time && $0.time - packet.time < .seconds(1)
-        }
+        recordedAcknowledgements[Acknowledgement(destination: packet.source, sequence: packet.packet.header.sequence)]?
+            .first {
+                $0.time >= packet.time && $0.time - packet.time < .seconds(1)
+            }
     }
 
-    /// The capture was made at the switch, and cables were pulled: a packet that demands an acknowledgement and got none did not arrive.
-    /// Above port 0, a reply can take the place of the acknowledgement.
+    /// The capture was made at the switch, and cables were pulled: a packet that demands an acknowledgement and got
+    /// none did not arrive. Above port 0, a reply can take the place of the acknowledgement.
     private func hasArrived(_ packet: CmanRecording.Packet) -> Bool {
         let flags = packet.packet.header.flags
         let getsReply = flags.contains(.replyExpected) && packet.packet.header.targetPort != CmanPort.protocol
@@ -234,7 +254,9 @@ struct KernelReplayPlayer {
         if header.acknowledgement != 0, header.targetID == 0 || header.targetID == Int32(life.node) {
             let index = bySequence[header.acknowledgement]
             let sequence = index.flatMap { messages[$0].sequence }
-            if let index, sequence == nil, case .ack = packet.packet.body { messages[index].acknowledgements.append(packet) }
+            if let index, sequence == nil, case .ack = packet.packet.body {
+                messages[index].acknowledgements.append(packet)
+            }
             // An acknowledgement from before the capture changes nothing, unless it comes after a newer one.
             let isStale = index == nil && acknowledgers.contains(packet.source)
             if index != nil { acknowledgers.insert(packet.source) }
@@ -261,7 +283,9 @@ struct KernelReplayPlayer {
             }
         case .listenReq(let query):
             for message in messages where message.packet.time >= packet.time {
-                guard case .listenResp(let answer) = message.packet.packet.body, answer.tag == query.tag else { continue }
+                guard case .listenResp(let answer) = message.packet.packet.body, answer.tag == query.tag else {
+                    continue
+                }
                 if answer.listening != 0 { node.openPort(query.port) } else { node.forgetPort(query.port) }
                 break
             }
@@ -278,9 +302,15 @@ struct KernelReplayPlayer {
             guard case .barrier(let message) = $0.packet.body else { return false }
             return message.name == name && abs(($0.time - clock).nanoseconds) < 10_000_000_000
         }
-        guard packets.contains(where: { $0.source == KernelReplay.address(of: life.node) && $0.time >= clock }) else { return }
+        guard packets.contains(where: { $0.source == KernelReplay.address(of: life.node) && $0.time >= clock }) else {
+            return
+        }
         let complete = packets.filter {
-            if case .barrier(let message) = $0.packet.body { message.phase == CmanBarrierPhase.complete.rawValue } else { false }
+            if case .barrier(let message) = $0.packet.body {
+                message.phase == CmanBarrierPhase.complete.rawValue
+            } else {
+                false
+            }
         }
         guard complete.isEmpty || Set(complete.map(\.source)) == Set(packets.map(\.source)) else { return }
         node.registerBarrier(
@@ -301,7 +331,9 @@ struct KernelReplayPlayer {
         }
     }
 
-    private mutating func expire(_ timer: CmanTimer, at time: Instant) { run(at: time) { $0.expire(timer, at: time, into: &$1) } }
+    private mutating func expire(_ timer: CmanTimer, at time: Instant) {
+        run(at: time) { $0.expire(timer, at: time, into: &$1) }
+    }
 
     /// Looks for the timer or application that caused a kernel's packet which the engine has not sent on its own.
     private mutating func bringAbout(_ packet: CmanRecording.Packet) {
@@ -315,7 +347,8 @@ struct KernelReplayPlayer {
             return
         }
         guard message.replayed == nil else { return }
-        for timer in CmanTimer.allCases where node.deadline(of: timer).map({ $0 <= packet.time + Self.earliness(of: timer) }) ?? false {
+        for timer in CmanTimer.allCases
+        where node.deadline(of: timer).map({ $0 <= packet.time + Self.earliness(of: timer) }) ?? false {
             var trial = node
             var effects = CmanEffects()
             trial.expire(timer, at: packet.time, into: &effects)
@@ -352,15 +385,23 @@ struct KernelReplayPlayer {
                     )
                 }
             case .portClosed(let message): node.announceClosed(message.port, at: time, into: &effects)
-            case .listenReq(let query): node.probeListener(node: target, port: query.port, tag: query.tag, at: time, into: &effects)
-            case .leave(let message): node.leave(removed: message.reason == CmanLeaveReason.removed.rawValue, at: time, into: &effects)
+            case .listenReq(let query):
+                node.probeListener(node: target, port: query.port, tag: query.tag, at: time, into: &effects)
+            case .leave(let message):
+                node.leave(removed: message.reason == CmanLeaveReason.removed.rawValue, at: time, into: &effects)
             case .kill where !header.flags.contains(.noAck): node.kill(node: target, at: time, into: &effects)
             case .reconfig(let message):
                 guard let parameter = CmanParameter(rawValue: message.parameter) else { return }
                 node.reconfigure(parameter, value: message.value, at: time, into: &effects)
             case .barrier(let message) where message.phase == CmanBarrierPhase.wait.rawValue:
                 guard !message.name.starts(with: "TRANSITION.".utf8) else { return }
-                node.enterBarrier(name: String(decoding: message.name, as: UTF8.self), count: 0, timeout: nil, at: time, into: &effects)
+                node.enterBarrier(
+                    name: String(decoding: message.name, as: UTF8.self),
+                    count: 0,
+                    timeout: nil,
+                    at: time,
+                    into: &effects
+                )
             default: break
             }
         }
@@ -379,17 +420,35 @@ struct KernelReplayPlayer {
             }
             let difference = CmanPacketDifference.all(recorded: message.packet.bytes, replayed: replayed)
                 .first { $0.field != "cman.sequence" && $0.field != "cman.ack" }
-            if let difference { differences.append((message.packet.frame, "\(name), \(difference.field)")) } else { equal += 1 }
+            if let difference {
+                differences.append((message.packet.frame, "\(name), \(difference.field)"))
+            } else {
+                equal += 1
+            }
         }
         // The first acknowledgements of a capture can be for messages from before it.
-        let known = Set(replay.recording.packets.map { Acknowledgement(destination: $0.source, sequence: $0.packet.header.sequence) })
+        let known = Set(
+            replay.recording.packets.map {
+                Acknowledgement(destination: $0.source, sequence: $0.packet.header.sequence)
+            }
+        )
         let acknowledgements = recordedAcknowledgements.filter { known.contains($0.key) }
         for (key, packets) in acknowledgements {
-            if replayedAcknowledgements.contains(key) { equal += 1 } else { differences.append((packets[0].frame, "ack, not sent")) }
+            if replayedAcknowledgements.contains(key) {
+                equal += 1
+            } else {
+                differences.append((packets[0].frame, "ack, not sent"))
+            }
         }
-        var result = ReplayResult(.init(recording: replay.name, node: "node\(life.node)", life: life.name, engine: "kernel"))
-        (result.sent, result.equal, result.differences) = (messages.count + acknowledgements.count, equal, differences.count)
-        let texts = differences.sorted { ($0.frame, $0.text) < ($1.frame, $1.text) }.map { "frame \($0.frame): \($0.text)" }
+        var result = ReplayResult(
+            .init(recording: replay.name, node: "node\(life.node)", life: life.name, engine: "kernel")
+        )
+        (result.sent, result.equal, result.differences) = (
+            messages.count + acknowledgements.count, equal, differences.count
+        )
+        let texts = differences.sorted { ($0.frame, $0.text) < ($1.frame, $1.text) }.map {
+            "frame \($0.frame): \($0.text)"
+        }
         result.finding = texts.first ?? ""
         return KernelReplay.Outcome(result: result, differences: texts, events: events, state: node.state)
     }

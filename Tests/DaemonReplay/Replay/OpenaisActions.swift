@@ -28,7 +28,9 @@ struct OpenaisActions {
         var isInside = false
         for line in truth.split(separator: "\n", omittingEmptySubsequences: false) {
             if line.hasPrefix("# ") { isInside = line.hasPrefix("# actions") }
-            guard isInside, let space = line.firstIndex(of: " "), let time = Self.timeOfDay(line[..<space]) else { continue }
+            guard isInside, let space = line.firstIndex(of: " "), let time = Self.timeOfDay(line[..<space]) else {
+                continue
+            }
             for action in Self.read(line[line.index(after: space)...]) {
                 actions.append((Instant(nanoseconds: midnight + time), action))
             }

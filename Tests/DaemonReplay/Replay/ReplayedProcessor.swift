@@ -17,7 +17,12 @@ protocol ReplayedProcessor {
 
     mutating func start(at now: Instant)
     mutating func leave(at now: Instant)
-    mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant)
+    mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        _ arrival: Arrival,
+        at now: Instant
+    )
     mutating func advance(to now: Instant)
 
     /// Submits a message of the captured daemon that the engine does not generate itself.
@@ -41,13 +46,16 @@ protocol ReplayedProcessor {
 
 extension ReplayedProcessor {
     mutating func receive<Dialect: TotemDialect>(_ packet: TotemRecording<Dialect>.Packet, at now: Instant) {
-        packet.bytes.withUnsafeBytes { receive($0, from: packet.source, Arrival(viaGroup: packet.target == nil), at: now) }
+        packet.bytes.withUnsafeBytes {
+            receive($0, from: packet.source, Arrival(viaGroup: packet.target == nil), at: now)
+        }
     }
 }
 
 extension TotemReplayEngine {
     /// A processor of `generation` that has not started.
-    func processor(of generation: TotemGeneration, _ configuration: TotemReplayedConfiguration) -> any ReplayedProcessor {
+    func processor(of generation: TotemGeneration, _ configuration: TotemReplayedConfiguration) -> any ReplayedProcessor
+    {
         switch self {
         case .ring: RingAlone(of: generation, configuration)
         case .whole: WholeProcessor(of: generation, configuration)
@@ -72,7 +80,12 @@ struct RingAlone: ReplayedProcessor {
 
     mutating func leave(at now: Instant) { totem.leave(at: now, into: &effects) }
 
-    mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant) {
+    mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        _ arrival: Arrival,
+        at now: Instant
+    ) {
         totem.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
     }
 

@@ -1,8 +1,8 @@
 import TotemWire
 import WireFormat
 
-/// The fields of a packet with their values as text, for comparison: those of the Totem message, of the totempg packet that it
-/// carries, and of the messages that end in it.
+/// The fields of a packet with their values as text, for comparison: those of the Totem message, of the totempg packet
+/// that it carries, and of the messages that end in it.
 struct TotemFields<Dialect: TotemDialect> {
     /// A field and its value.
     struct Field: Equatable {
@@ -106,7 +106,12 @@ struct TotemFields<Dialect: TotemDialect> {
         private let showsPaddings: Bool
         private var path: [String]
 
-        init(_ bytes: UnsafeRawBufferPointer, _ protocolName: String, without ignored: Set<String>, paddings: Bool = true) {
+        init(
+            _ bytes: UnsafeRawBufferPointer,
+            _ protocolName: String,
+            without ignored: Set<String>,
+            paddings: Bool = true
+        ) {
             self.bytes = bytes
             self.ignored = ignored
             showsPaddings = paddings

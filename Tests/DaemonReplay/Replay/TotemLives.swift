@@ -37,7 +37,9 @@ public struct TotemLives: Sendable {
 
     private func result(_ nodes: [UInt32]) -> [TotemLife] {
         let lives = self
-        let present = nodes.filter { !lives.dead.contains($0) }.map { TotemLife(node: $0, begin: lives.begins[$0], end: nil) }
+        let present = nodes.filter { !lives.dead.contains($0) }.map {
+            TotemLife(node: $0, begin: lives.begins[$0], end: nil)
+        }
         return (lives.ended + present).map { life in
             var life = life
             life.drops = lives.drops
@@ -89,12 +91,16 @@ public struct TotemLives: Sendable {
     }
 
     private mutating func begin(_ reason: TotemLife.Obscurity.Reason, of nodes: [UInt32], at time: Instant) {
-        for node in nodes { obscurities[node, default: []].append(.init(begin: time, end: Instant(nanoseconds: .max), reason: reason)) }
+        for node in nodes {
+            obscurities[node, default: []].append(.init(begin: time, end: Instant(nanoseconds: .max), reason: reason))
+        }
     }
 
     private mutating func end(_ reason: TotemLife.Obscurity.Reason, of nodes: [UInt32], at time: Instant) {
         for node in nodes {
-            guard let last = obscurities[node]?.indices.last, obscurities[node]?[last].reason == reason else { continue }
+            guard let last = obscurities[node]?.indices.last, obscurities[node]?[last].reason == reason else {
+                continue
+            }
             obscurities[node]?[last].end = time
         }
     }
@@ -129,7 +135,8 @@ public struct TotemLives: Sendable {
         }
     }
 
-    /// The actions of the openais recordings: `start node 1`, `node 3: cman_tool join`, `kill -9 aisexec on node 3`, `partition {2}`.
+    /// The actions of the openais recordings: `start node 1`, `node 3: cman_tool join`, `kill -9 aisexec on node 3`,
+    /// `partition {2}`.
     private mutating func takeOpenais(_ action: OpenaisActions.Action, at time: Instant) {
         switch action {
         case .start(let numbers):
@@ -140,7 +147,8 @@ public struct TotemLives: Sendable {
         case .kill(let number): end(wire(number), at: time)
         // A stopping daemon continues to send for a while.
         case .stop(let number): end(wire(number), at: time + .seconds(2))
-        case .partition(let numbers): drops.append(TotemDrop(rule: .partition(Set(numbers.map(wire))), begin: time, end: time))
+        case .partition(let numbers):
+            drops.append(TotemDrop(rule: .partition(Set(numbers.map(wire))), begin: time, end: time))
         case .heal: if let last = drops.indices.last { drops[last].end = time }
         case .loss: begin(.loss, of: nodes, at: time)
         case .lossEnd: end(.loss, of: nodes, at: time)

@@ -20,8 +20,12 @@ struct TotemLocalMessage: Sendable {
         self.payload = payload
         packet = packets.lowerBound
         lastPacket = packets.upperBound
-        guard let group = generation == .totem2005 ? .cman : group.withUnsafeBytes({ ServiceGroup(name: $0) }) else { return }
-        kind = payload.withUnsafeBytes { try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: .little).kind }
+        guard let group = generation == .totem2005 ? .cman : group.withUnsafeBytes({ ServiceGroup(name: $0) }) else {
+            return
+        }
+        kind = payload.withUnsafeBytes {
+            try? ServiceMessage(matching: $0, in: group, of: generation, byteOrder: .little).kind
+        }
     }
 
     /// Whether it is a barrier, or a message that precedes the first barrier.
@@ -73,7 +77,8 @@ struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
             case .mcast(let mcast):
                 if mcast.systemFrom.nodeID == node, firstCounter == nil { firstCounter = mcast.thisSequence }
                 let place = Place(ring: mcast.ring, number: mcast.sequence)
-                guard mcast.systemFrom.nodeID == node, mcast.header.encapsulated != Mcast<Dialect>.encapsulatedInRecovery,
+                guard mcast.systemFrom.nodeID == node,
+                    mcast.header.encapsulated != Mcast<Dialect>.encapsulatedInRecovery,
                     packetIndex[place] == nil
                 else { continue }
                 let index = packetIndex.count
@@ -99,7 +104,12 @@ struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
                         group = header.names.first ?? []
                         open = Array(open[header.message.range])
                     }
-                    let message = TotemLocalMessage(open, group: group, packets: openPacket...index, of: Dialect.generation)
+                    let message = TotemLocalMessage(
+                        open,
+                        group: group,
+                        packets: openPacket...index,
+                        of: Dialect.generation
+                    )
                     messages.append(message)
                     open = []
                     if message.isOfSynchronisation {
@@ -125,9 +135,11 @@ struct TotemLocalSends<Dialect: TotemDialect>: Sendable {
         return try result.get()
     }
 
-    /// How many packets the daemon had put on the ring or queued when it handled `token`, which left its previous visit with
-    /// `previousBacklog` packets queued; nil when its answer was not recorded.
-    func packetsKnown(at token: OrfToken<Dialect>, previousBacklog: UInt32, sentSoFar: Int) -> (packets: Int, backlog: UInt32)? {
+    /// How many packets the daemon had put on the ring or queued when it handled `token`, which left its previous visit
+    /// with `previousBacklog` packets queued; nil when its answer was not recorded.
+    func packetsKnown(at token: OrfToken<Dialect>, previousBacklog: UInt32, sentSoFar: Int) -> (
+        packets: Int, backlog: UInt32
+    )? {
         let visit = Place(ring: token.ring, number: token.tokenSequence &+ 1)
         if Dialect.hasLayoutOf2005 { return packetsAfter[visit].map { ($0, 0) } }
         guard let after = backlogAfter[visit] else { return nil }

@@ -2,8 +2,8 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// The timers that daemons wrote into their logs when they started:
-/// `Token Timeout (1000 ms) retransmit timeout (238 ms)`, `token hold (180 ms) ...`, `join (50 ms) ... consensus (800 ms) merge (200 ms)`.
+/// The timers that daemons wrote into their logs when they started: `Token Timeout (1000 ms) retransmit timeout (238
+/// ms)`, `token hold (180 ms) ...`, `join (50 ms) ... consensus (800 ms) merge (200 ms)`.
 enum TotemLogTimers {
     /// The timers of the daemons of `generation`, from their logs in `truth`, or else the values used in that
     /// generation's captures.

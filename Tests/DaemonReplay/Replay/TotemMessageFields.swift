@@ -13,8 +13,8 @@ struct TotemMessageFields: FieldSink {
     /// The number of remaining used entries in a fixed-size list; the others hold stale data.
     private var usedEntries = 0
 
-    /// The fields of `message` of a daemon of `generation`, which begins with the names of its groups, except in 2005; nil when it cannot
-    /// be read.
+    /// The fields of `message` of a daemon of `generation`, which begins with the names of its groups, except in 2005;
+    /// nil when it cannot be read.
     static func fields(of message: [UInt8], _ generation: TotemGeneration) -> [(name: String, value: String)]? {
         message.withUnsafeBytes { bytes in
             var content = bytes
@@ -26,7 +26,8 @@ struct TotemMessageFields: FieldSink {
                 group = known
                 content = UnsafeRawBufferPointer(rebasing: bytes[header.message.range])
             }
-            guard var message = try? ServiceMessage(matching: content, in: group, of: generation, byteOrder: .little) else { return nil }
+            guard var message = try? ServiceMessage(matching: content, in: group, of: generation, byteOrder: .little)
+            else { return nil }
             var dissector = WireDissector(content, byteOrder: .little, sink: Self(content, message.kind, generation))
             guard (try? message.visit(&dissector)) != nil else { return nil }
             return dissector.sink.fields

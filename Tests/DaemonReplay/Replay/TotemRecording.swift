@@ -79,10 +79,13 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
             default:
                 guard let node = message.header.sender ?? source.ipv4Number else { break }
                 counts[source, default: [:]][node, default: 0] += 1
-                if case .commitToken(let commit) = message { for address in commit.addresses { listed[address.nodeID] = address } }
+                if case .commitToken(let commit) = message {
+                    for address in commit.addresses { listed[address.nodeID] = address }
+                }
             }
         }
-        let identities = counts.compactMapValues { counts in counts.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key }
+        let identities = counts.compactMapValues { counts in counts.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
+        }
         self.identities = identities
         firstTime = Instant(nanoseconds: datagrams.first?.1.time ?? 0)
         self.names = listed.merging(names) { $1 }
@@ -129,7 +132,8 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
         for packet in packets {
             switch packet.message {
             case .commitToken(let commit) where commit.ring == ring: isFormed = true
-            case .mcast(let mcast) where mcast.ring == ring: if let sender = identities[packet.source.address] { speakers.insert(sender) }
+            case .mcast(let mcast) where mcast.ring == ring:
+                if let sender = identities[packet.source.address] { speakers.insert(sender) }
             default: break
             }
         }
@@ -149,7 +153,9 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
 
     /// Whether a daemon with these events stopped sending long before the recording ended, though a token reached it.
     func isSilent(_ events: [Event]) -> Bool {
-        guard let last = events.last(where: { if case .sent = $0 { true } else { false } }), let end = packets.last?.time else {
+        guard let last = events.last(where: { if case .sent = $0 { true } else { false } }),
+            let end = packets.last?.time
+        else {
             return false
         }
         return end - last.packet.time > .seconds(1)
@@ -159,19 +165,23 @@ public struct TotemRecording<Dialect: TotemDialect>: Sendable {
     /// none.
     private var packetLimit: Int? {
         let limits = packets.compactMap { packet -> Int? in
-            guard case .mcast(let mcast) = packet.message, mcast.header.encapsulated != Mcast<Dialect>.encapsulatedInRecovery,
+            guard case .mcast(let mcast) = packet.message,
+                mcast.header.encapsulated != Mcast<Dialect>.encapsulatedInRecovery,
                 let pieces = try? packet.bytes.withUnsafeBytes({
                     try ProcessGroupPacket(reading: UnsafeRawBufferPointer(rebasing: $0[mcast.payload.range]))
                 }), pieces.fragmented != 0
             else { return nil }
-            return ProcessGroupPacket.fixedSize + 2 * pieces.messageLengths.count + pieces.messageLengths.reduce(0) { $0 + Int($1) }
+            return ProcessGroupPacket.fixedSize + 2 * pieces.messageLengths.count
+                + pieces.messageLengths.reduce(0) { $0 + Int($1) }
         }
         return limits.max()
     }
 
     /// The packets that daemon `node` received and sent from `begin` until `end`, without those dropped after the
     /// capture point. The udpu copies of one multicast count once.
-    public func events(of node: UInt32, from begin: Instant?, until end: Instant?, without drops: [TotemDrop] = []) -> [Event] {
+    public func events(of node: UInt32, from begin: Instant?, until end: Instant?, without drops: [TotemDrop] = [])
+        -> [Event]
+    {
         var events: [Event] = []
         var copies: (bytes: [UInt8], targets: Set<UInt32?>) = ([], [])
         for packet in packets {

@@ -35,7 +35,9 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
     private var timers: TotemTimers { cluster.timers }
 
     /// Replays of the daemons of `recording`, whose actions and logs are `truth`.
-    public init(_ recording: TotemRecording<Dialect>, truth: String, tolerance: Interval = .milliseconds(40)) throws(WireError) {
+    public init(_ recording: TotemRecording<Dialect>, truth: String, tolerance: Interval = .milliseconds(40))
+        throws(WireError)
+    {
         cluster = try TotemReplayedCluster(recording, truth: truth)
         self.tolerance = tolerance
         isActivelyReplicated = truth.holds("RRP=active")
@@ -81,9 +83,13 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
             passage = nextPassage(of: life, events, obscurities, from: end)
         }
         if outcome.equal + outcome.differences.count < outcome.sent {
-            let reasons = obscurities.filter { obscurity in events.contains { $0.packet.time > obscurity.begin } }.map(\.reason)
+            let reasons = obscurities.filter { obscurity in events.contains { $0.packet.time > obscurity.begin } }.map(
+                \.reason
+            )
             outcome.reasons = Life.Obscurity.Reason.allCases.filter(reasons.contains).map(\.rawValue)
-            if outcome.equal == 0, outcome.reasons.isEmpty { outcome.reasons = ["it sent nothing that tells the ring it was in"] }
+            if outcome.equal == 0, outcome.reasons.isEmpty {
+                outcome.reasons = ["it sent nothing that tells the ring it was in"]
+            }
         }
         return outcome
     }
@@ -123,7 +129,9 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
     }
 
     /// The end of the known input that starts at `begin`.
-    private func end(from begin: Instant, _ events: [TotemRecording<Dialect>.Event], _ obscurities: [Life.Obscurity]) -> Int {
+    private func end(from begin: Instant, _ events: [TotemRecording<Dialect>.Event], _ obscurities: [Life.Obscurity])
+        -> Int
+    {
         guard let obscurity = obscurities.first(where: { $0.begin >= begin }) else { return events.count }
         return events.firstIndex { $0.packet.time > obscurity.begin } ?? events.count
     }
@@ -170,7 +178,9 @@ public struct TotemReplay<Dialect: TotemDialect>: Sendable {
         search: while result.difference != nil {
             for index in passage.sendings(Self.busyLimit, upTo: result.end - 1) {
                 for count in 1...Self.unreadLimit {
-                    guard attempts < Self.attemptLimit, let other = passage.reading(count, behind: index, within: Self.readingDelay) else {
+                    guard attempts < Self.attemptLimit,
+                        let other = passage.reading(count, behind: index, within: Self.readingDelay)
+                    else {
                         break
                     }
                     attempts += 1

@@ -28,13 +28,16 @@ public struct TotemReplayCase: Sendable {
 
     /// `networks` has one capture per network, of daemons of `generation` whose actions and logs are in `truth`. `keys`
     /// decrypt the packets.
-    public init(_ generation: TotemGeneration, networks: [[CapturedDatagram]], truth: String, keys: [SecurityKey] = []) {
+    public init(_ generation: TotemGeneration, networks: [[CapturedDatagram]], truth: String, keys: [SecurityKey] = [])
+    {
         self.generation = generation
         engines = TotemReplayEngine.allCases
         self.truth = truth
         var opener = SecurityOpener(keys: keys)
         var obstacle: String?
-        if truth.holds("RINGS=2"), networks.count < 2 { obstacle = "it had two networks, and this is the recording of one" }
+        if truth.holds("RINGS=2"), networks.count < 2 {
+            obstacle = "it had two networks, and this is the recording of one"
+        }
         self.networks = networks.map { datagrams in
             datagrams.map { datagram in
                 var plain = datagram

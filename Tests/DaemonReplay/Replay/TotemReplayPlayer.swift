@@ -11,7 +11,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         var destination: TotemDestination
         var time: Instant
 
-        var isMergeDetect: Bool { bytes.withUnsafeBytes { (try? TotemPacket<Dialect>.identify($0))?.0 == .mergeDetect } }
+        var isMergeDetect: Bool {
+            bytes.withUnsafeBytes { (try? TotemPacket<Dialect>.identify($0))?.0 == .mergeDetect }
+        }
     }
 
     private let events: ArraySlice<TotemRecording<Dialect>.Event>
@@ -54,8 +56,13 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         switch passage.beginning {
         case .start:
             guard let join = Self.firstJoin(in: events) else { return nil }
-            var configuration = cluster.configuration(of: life.node, version: life.configurationVersion, isRunning: false)
-            configuration.processor.totem.storedRingSequence = join.ringSequence &- TotemNode<Dialect>.ringsCountedAtStart
+            var configuration = cluster.configuration(
+                of: life.node,
+                version: life.configurationVersion,
+                isRunning: false
+            )
+            configuration.processor.totem.storedRingSequence =
+                join.ringSequence &- TotemNode<Dialect>.ringsCountedAtStart
             processor = engine.processor(of: Dialect.generation, configuration)
             processor.totem.remember(Array(cluster.recording.names.values))
             now = first
@@ -68,7 +75,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             // In an idle ring, the running timer causes the first merge detect. If that comes later, the timer had just
             // expired.
             if let detect = Self.firstMergeDetect(in: events) {
-                self.processor.totem.expectMergeDetection(at: detect - first > cluster.timers.merge ? nil : detect - origin)
+                self.processor.totem.expectMergeDetection(
+                    at: detect - first > cluster.timers.merge ? nil : detect - origin
+                )
             }
         }
         processor.totem.repeatsWeaknesses = true
@@ -188,7 +197,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             giveMessages(for: token)
         }
         if case .commitToken(let commit) = packet.message { giveWaitingMessages(before: commit.ring) }
-        while isAloneFirst, packet.message.kind == .join, processor.totem.isPassingTokenToItself, processor.totem.state != .operational,
+        while isAloneFirst, packet.message.kind == .join, processor.totem.isPassingTokenToItself,
+            processor.totem.state != .operational,
             let deadline = processor.nextDeadline
         {
             advance(to: deadline)
@@ -198,7 +208,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
             processor.prepare(for: sends.messages[nextMessage])
         }
         // A service's immediate reply may end the idle period while the token is already waiting.
-        if Dialect.generation == .openais080, packet.message.kind == .mcast, isTokenWaiting(within: .microseconds(100)) {
+        if Dialect.generation == .openais080, packet.message.kind == .mcast, isTokenWaiting(within: .microseconds(100))
+        {
             processor.totem.ownHoldCancel = .never
         }
         processor.receive(packet, at: time)
@@ -208,7 +219,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
 
     /// Submits the messages that the daemon's services and clients had submitted when it handled `token`.
     private mutating func giveMessages(for token: OrfToken<Dialect>) {
-        guard processor.totem.ring == TotemRingID(token.ring), lastToken != token.tokenSequence || lastRing != token.ring else { return }
+        guard processor.totem.ring == TotemRingID(token.ring),
+            lastToken != token.tokenSequence || lastRing != token.ring
+        else { return }
         lastToken = token.tokenSequence
         lastRing = token.ring
         if processor.totem.state != .operational { previousBacklog = 0 }
@@ -237,7 +250,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         let message = sends.messages[nextMessage]
         // Messages that the daemon sent in separate packets, although they would have fitted in one, were packed on
         // different visits.
-        if nextMessage > 0, sends.messages[nextMessage - 1].lastPacket != message.packet { processor.totem.flushPacker() }
+        if nextMessage > 0, sends.messages[nextMessage - 1].lastPacket != message.packet {
+            processor.totem.flushPacker()
+        }
         nextMessage += 1
         guard processor.needs(message) else { return }
         processor.give(message, at: now)
@@ -272,7 +287,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
 
     /// Submits as many messages as the daemon sent, off the wire, in its singleton ring.
     private mutating func sayUnseen() {
-        guard processor.needsEverything, processor.totem.state == .operational, processor.totem.members.count == 1 else { return }
+        guard processor.needsEverything, processor.totem.state == .operational, processor.totem.members.count == 1
+        else { return }
         for _ in 0..<unseen.take(in: processor.totem.ring) { processor.giveUnseen(at: now) }
     }
 
@@ -318,13 +334,22 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         defer { if packet.message.kind != .join { waiting = detects + waiting } }
         if waiting.isEmpty { provoke(packet, at: time) } else { detectMergeFirst(packet, at: time) }
         guard !waiting.isEmpty else {
-            return TotemPacketDifference(field: "message", recorded: packet.message.kind.name.description, replayed: "nothing")
+            return TotemPacketDifference(
+                field: "message",
+                recorded: packet.message.kind.name.description,
+                replayed: "nothing"
+            )
         }
-        // The first of two may have gone over a network that still had the old target, and is not in the recording then.
-        if packet.message.kind == .commitToken, waiting.count > 1, waiting[1].bytes == packet.bytes { waiting.removeFirst() }
+        // The first of two may have gone over a network that still had the old target, and is not in the recording
+        // then.
+        if packet.message.kind == .commitToken, waiting.count > 1, waiting[1].bytes == packet.bytes {
+            waiting.removeFirst()
+        }
         // The timer of a token that was held when the ring broke retransmits the commit token, but only from RECOVERY
         // on, which a busy daemon had not yet reached.
-        if packet.message.kind == .token, waiting.count > 1, waiting[0].bytes == lastCommitToken { waiting.removeFirst() }
+        if packet.message.kind == .token, waiting.count > 1, waiting[0].bytes == lastCommitToken {
+            waiting.removeFirst()
+        }
         if packet.message.kind == .commitToken { lastCommitToken = packet.bytes }
         let sent = waiting.removeFirst()
         if let difference = difference(packet, sent) { return difference }
@@ -337,7 +362,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
 
     /// A daemon reads its own hold cancel from a socket, and the merge detect timer may expire first.
     private mutating func detectMergeFirst(_ packet: TotemRecording<Dialect>.Packet, at time: Instant) {
-        guard packet.message.kind == .mergeDetect, let deadline = processor.totem.mergeDetectionDeadline, deadline <= time + tolerance
+        guard packet.message.kind == .mergeDetect, let deadline = processor.totem.mergeDetectionDeadline,
+            deadline <= time + tolerance
         else {
             return
         }
@@ -348,7 +374,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
     }
 
     private mutating func difference(_ packet: TotemRecording<Dialect>.Packet, _ sent: Sent) -> TotemPacketDifference? {
-        guard case .mcast(let mcast) = packet.message, mcast.ring == lastMessage.ring, mcast.sequence <= lastMessage.sequence else {
+        guard case .mcast(let mcast) = packet.message, mcast.ring == lastMessage.ring,
+            mcast.sequence <= lastMessage.sequence
+        else {
             if case .mcast(let mcast) = packet.message {
                 lastMessage = (mcast.ring, mcast.sequence)
             } else if packet.bytes == sent.bytes {
@@ -379,7 +407,9 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         case .join(let join):
             processor.totem.expectConsensus(at: time + tolerance, failed: join.failed.count)
         case .holdCancel:
-            if isTokenWaiting() { processor.totem.ownHoldCancel = Dialect.generation == .openais080 ? .never : .afterPacket }
+            if isTokenWaiting() {
+                processor.totem.ownHoldCancel = Dialect.generation == .openais080 ? .never : .afterPacket
+            }
             // Only a client's action can have ended the idle period.
             while nextMessage < sends.messages.count, !processor.needs(sends.messages[nextMessage]) { nextMessage += 1 }
             if processor.totem.members.count == 1, unseen.isAnnounced(in: processor.totem.ring) {
@@ -401,7 +431,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
                 advance(to: now)
             }
         case .token:
-            if let deadline = processor.nextDeadline, deadline <= time + tolerance, processor.totem.mergeDetectionDeadline == deadline,
+            if let deadline = processor.nextDeadline, deadline <= time + tolerance,
+                processor.totem.mergeDetectionDeadline == deadline,
                 processor.totem.expectRelease(at: .zero)
             {
                 advance(to: now)
@@ -409,6 +440,8 @@ struct TotemReplayPlayer<Dialect: TotemDialect> {
         default:
             break
         }
-        while waiting.isEmpty, let deadline = processor.nextDeadline, deadline <= time + tolerance { advance(to: deadline) }
+        while waiting.isEmpty, let deadline = processor.nextDeadline, deadline <= time + tolerance {
+            advance(to: deadline)
+        }
     }
 }

@@ -32,7 +32,16 @@ struct TotemReplayStart<Dialect: TotemDialect> {
             let trial = try Self(nil, from: 0, token.ring, members, cluster, engine, configurationVersion, history)
             taken = trial.processors.values.first?.totem.highestMessageSequence ?? 0
         }
-        self = try Self(token, from: token.sequence &- taken, token.ring, members, cluster, engine, configurationVersion, history)
+        self = try Self(
+            token,
+            from: token.sequence &- taken,
+            token.ring,
+            members,
+            cluster,
+            engine,
+            configurationVersion,
+            history
+        )
     }
 
     private init(
@@ -54,7 +63,8 @@ struct TotemReplayStart<Dialect: TotemDialect> {
             // A ring's sequence number is the highest of its members' plus 4. Each processor first forms a singleton
             // ring, and then all form one ring.
             let rings: UInt64 = silent.isEmpty || silent.contains(id) ? 2 : 3
-            configuration.processor.totem.storedRingSequence = ring.sequence &- 4 * rings &- TotemNode<Dialect>.ringsCountedAtStart
+            configuration.processor.totem.storedRingSequence =
+                ring.sequence &- 4 * rings &- TotemNode<Dialect>.ringsCountedAtStart
             let engine = silent.contains(id) ? .ring : engine
             var processor: any ReplayedProcessor = engine.processor(of: Dialect.generation, configuration)
             processor.totem.repeatsWeaknesses = true

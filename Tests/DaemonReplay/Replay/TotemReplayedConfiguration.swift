@@ -21,7 +21,8 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
 
     private struct Truth {
         var hasCman: Bool
-        /// Whether a quorum provider was configured. Logs that name the services that a daemon loaded name votequorum too.
+        /// Whether a quorum provider was configured. Logs that name the services that a daemon loaded name votequorum
+        /// too.
         var hasVoteQuorum: Bool
         var hasTwoNodes: Bool
         var isWithoutCompatibility: Bool
@@ -89,7 +90,10 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
     private func earlierJoins(of node: UInt32) throws(WireError) -> [TotemLocalMessage] {
         var known: Set<CPGJoinList.Entry> = []
         var joins: [TotemLocalMessage] = []
-        for message in try TotemLocalSends<Dialect>(of: node, in: recording.events(of: node, from: nil, until: nil)[...]).messages {
+        for message in try TotemLocalSends<Dialect>(
+            of: node,
+            in: recording.events(of: node, from: nil, until: nil)[...]
+        ).messages {
             let read = message.payload.withUnsafeBytes {
                 try? ServiceMessage(reading: $0, in: .services, of: Dialect.generation, byteOrder: .little)
             }
@@ -104,7 +108,9 @@ struct TotemReplayedCluster<Dialect: TotemDialect>: Sendable {
             for client in clients where known.insert(client).inserted && message.kind != .cpgProcessJoin {
                 var join = CPGProcessJoin(groupName: client.groupName, pid: client.pid)
                 join.header = join.header.restated(for: Dialect.generation)
-                joins.append(TotemLocalMessage(try join.bytes(), group: message.group, packets: 0...0, of: Dialect.generation))
+                joins.append(
+                    TotemLocalMessage(try join.bytes(), group: message.group, packets: 0...0, of: Dialect.generation)
+                )
             }
         }
         return joins

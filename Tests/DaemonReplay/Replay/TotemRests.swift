@@ -26,7 +26,9 @@ extension TotemRecording {
                 if let (time, previous) = last[token.ring], previous.tokenSequence &+ 1 == token.tokenSequence,
                     sender == token.ring.representativeNodeID
                 {
-                    let rests = packet.time - time > hold * 9 / 10 && previous.isIdle && token.isIdle && previous.sequence == token.sequence
+                    let rests =
+                        packet.time - time > hold * 9 / 10 && previous.isIdle && token.isIdle
+                        && previous.sequence == token.sequence
                     if rests, isResting { found.append(TotemRest(visit: time, token: token)) }
                     isResting = rests
                 }
@@ -61,7 +63,9 @@ extension TotemRecording {
                 continue
             }
             guard previous.tokenSequence < token.tokenSequence else { continue }
-            let lacksHop = (previous.tokenSequence..<token.tokenSequence).contains { !(hops[token.ring]?.contains($0) ?? false) }
+            let lacksHop = (previous.tokenSequence..<token.tokenSequence).contains {
+                !(hops[token.ring]?.contains($0) ?? false)
+            }
             let lacksMessage =
                 previous.sequence < token.sequence
                 && (previous.sequence..<token.sequence).contains { !(messages[token.ring]?.contains($0 + 1) ?? false) }
@@ -76,7 +80,12 @@ extension TotemRecording {
     /// that is forwarded later than that had arrived again, over another network or after the drop ended.
     func corrected(_ drop: TotemDrop, patience: Interval) -> TotemDrop {
         var drop = drop
-        for (time, isAnswered) in tokens(crossing: drop, from: drop.begin, to: drop.begin + .milliseconds(500), patience) where isAnswered {
+        for (time, isAnswered) in tokens(
+            crossing: drop,
+            from: drop.begin,
+            to: drop.begin + .milliseconds(500),
+            patience
+        ) where isAnswered {
             drop.begin = time + Interval(nanoseconds: 1)
         }
         let latestEnd = drop.end + .milliseconds(50)
@@ -86,7 +95,8 @@ extension TotemRecording {
         }
         // The merge detect of another ring is answered at once.
         guard case .partition = drop.rule else { return drop }
-        for packet in packets where packet.time >= drop.end && packet.time < latestEnd && packet.message.kind == .mergeDetect {
+        for packet in packets
+        where packet.time >= drop.end && packet.time < latestEnd && packet.message.kind == .mergeDetect {
             let answers = packets.filter { $0.time > packet.time && $0.time - packet.time < .milliseconds(1) }
             guard !answers.contains(where: { $0.message.kind == .join }) else { break }
             drop.end = packet.time + Interval(nanoseconds: 1)
@@ -105,7 +115,8 @@ extension TotemRecording {
         var highest: [Dialect.Ring: UInt32] = [:]
         var last: [Dialect.Ring: (index: Int, sequence: UInt32, target: UInt32)] = [:]
         for packet in packets where packet.time >= begin && packet.time < end + patience {
-            guard case .token(let token) = packet.message, let sender = identities[packet.source.address], let target = packet.target,
+            guard case .token(let token) = packet.message, let sender = identities[packet.source.address],
+                let target = packet.target,
                 // A retransmitted token does not show that another one arrived.
                 highest[token.ring].map({ $0 < token.tokenSequence }) ?? true
             else { continue }

@@ -9,7 +9,9 @@ extension StringProtocol {
         let offset = utf8.withContiguousStorageIfAvailable { text -> Int? in
             guard let start = text.baseAddress else { return nil }
             var offset = 0
-            while offset + sought.count <= text.count, let found = memchr(start + offset, Int32(first), text.count - offset) {
+            while offset + sought.count <= text.count,
+                let found = memchr(start + offset, Int32(first), text.count - offset)
+            {
                 offset = UnsafeRawPointer(found) - UnsafeRawPointer(start)
                 if offset + sought.count <= text.count, memcmp(found, sought, sought.count) == 0 { return offset }
                 offset += 1

@@ -32,7 +32,12 @@ struct WholeProcessor: ReplayedProcessor {
 
     mutating func leave(at now: Instant) { processor.leaveAtOnce(at: now, into: &effects) }
 
-    mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, _ arrival: Arrival, at now: Instant) {
+    mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        _ arrival: Arrival,
+        at now: Instant
+    ) {
         processor.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
     }
 
@@ -60,11 +65,23 @@ struct WholeProcessor: ReplayedProcessor {
             case .cpgProcessLeave:
                 guard let leave = try? CPGProcessLeave(reading: bytes) else { return }
                 let reason = CPGReason(rawValue: leave.change.reason) ?? .leave
-                processor.leave(group: leave.change.groupName.description, pid: leave.change.pid, reason: reason, at: now, into: &effects)
+                processor.leave(
+                    group: leave.change.groupName.description,
+                    pid: leave.change.pid,
+                    reason: reason,
+                    at: now,
+                    into: &effects
+                )
             case .cpgMulticast:
                 guard let message = try? CPGMulticast(reading: bytes) else { return }
                 let content = UnsafeRawBufferPointer(rebasing: bytes[message.content.range])
-                try? processor.send(content, group: message.groupName.description, from: message.pid, at: now, into: &effects)
+                try? processor.send(
+                    content,
+                    group: message.groupName.description,
+                    from: message.pid,
+                    at: now,
+                    into: &effects
+                )
             case .cman:
                 if let order = order(bytes) { carryOut(order, bytes, at: now) }
             default:
@@ -82,7 +99,10 @@ struct WholeProcessor: ReplayedProcessor {
     /// count; the application uses a name that ends in 0 for all members.
     @discardableResult
     private mutating func register(_ barrier: CmanOnTotemBarrier) -> String {
-        let name = String(decoding: (0..<33).prefix { barrier.name.bytes[$0] != 0 }.map { barrier.name.bytes[$0] }, as: UTF8.self)
+        let name = String(
+            decoding: (0..<33).prefix { barrier.name.bytes[$0] != 0 }.map { barrier.name.bytes[$0] },
+            as: UTF8.self
+        )
         processor.register(barrier: name, nodes: name.hasSuffix("0") ? 0 : 3)
         return name
     }
@@ -103,7 +123,14 @@ struct WholeProcessor: ReplayedProcessor {
             processor.cmanReconfigure(votes: change.value, of: UInt32(clamping: change.nodeID), at: now, into: &effects)
         case .data(let range):
             let payload = UnsafeRawBufferPointer(rebasing: bytes[range.range])
-            try? processor.send(payload, to: target, port: order.header.tgtport, from: order.header.srcport, at: now, into: &effects)
+            try? processor.send(
+                payload,
+                to: target,
+                port: order.header.tgtport,
+                from: order.header.srcport,
+                at: now,
+                into: &effects
+            )
         default: break
         }
     }
@@ -122,13 +149,18 @@ extension ServiceMessageKind {
     /// whole message.
     fileprivate func isOfServices(_ payload: [UInt8]) -> Bool {
         switch self {
-        case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine, .cmapMulticast, .cpgDownList,
-            .cpgDownListOld, .cpgJoinList, .voteQuorumNodeInfo, .clmNodeJoin, .evt(.channelCommand), .ckpt(.syncCheckpoint):
+        case .syncBarrier, .syncServiceBuild, .syncv2Barrier, .syncv2ServiceBuild, .syncv2MembershipDetermine,
+            .cmapMulticast, .cpgDownList,
+            .cpgDownListOld, .cpgJoinList, .voteQuorumNodeInfo, .clmNodeJoin, .evt(.channelCommand),
+            .ckpt(.syncCheckpoint):
             return true
-        case .cman(.transition), .cman(.portStatus), .cman(.fenceStatus), .cman(.joinRequest), .cman(.joinConfirmation): return true
+        case .cman(.transition), .cman(.portStatus), .cman(.fenceStatus), .cman(.joinRequest), .cman(.joinConfirmation):
+            return true
         case .cman(.barrier), .cman(.killNode):
             // Both applications and cman itself send these two messages.
-            let message = payload.withUnsafeBytes { try? ServiceMessage(reading: $0, in: .cman, of: .openais080, byteOrder: .little) }
+            let message = payload.withUnsafeBytes {
+                try? ServiceMessage(reading: $0, in: .cman, of: .openais080, byteOrder: .little)
+            }
             guard case .cman(let order)? = message?.body else { return false }
             return switch order.body {
             case .barrier(let barrier): barrier.subcmd != CmanOnTotemBarrier.Operation.wait.rawValue

@@ -20,7 +20,9 @@ struct GatewayInteropTests {
     private func expect(_ rounds: [String], at clients: Clients, header: Int = 0) throws {
         for (client, _) in clients.joined() {
             _ = waitUntil { client.deliveries.count >= 4 * Self.burst * rounds.count }
-            let texts = client.deliveries.map { String(decoding: $0.payload.dropFirst($0.node > 2 ? header : 0), as: UTF8.self) }
+            let texts = client.deliveries.map {
+                String(decoding: $0.payload.dropFirst($0.node > 2 ? header : 0), as: UTF8.self)
+            }
             try #require(texts.count == 4 * Self.burst * rounds.count)
             for sender in 0..<4 {
                 let expected = rounds.flatMap { round in (1...Self.burst).map { "\(round)\(sender)-\($0)" } }
@@ -57,7 +59,9 @@ struct GatewayInteropTests {
         try sites.setCut(false)
         try expect(["a", "b"], at: clients)
         for gateway in [east, west] {
-            try gateway.wait(for: "lossless status") { $0.sides[0].delivered == 4 * Self.burst && $0.sides[0].dropped == 0 }
+            try gateway.wait(for: "lossless status") {
+                $0.sides[0].delivered == 4 * Self.burst && $0.sides[0].dropped == 0
+            }
         }
 
         try expectAnnouncement(at: clients) {
@@ -65,7 +69,9 @@ struct GatewayInteropTests {
             try bulk[0][0].process.write("load bulk 40 65000 x")
             try east.wait(for: "overflow") { $0.sides[0].dropped == 8 }
             try sites.setCut(false)
-            try west.wait(for: "gap") { $0.sides[0].incomingGaps["overflow"] == 1 && $0.sides[0].delivered == 4 * Self.burst + 32 }
+            try west.wait(for: "gap") {
+                $0.sides[0].incomingGaps["overflow"] == 1 && $0.sides[0].delivered == 4 * Self.burst + 32
+            }
         }
         #expect(try sites.daemons.map { try $0[0].quorum() } == rings)
 
@@ -101,14 +107,21 @@ struct GatewayInteropTests {
     @Test func oneProcessJoinsTwoRingsAndASecondIsRefused() throws {
         let sites = try GatewaySites(gateways: 2)
         let clients = try sites.clients(in: "orders")
-        let first = try sites.startGateway(on: sites.addGatewayHost(node: 4, in: [0, 1]), node: 4, in: [0, 1], "header: true")
+        let first = try sites.startGateway(
+            on: sites.addGatewayHost(node: 4, in: [0, 1]),
+            node: 4,
+            in: [0, 1],
+            "header: true"
+        )
         try first.waitUntilConnected()
         let second = try sites.startGateway(on: sites.addGatewayHost(node: 3, in: [0, 1]), node: 3, in: [0, 1], "")
         try send("a", from: clients)
         #expect(waitUntil { second.process.errorLines.contains { $0.contains("node 4 already carries group") } })
         try expect(["a"], at: clients, header: 12)
         let original = try #require(clients[0][0].client.deliveries.first { $0.node == 2 })
-        let copy = try #require(clients[1][0].client.deliveries.first { $0.payload.dropFirst(12).elementsEqual(original.payload) })
+        let copy = try #require(
+            clients[1][0].client.deliveries.first { $0.payload.dropFirst(12).elementsEqual(original.payload) }
+        )
         #expect(
             copy.payload.prefix(12).elementsEqual(
                 "RBGW".utf8 + [2, 0, 0, 0] + withUnsafeBytes(of: original.process.littleEndian, Array.init)
@@ -126,11 +139,14 @@ struct GatewayInteropTests {
         try sites.layCable(between: hosts)
         let gateways = try (0...1).map { try sites.startGateway(on: hosts[$0], node: 3, in: [$0], "queueMiB: 128") }
         for gateway in gateways { try gateway.waitUntilConnected() }
-        /// Messages per second, from the only sender on node 1 of `source` until the only receiver, on node 2 of `target`, has the last.
+        /// Messages per second, from the only sender on node 1 of `source` until the only receiver, on node 2 of
+        /// `target`, has the last.
         func rate(_ group: String, from source: Int, to target: Int) throws -> Int {
             let clients = try sites.clients(in: group, ignoring: "^DIGEST .* 1024 ")
             let (sender, receiver) = (clients[source][0].process, clients[target][1].process)
-            for (_, process) in clients.joined() { try process.write(process === sender || process === receiver ? "digest" : "quit") }
+            for (_, process) in clients.joined() {
+                try process.write(process === sender || process === receiver ? "digest" : "quit")
+            }
             let start = ContinuousClock.now
             try sender.write("measure \(group) \(count) 1024\nsend \(group) 00")
             try #require(waitUntil(within: 300) { receiver.lines.contains { $0.hasPrefix("DIGEST") } })

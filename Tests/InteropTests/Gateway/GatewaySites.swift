@@ -3,8 +3,8 @@ import Laboratory
 import LaboratorySupport
 import Testing
 
-/// Two rings of two real daemons each: `east` is this machine's corosync over knet, `west` is `DaemonInstallation.ofRings` over udpu.
-/// In both, the daemons are nodes 1 and 2, and gateways follow.
+/// Two rings of two real daemons each: `east` is this machine's corosync over knet, `west` is
+/// `DaemonInstallation.ofRings` over udpu. In both, the daemons are nodes 1 and 2, and gateways follow.
 final class GatewaySites {
     /// The fields of `ringbridge status --json` that the tests use.
     struct Status: Decodable {
@@ -45,7 +45,9 @@ final class GatewaySites {
         }
 
         func waitUntilConnected() throws {
-            try wait(for: "connection") { $0.problems.isEmpty && $0.sides.allSatisfy { $0.incomingGaps.values.contains { $0 > 0 } } }
+            try wait(for: "connection") {
+                $0.problems.isEmpty && $0.sides.allSatisfy { $0.incomingGaps.values.contains { $0 > 0 } }
+            }
         }
     }
 
@@ -99,8 +101,14 @@ final class GatewaySites {
             clientCommands.append(try CPGClient.compile(into: testbed.folder, for: installation))
             daemons.append(
                 try (1...2).map { node in
-                    let host = try testbed.addHost(10 * ring + node, addresses: [Self.address(ring, node)], system: installation.hostSystem)
-                    return try atSite(ring) { try CorosyncDaemon(node: UInt32(node), on: host, configuration: text, of: installation) }
+                    let host = try testbed.addHost(
+                        10 * ring + node,
+                        addresses: [Self.address(ring, node)],
+                        system: installation.hostSystem
+                    )
+                    return try atSite(ring) {
+                        try CorosyncDaemon(node: UInt32(node), on: host, configuration: text, of: installation)
+                    }
                 }
             )
         }
@@ -122,9 +130,12 @@ final class GatewaySites {
     /// Processes that `start` starts inherit this thread's affinity.
     private func atSite<Result>(_ ring: Int, _ start: () throws -> Result) throws -> Result {
         guard pinsSites else { return try start() }
-        let thread = URL(filePath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/thread-self")).lastPathComponent
+        let thread = URL(filePath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/thread-self"))
+            .lastPathComponent
         try run(["taskset", "--pid", "--cpu-list", "\(ring)", thread])
-        defer { _ = try? run(["taskset", "--pid", "--cpu-list", "0-\(ProcessInfo.processInfo.processorCount - 1)", thread]) }
+        defer {
+            _ = try? run(["taskset", "--pid", "--cpu-list", "0-\(ProcessInfo.processInfo.processorCount - 1)", thread])
+        }
         return try start()
     }
 
@@ -192,7 +203,10 @@ final class GatewaySites {
             \(settings)
             """
         try text.write(toFile: base + ".yaml", atomically: true, encoding: .utf8)
-        let command = ServiceUnit.gateway.command(writing: testbed.folder) + [Ringbridge.program, "gateway", "--config", base + ".yaml"]
+        let command =
+            ServiceUnit.gateway.command(writing: testbed.folder) + [
+                Ringbridge.program, "gateway", "--config", base + ".yaml",
+            ]
         return Gateway(process: try atSite(rings[0]) { try host.start("gateway", command) }, socket: base + ".sock")
     }
 }

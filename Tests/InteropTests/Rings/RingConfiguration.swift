@@ -96,7 +96,13 @@ struct RingConfiguration {
             [
                 "cluster_name: interop", "transport: \(scenario.network.transport)",
                 "ip_version: \(scenario.network.isIPv6 ? "ipv6" : "ipv4")",
-            ] + (port == 5405 ? [] : ["netmtu: \(scenario.network.isKnet ? 8000 : 1380)", "interface {", "    mcastport: \(port)", "}"])
+            ]
+                + (port == 5405
+                    ? []
+                    : [
+                        "netmtu: \(scenario.network.isKnet ? 8000 : 1380)", "interface {", "    mcastport: \(port)",
+                        "}",
+                    ])
         }
     }
 
@@ -115,7 +121,8 @@ struct RingConfiguration {
 
     private func listEntry(_ node: Int) -> String {
         let addresses = networks.map { "        ring\($0)_addr: \(address(node, over: $0))" }
-        return "    node {\n        nodeid: \(node)\n        name: node\(node)\n\(addresses.joined(separator: "\n"))\n    }"
+        return
+            "    node {\n        nodeid: \(node)\n        name: node\(node)\n\(addresses.joined(separator: "\n"))\n    }"
     }
 
     private var quorum: String {

@@ -87,7 +87,8 @@ final class CorosyncMember: RingMember {
             let words = line.split(separator: " ", omittingEmptySubsequences: false)
             switch (words.first, words.count) {
             case ("DIGEST", 5):
-                guard let sender = UInt32(words[2]), let length = Int(words[3]), let hash = UInt32(words[4], radix: 16) else { return nil }
+                guard let sender = UInt32(words[2]), let length = Int(words[3]), let hash = UInt32(words[4], radix: 16)
+                else { return nil }
                 return .message(.init(sender: sender, length: length, hash: hash))
             case ("MEMBERS", 3):
                 return .view(words[2].split(separator: ",").compactMap { UInt32($0.split(separator: "/")[0]) }.sorted())
@@ -101,13 +102,19 @@ final class CorosyncMember: RingMember {
         let quorum = try daemon.quorum()
         return RingView(
             votes: quorum.votes,
-            quorum: RingQuorum(expectedVotes: quorum.expectedVotes, neededVotes: quorum.neededVotes, isQuorate: quorum.isQuorate)
+            quorum: RingQuorum(
+                expectedVotes: quorum.expectedVotes,
+                neededVotes: quorum.neededVotes,
+                isQuorate: quorum.isQuorate
+            )
         )
     }
 
     var faultyNetworks: Set<Int> { daemon.faultyNetworks }
 
-    func send(_ load: Load) throws { try client.write("load \(RingUnderTest.group) \(load.count) \(load.size) \(load.tag)") }
+    func send(_ load: Load) throws {
+        try client.write("load \(RingUnderTest.group) \(load.count) \(load.size) \(load.tag)")
+    }
 
     func expect(votes: Int) throws { try daemon.expect(votes: votes) }
 
@@ -171,7 +178,8 @@ final class RingbridgeMember: RingMember {
         reader.take(child) { line in
             let group = RingUnderTest.group
             if line.hasPrefix("message from="), line.contains(" group=\(group) ") {
-                guard let sender = UInt32(Self.value("from", of: line)), let length = Int(Self.value("length", of: line)),
+                guard let sender = UInt32(Self.value("from", of: line)),
+                    let length = Int(Self.value("length", of: line)),
                     let hash = UInt32(Self.value("fnv1a32", of: line), radix: 16)
                 else { return nil }
                 return .message(.init(sender: sender, length: length, hash: hash))
@@ -219,7 +227,9 @@ final class RingbridgeMember: RingMember {
         return faulty
     }
 
-    func send(_ load: Load) throws { try child.write("load \(RingUnderTest.group) \(load.count) \(load.size) \(load.tag)") }
+    func send(_ load: Load) throws {
+        try child.write("load \(RingUnderTest.group) \(load.count) \(load.size) \(load.tag)")
+    }
 
     func expect(votes: Int) throws { try child.write("expected \(votes)") }
 
@@ -240,7 +250,9 @@ final class RingbridgeMember: RingMember {
     var clientComplaints: [String] { child.lines.filter { $0.hasPrefix("error ") } }
 
     var tail: String {
-        (child.lines.filter { !$0.hasPrefix("message ") }.suffix(30) + child.errorLines.suffix(15)).joined(separator: "\n")
+        (child.lines.filter { !$0.hasPrefix("message ") }.suffix(30) + child.errorLines.suffix(15)).joined(
+            separator: "\n"
+        )
     }
 }
 

@@ -160,7 +160,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .freeze: true
             case .lose(let percent): percent > 5
-            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .restoreLink,
+            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal,
+                .fail, .restoreLink,
                 .burst,
                 .expect,
                 .quorum:
@@ -177,11 +178,13 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
     var extra: Extra
     /// The quorum rule, if it is not a simple majority.
     var rule: QuorumRule?
-    /// Whether the node with the lowest id has the highest address, so that old and upgraded nodes elect different representatives.
+    /// Whether the node with the lowest id has the highest address, so that old and upgraded nodes elect different
+    /// representatives.
     var reversesAddresses = false
     /// The transport and features of the nodes before the upgrade.
     private var old: (network: Network, extra: Extra) = (.udpu, .none)
-    /// Whether the old nodes must send the packets of corosync 2, although corosync 3 could run with their configuration.
+    /// Whether the old nodes must send the packets of corosync 2, although corosync 3 could run with their
+    /// configuration.
     private var insistsOnCorosync2 = false
     /// The steps, which begin once all nodes have formed a ring, except those that a `start` step starts first.
     var steps: [Step]
@@ -205,8 +208,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         steps = rule.steps.map { Step($0) }
     }
 
-    /// Old nodes over `old` that become nodes of corosync 3 over `network`. Where that is encrypted, old nodes with one network are,
-    /// too.
+    /// Old nodes over `old` that become nodes of corosync 3 over `network`. Where that is encrypted, old nodes with one
+    /// network are, too.
     init(
         _ upgrade: UpgradeProcedure,
         _ kinds: String,
@@ -231,8 +234,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         return old
     }
 
-    /// Whether corosync 3 can play the old nodes. Over udp and udpu it has neither encryption nor redundant rings, and it elects the
-    /// representative by node ID where corosync 2 does so by address.
+    /// Whether corosync 3 can play the old nodes. Over udp and udpu it has neither encryption nor redundant rings, and
+    /// it elects the representative by node ID where corosync 2 does so by address.
     private var allowsCorosync3: Bool { old.extra == .none && !reversesAddresses && !insistsOnCorosync2 }
 
     /// The same upgrade with old nodes that send the packets of corosync 2, which relays have to translate.
@@ -256,8 +259,10 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
 
     var testDescription: String {
         let emulation = emulatesOldNodes(with: DaemonInstallation.ofRings ?? .system) ? "emulated " : ""
-        let before = isUpgrade ? "\(emulation)\(old.network)\(old.extra == .none ? "" : " \(old.extra.rawValue)") to " : ""
-        return "\(name) \(String(kinds.map(\.rawValue))) \(before)\(network)\(extra == .none ? "" : " \(extra.rawValue)")"
+        let before =
+            isUpgrade ? "\(emulation)\(old.network)\(old.extra == .none ? "" : " \(old.extra.rawValue)") to " : ""
+        return
+            "\(name) \(String(kinds.map(\.rawValue))) \(before)\(network)\(extra == .none ? "" : " \(extra.rawValue)")"
     }
 
     /// Whether a node may rejoin in the middle of one of its fragmented messages.
@@ -271,7 +276,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch step {
             case .start(let node):
                 if touched.insert(node).inserted { late.insert(node) }
-            case .change(let node, _), .replaceRelay(let node), .delayRelay(let node, _), .loseRules(let node), .loseRelay(let node),
+            case .change(let node, _), .replaceRelay(let node), .delayRelay(let node, _), .loseRules(let node),
+                .loseRelay(let node),
                 .leave(let node),
                 .kill(let node),
                 .freeze(let node, _):
@@ -314,7 +320,9 @@ enum RingProcedure: String, Sendable, CaseIterable {
         let (first, last) = (1, nodes)
         // Until the others have a ring of their own.
         let long: Double = nodes > 4 ? 8 : 6
-        func steps(of scenario: CompatCase) -> [RingScenario.Step] { scenario.steps(nodes: nodes).map { .init($0, longPause: long) } }
+        func steps(of scenario: CompatCase) -> [RingScenario.Step] {
+            scenario.steps(nodes: nodes).map { .init($0, longPause: long) }
+        }
         switch self {
         case .form: return steps(of: .form)
         case .joinAndLeave: return steps(of: .leave)
@@ -328,7 +336,8 @@ enum RingProcedure: String, Sendable, CaseIterable {
         case .networkFailures: return [.fail(network: 0), .restoreLink, .fail(network: 1), .restoreLink]
         case .everything:
             return [
-                .start(last), .burst(20, bytes: 100_000), .lose(5), .kill(first), .start(first), .leave(last), .start(last),
+                .start(last), .burst(20, bytes: 100_000), .lose(5), .kill(first), .start(first), .leave(last),
+                .start(last),
                 .part([[first], Array(all[1...])]), .heal, .freeze(last, long),
             ]
         }
@@ -375,7 +384,9 @@ extension RingScenario {
     /// middle, and each implementation alone as a control. Also the extra features that these daemons support.
     static func whole(of installation: DaemonInstallation) -> [RingScenario] {
         let dialect = installation.dialect
-        let networks = Network.allCases.filter { (dialect > .openais080 || $0 == .udp) && (dialect == .corosync3 || !$0.isKnet) }
+        let networks = Network.allCases.filter {
+            (dialect > .openais080 || $0 == .udp) && (dialect == .corosync3 || !$0.isKnet)
+        }
         let rings = Extra.all(of: installation).flatMap { extra in
             RingProcedure.allCases.filter { $0.isPossible(with: extra, of: dialect) }.flatMap { procedure in
                 networks.filter { extra.isPossible(over: $0, of: dialect) }.flatMap { network in
@@ -388,18 +399,22 @@ extension RingScenario {
         // Votes do not depend on the network.
         let rules = dialect < .corosync2 ? [] : QuorumRule.allCases
         typealias Way = (network: Network, extra: Extra)
-        let beginnings: [Way] = [(.udpu, .none), (.udp, .none), (.udpu, .passive), (.udpu, .active), (.udp, .passive), (.udp, .active)]
+        let beginnings: [Way] = [
+            (.udpu, .none), (.udp, .none), (.udpu, .passive), (.udpu, .active), (.udp, .passive), (.udp, .active),
+        ]
         let ends: [Way] = [(.udpu, .none), (.knet, .none), (.knet, .knetAES256)]
         let ways =
             beginnings.flatMap { old in ends.map { (old: old, new: $0) } } + [
-                ((.udpu, .passive), (.knet, .passive)), ((.udp, .active), (.knet, .active)), ((.udpu6, .none), (.udpu6, .none)),
+                ((.udpu, .passive), (.knet, .passive)), ((.udp, .active), (.knet, .active)),
+                ((.udpu6, .none), (.udpu6, .none)),
                 ((.udpu6, .none), (.knet6, .none)),
             ]
         let upgrades =
             dialect < .corosync2
             ? []
             : ways.flatMap { old, new in
-                UpgradeProcedure.allCases.filter { $0 != .networkFailures || old.extra.isRedundant }.flatMap { procedure in
+                UpgradeProcedure.allCases.filter { $0 != .networkFailures || old.extra.isRedundant }.flatMap {
+                    procedure in
                     (procedure == .half ? ["oooonnnn"] : ["ooo", "oooo", "ooooo"]).map {
                         RingScenario(procedure, $0, from: old.network, old.extra, to: new.network, new.extra)
                     }

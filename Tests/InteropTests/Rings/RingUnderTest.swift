@@ -52,7 +52,8 @@ final class RingUnderTest {
         )
         upgradedConfiguration = RingConfiguration(scenario: scenario, dialect: .corosync3, keyFile: keyFile, port: 5407)
         let needsOwnClient = scenario.isUpgrade && installation.hostSystem != DaemonInstallation.system.hostSystem
-        upgradedClientCommand = needsOwnClient ? try CPGClient.compile(into: testbed.folder, for: .system) : clientCommand
+        upgradedClientCommand =
+            needsOwnClient ? try CPGClient.compile(into: testbed.folder, for: .system) : clientCommand
         for node in 1...scenario.kinds.count {
             hosts[node] = try testbed.addHost(node, addresses: configuration.addresses(node), system: system(of: node))
         }
@@ -137,7 +138,9 @@ final class RingUnderTest {
         kinds[node - 1] == .corosync || kinds[node - 1] == .old && !scenario.emulatesOldNodes(with: installation)
     }
 
-    private func system(of node: Int) -> Laboratory.System { (runsInstallation(node) ? installation : .system).hostSystem }
+    private func system(of node: Int) -> Laboratory.System {
+        (runsInstallation(node) ? installation : .system).hostSystem
+    }
 
     private func start(_ node: Int) throws {
         guard let host = hosts[node] else { return }
@@ -153,7 +156,12 @@ final class RingUnderTest {
                 client: clientCommand
             )
         case .ringbridge, .old:
-            members[node] = try RingbridgeMember(node: UInt32(node), in: testbed, on: host, configuration: configuration)
+            members[node] = try RingbridgeMember(
+                node: UInt32(node),
+                in: testbed,
+                on: host,
+                configuration: configuration
+            )
         case .upgraded:
             members[node] = try UpgradedMember(
                 node: UInt32(node),
@@ -183,7 +191,9 @@ final class RingUnderTest {
         // A daemon that stops while its client's messages are queued may fail to announce that it leaves, which affects
         // the votes.
         if scenario.rule == nil {
-            for (node, member) in members { try member.send(Load(tag: "during\(stepCount)-\(node)", count: 150, size: 300)) }
+            for (node, member) in members {
+                try member.send(Load(tag: "during\(stepCount)-\(node)", count: 150, size: 300))
+            }
         }
         try happening()
         guard awaitAgreement(what) else { return }
@@ -197,7 +207,9 @@ final class RingUnderTest {
 
     /// Groups `nodes` into connected components.
     private func components(_ nodes: Set<Int>) -> [[Int]] {
-        (parts.isEmpty ? [Array(1...scenario.kinds.count)] : parts).map { $0.filter(nodes.contains) }.filter { !$0.isEmpty }
+        (parts.isEmpty ? [Array(1...scenario.kinds.count)] : parts).map { $0.filter(nodes.contains) }.filter {
+            !$0.isEmpty
+        }
     }
 
     // MARK: Checks
@@ -216,7 +228,9 @@ final class RingUnderTest {
                     // Relays send everything over both networks, and never mark one faulty.
                     let faulty = member is UpgradedMember ? failedNetworks : member.faultyNetworks
                     // The openais daemons also mark a healthy network faulty under load.
-                    if installation.dialect > .openais080 ? faulty != failedNetworks : !faulty.isSuperset(of: failedNetworks) {
+                    if installation.dialect > .openais080
+                        ? faulty != failedNetworks : !faulty.isSuperset(of: failedNetworks)
+                    {
                         last.append("\(node) finds networks \(faulty) faulty, not \(failedNetworks)")
                     }
                     guard member.log.view.sorted() == part.map(UInt32.init).sorted() else {
@@ -256,11 +270,14 @@ final class RingUnderTest {
             usleep(20_000)
             return nodes.allSatisfy { node in
                 // Check the count first, which is cheap and usually too low.
-                (members[node]?.log.entries.count ?? 0) - (starts[node] ?? 0) >= wanted.count && received(node).count >= wanted.count
+                (members[node]?.log.entries.count ?? 0) - (starts[node] ?? 0) >= wanted.count
+                    && received(node).count >= wanted.count
             }
         }
         if !isComplete {
-            fail("\(load.tag): of \(wanted.count) messages \(nodes.map { "\($0) received \(received($0).count)" }.joined(separator: ", "))")
+            fail(
+                "\(load.tag): of \(wanted.count) messages \(nodes.map { "\($0) received \(received($0).count)" }.joined(separator: ", "))"
+            )
         }
         for node in nodes {
             let messages = received(node)
@@ -315,7 +332,9 @@ final class RingUnderTest {
             guard let member = member as? UpgradedMember else { continue }
             var status = ""
             let wanted =
-                hasOldNodes ? "\(kinds.count { $0 == .upgraded }) of \(kinds.count) nodes upgraded" : "the relays are not needed any more"
+                hasOldNodes
+                ? "\(kinds.count { $0 == .upgraded }) of \(kinds.count) nodes upgraded"
+                : "the relays are not needed any more"
             let isRight = waitUntil {
                 status = (try? member.status()) ?? ""
                 return status.contains(wanted)
@@ -327,9 +346,13 @@ final class RingUnderTest {
     /// The ring's key must not appear, raw or encoded as digits, in any other file or in the relays' output.
     private func checkSecrets() throws {
         let key = try Data(contentsOf: URL(fileURLWithPath: configuration.keyFile)).prefix(24)
-        let files = try FileManager.default.subpathsOfDirectory(atPath: testbed.folder).map { "\(testbed.folder)/\($0)" }
+        let files = try FileManager.default.subpathsOfDirectory(atPath: testbed.folder).map {
+            "\(testbed.folder)/\($0)"
+        }
         for file in files where file != configuration.keyFile {
-            if let content = FileManager.default.contents(atPath: file), content.range(of: key) != nil { fail("the key stands in \(file)") }
+            if let content = FileManager.default.contents(atPath: file), content.range(of: key) != nil {
+                fail("the key stands in \(file)")
+            }
         }
         let digits = key.map { String(UInt16($0) + 0x100, radix: 16).dropFirst() }.joined()
         for member in members.values {
@@ -348,9 +371,13 @@ final class RingUnderTest {
 
     private func note(_ complaints: [String], of member: any RingMember) {
         // A node that was in another ring when a fragmented message began cannot receive it.
-        var complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("inconsistent message fragments") }
+        var complaints = complaints.filter {
+            !scenario.mayLoseBeginnings || !$0.contains("inconsistent message fragments")
+        }
         // The next relay on that node rightly warns of what the guard has done.
-        if scenario.steps.contains(.loseRelay(Int(member.node))) { complaints.removeAll { $0.contains("ready, but the guard killed") } }
+        if scenario.steps.contains(.loseRelay(Int(member.node))) {
+            complaints.removeAll { $0.contains("ready, but the guard killed") }
+        }
         if !complaints.isEmpty { fail("\(member.node) complains: \(complaints.prefix(5).joined(separator: "; "))") }
     }
 
@@ -363,17 +390,24 @@ final class RingUnderTest {
         func sum(_ message: String, column: Int) -> Int {
             counts.split(separator: "\n").reduce(0) { sum, line in
                 let words = line.split(separator: " ")
-                return words.contains(Substring(message)) && words.count > column ? sum + (Int(words[column]) ?? 0) : sum
+                return words.contains(Substring(message)) && words.count > column
+                    ? sum + (Int(words[column]) ?? 0) : sum
             }
         }
         // The messages of a temporary singleton ring may not have reached the wire.
-        if sum("cpg.mcast", column: 2) < exchanged { fail("everyone received \(exchanged) messages, the recording holds\n\(counts)") }
-        if sum("token", column: 2) < exchanged / 200 || sum("join", column: 2) == 0 { fail("implausible recording:\n\(counts)") }
+        if sum("cpg.mcast", column: 2) < exchanged {
+            fail("everyone received \(exchanged) messages, the recording holds\n\(counts)")
+        }
+        if sum("token", column: 2) < exchanged / 200 || sum("join", column: 2) == 0 {
+            fail("implausible recording:\n\(counts)")
+        }
     }
 
     private func fail(_ text: String) {
         var text = text
-        if failures.isEmpty { for (node, member) in members.sorted(by: { $0.key < $1.key }) { text += "\n--- \(node):\n\(member.tail)" } }
+        if failures.isEmpty {
+            for (node, member) in members.sorted(by: { $0.key < $1.key }) { text += "\n--- \(node):\n\(member.tail)" }
+        }
         failures.append(text)
     }
 

@@ -27,7 +27,9 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
     func steps(nodes: Int) -> [RingScenario.Step] {
         let all = Array(1...nodes)
         let later = Array(all.dropFirst((nodes + 1) / 2))
-        func upgrade(_ nodes: [Int]) -> [RingScenario.Step] { nodes.flatMap { [.leave($0), .change($0, to: .upgraded)] } }
+        func upgrade(_ nodes: [Int]) -> [RingScenario.Step] {
+            nodes.flatMap { [.leave($0), .change($0, to: .upgraded)] }
+        }
         switch self {
         case .upgrade: return upgrade(all.reversed())
         case .upgradeFromFirst, .againstAddresses: return upgrade(all)
@@ -37,7 +39,10 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
         case .networkFailures:
             return upgrade(later) + [.fail(network: 0), .restoreLink, .fail(network: 1), .restoreLink]
                 + upgrade(all.filter { !later.contains($0) })
-        case .relays: return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [.loseRelay(nodes), .start(nodes)]
+        case .relays:
+            return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [
+                .loseRelay(nodes), .start(nodes),
+            ]
         case .slowRelay: return upgrade([nodes]) + [true, false].map { .delayRelay(nodes, isKilled: $0) }
         case .half: return upgrade([nodes / 2])
         case .partition:

@@ -34,7 +34,9 @@ final class UpgradedMember: RingMember {
             try host.start(
                 "\(role)\(node)",  // Real-time daemons of many hosts would keep them from starting in time.
                 ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(testbed.folder)/relay\(node)"]
-                    + unit.command(writing: testbed.folder) + [Ringbridge.program, role, "--old", files[0], "--new", files[1]]
+                    + unit.command(writing: testbed.folder) + [
+                        Ringbridge.program, role, "--old", files[0], "--new", files[1],
+                    ]
                     + (role == "guard" ? ["--no-reset"] : ["--retry"])
             )
         }
@@ -71,7 +73,10 @@ final class UpgradedMember: RingMember {
 
     /// All output of the relay and the guard, and the relay's JSON status.
     var said: [String] {
-        let answer = try? LaboratorySupport.run([Ringbridge.program, "status", "--json", "--socket", socket], mayFail: true)
+        let answer = try? LaboratorySupport.run(
+            [Ringbridge.program, "status", "--json", "--socket", socket],
+            mayFail: true
+        )
         return relays.flatMap(\.errorLines) + watcher.errorLines + [answer ?? ""]
     }
 
@@ -97,7 +102,8 @@ final class UpgradedMember: RingMember {
     /// Kills or stops the relay for a third of the token timeout, which costs knet a ping or two. The membership must
     /// not change.
     func delayRelay(isKilled: Bool) throws {
-        // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`), and reports nothing when they are over.
+        // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`), and reports
+        // nothing when they are over.
         if agedAtLinkChange != daemon.linkChanges {
             sleep(11)
             agedAtLinkChange = daemon.linkChanges
@@ -115,7 +121,8 @@ final class UpgradedMember: RingMember {
 
     /// Removes the routing rules that redirect the daemon's packets to the relay, which must restore them.
     func loseRules() throws {
-        // A relay that has just replaced another one carries packets before it is ready, and then installs its rules without a warning.
+        // A relay that has just replaced another one carries packets before it is ready, and then installs its rules
+        // without a warning.
         let isReady = waitUntil { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
         guard isReady else { return failures.append("the relay does not become ready") }
         let before = relays.last?.errorLines.count ?? 0
@@ -149,6 +156,7 @@ final class UpgradedMember: RingMember {
 
     var clientComplaints: [String] { daemon.clientComplaints }
     var tail: String {
-        daemon.tail + "\n--- its relay:\n" + (relays.flatMap(\.errorLines) + watcher.errorLines).suffix(25).joined(separator: "\n")
+        daemon.tail + "\n--- its relay:\n"
+            + (relays.flatMap(\.errorLines) + watcher.errorLines).suffix(25).joined(separator: "\n")
     }
 }

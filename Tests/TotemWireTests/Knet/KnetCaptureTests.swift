@@ -44,7 +44,12 @@ import WireFormat
             let packet = try KnetPacket(reading: bytes)
             guard case .data(let data) = packet.body else {
                 if case .ping(let ping) = packet.body {
-                    defragmenter.note(ping, from: packet.node, at: datagram.source.address, to: datagram.destination.address)
+                    defragmenter.note(
+                        ping,
+                        from: packet.node,
+                        at: datagram.source.address,
+                        to: datagram.destination.address
+                    )
                 }
                 return "knet-\(packet.kind.name)"
             }
@@ -66,7 +71,8 @@ import WireFormat
         }
     }
 
-    /// The message of corosync, by the name that the page has for it. It is read whole, so that a wrong assembly would be noticed.
+    /// The message of corosync, by the name that the page has for it. It is read whole, so that a wrong assembly would
+    /// be noticed.
     private static func message(_ bytes: UnsafeRawBufferPointer) throws -> String {
         let packet = try TotemPacket<Corosync3>(reading: bytes)
         if case .mcast(let mcast) = packet.message, mcast.header.encapsulated == Mcast<Corosync3>.notEncapsulated {
@@ -86,7 +92,9 @@ import WireFormat
     /// The message counts of the capture `name` according to captures/corosync/README.md.
     private static func page(of name: String) throws -> [String: Int] {
         let file = name.split(separator: "/").last.map(String.init) ?? name
-        let row = try TestSupport.text(of: "corosync/README.md").split(separator: "\n").first { $0.hasPrefix("| \(file) |") }
+        let row = try TestSupport.text(of: "corosync/README.md").split(separator: "\n").first {
+            $0.hasPrefix("| \(file) |")
+        }
         let columns = try #require(row).split(separator: "|")
         var counts: [String: Int] = [:]
         for entry in columns[columns.count - 2].split(separator: ",") {

@@ -5,7 +5,9 @@ import WireFormat
 
 /// Reassembly by the rules of docs/protocol/knet.md#fragments.
 @Suite struct KnetDefragmenterTests {
-    private static let links = (0..<2).map { link in (0..<4).map { IPAddress(ipv4: 0x0A4D_0200 + UInt32(link << 8 + $0)) } }
+    private static let links = (0..<2).map { link in
+        (0..<4).map { IPAddress(ipv4: 0x0A4D_0200 + UInt32(link << 8 + $0)) }
+    }
 
     /// A packet of node 1 to node 2 over link `link`.
     private func add(
@@ -41,7 +43,9 @@ import WireFormat
     }
 
     @Test func fragmentsMayComeInAnyOrder() {
-        let pieces: [[UInt8]] = [Array(repeating: 1, count: 10), Array(repeating: 2, count: 10), Array(repeating: 3, count: 10), [4, 5]]
+        let pieces: [[UInt8]] = [
+            Array(repeating: 1, count: 10), Array(repeating: 2, count: 10), Array(repeating: 3, count: 10), [4, 5],
+        ]
         var sequence: UInt16 = 0
         for order in permutations(of: [0, 1, 2, 3]) {
             var defragmenter = KnetDefragmenter()
@@ -51,7 +55,10 @@ import WireFormat
                 #expect(outcome == .incomplete(received: count + 1, fragments: 4))
                 #expect(add(&defragmenter, sequence, (piece + 1, of: 4), pieces[piece]) == .repeatedFragment)
             }
-            #expect(add(&defragmenter, sequence, (order[3] + 1, of: 4), pieces[order[3]], mark: 7) == .complete(fragments: 4))
+            #expect(
+                add(&defragmenter, sequence, (order[3] + 1, of: 4), pieces[order[3]], mark: 7)
+                    == .complete(fragments: 4)
+            )
             #expect(defragmenter.message == pieces.flatMap(\.self), "order \(order)")
             #expect(add(&defragmenter, sequence, (1, of: 4), pieces[0]) == .repeated(mark: 7))
         }
@@ -91,7 +98,9 @@ import WireFormat
 
     @Test func theWindowHas4096Numbers() {
         var defragmenter = KnetDefragmenter()
-        for sequence in [UInt16](65_000...65_535) + [UInt16](0...3_000) { #expect(add(&defragmenter, sequence, mark: 3) == .whole) }
+        for sequence in [UInt16](65_000...65_535) + [UInt16](0...3_000) {
+            #expect(add(&defragmenter, sequence, mark: 3) == .whole)
+        }
         #expect(add(&defragmenter, 65_000) == .repeated(mark: 3))
         #expect(add(&defragmenter, 3_000 + 4_095) == .whole)
         #expect(add(&defragmenter, 3_000) == .repeated(mark: 3))
@@ -139,7 +148,10 @@ import WireFormat
         _ = add(&defragmenter, 2, (1, of: 3), [1, 2])
         #expect(add(&defragmenter, 2, (2, of: 4), [1, 2]) == .invalid)
         #expect(add(&defragmenter, 3, (254, of: 254), []) == .incomplete(received: 1, fragments: 254))
-        #expect(add(&defragmenter, 3, (1, of: 254), Array(repeating: 0, count: 300)) == .invalid, "longer than any message")
+        #expect(
+            add(&defragmenter, 3, (1, of: 254), Array(repeating: 0, count: 300)) == .invalid,
+            "longer than any message"
+        )
         #expect(defragmenter.abandoned == 3)
     }
 

@@ -11,7 +11,8 @@ struct Corpus {
     let folder: String
 
     func write() throws {
-        for path in try FileManager.default.subpathsOfDirectory(atPath: captures).sorted() where path.hasSuffix(".pcap.gz") {
+        for path in try FileManager.default.subpathsOfDirectory(atPath: captures).sorted()
+        where path.hasSuffix(".pcap.gz") {
             try takeFrames(of: path)
             try takeDatagrams(of: path)
             if Self.isOfCman(path) { try takeConversation(of: path) }
@@ -25,7 +26,8 @@ struct Corpus {
         try write(DLMSeed.bytes, "dlm", "constructed")
         for (number, seed) in AgentTarget.seeds.enumerated() { try write(Array(seed.utf8), "agent", "\(number)") }
         for (ring, pacemaker) in [
-            ("2.4.6-whole", "2.1.5-failed-action"), ("3.1.7-whole", "3.0.0-healthy"), ("3.1.7-device-voting", "3.0.0-unclean"),
+            ("2.4.6-whole", "2.1.5-failed-action"), ("3.1.7-whole", "3.0.0-healthy"),
+            ("3.1.7-device-voting", "3.0.0-unclean"),
         ] {
             let files = ["cmapctl-\(ring)", "quorumtool-\(ring)", "crm_mon-\(pacemaker)"].map {
                 URL(fileURLWithPath: "\(captures)/tools/\($0).txt")
@@ -88,7 +90,13 @@ struct Corpus {
         for (index, frame) in frames.prefix(10).enumerated() {
             try frame.withUnsafeBytes {
                 try writer.write(
-                    CapturedPacket(frame: index + 1, time: Int64(index), linkType: .ethernet, originalLength: frame.count, bytes: $0)
+                    CapturedPacket(
+                        frame: index + 1,
+                        time: Int64(index),
+                        linkType: .ethernet,
+                        originalLength: frame.count,
+                        bytes: $0
+                    )
                 )
             }
         }
@@ -116,7 +124,8 @@ struct Corpus {
             let packets = datagrams[start...].prefix(40).map { datagram -> [UInt8] in
                 let sender = UInt8(truncatingIfNeeded: datagram.source.address.ipv4Number ?? 1) &- 1
                 // Strip the envelope, which corosync 2 also puts around plaintext packets.
-                return [isOld ? 0 : UInt8(part % 2 + 1), sender % 3] + (isOld ? Array(datagram.payload.dropFirst(4)) : datagram.payload)
+                return [isOld ? 0 : UInt8(part % 2 + 1), sender % 3]
+                    + (isOld ? Array(datagram.payload.dropFirst(4)) : datagram.payload)
             }
             try write(PacketRun.bytes(of: packets), "relay", "\(fileName(path))-\(part)")
         }
@@ -139,7 +148,8 @@ struct Corpus {
         let name = fileName(path)
         var seen: Set<Int> = []
         var knet: [[UInt8]] = []
-        for datagram in try CaptureFile.datagrams(atPath: "\(captures)/\(path)") where seen.insert(datagram.payload.count / 16).inserted {
+        for datagram in try CaptureFile.datagrams(atPath: "\(captures)/\(path)")
+        where seen.insert(datagram.payload.count / 16).inserted {
             let payload = datagram.payload
             let file = "\(name)-\(payload.count)"
             if Self.isOfCman(path) {
@@ -148,11 +158,15 @@ struct Corpus {
                 }
                 continue
             }
-            for index in TotemGeneration.allCases.indices { try write([UInt8(index)] + payload, "totem", "\(file)-\(index)") }
+            for index in TotemGeneration.allCases.indices {
+                try write([UInt8(index)] + payload, "totem", "\(file)-\(index)")
+            }
             try write([1] + payload, "security", file)
             if payload.count > 200 {
                 // The approximate offset of service messages, which is good enough for a seed.
-                for group in 0..<3 { try write([4, UInt8(group), 0] + payload.dropFirst(100), "services", "\(file)-\(group)") }
+                for group in 0..<3 {
+                    try write([4, UInt8(group), 0] + payload.dropFirst(100), "services", "\(file)-\(group)")
+                }
             }
             if knet.count < 20 { knet.append(payload) }
         }

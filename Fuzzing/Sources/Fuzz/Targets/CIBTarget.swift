@@ -9,7 +9,12 @@ struct CIBTarget: FuzzTarget {
         guard let cib = try? PacemakerCIB(text: text, file: "cib.xml") else { return }
         let members = cib.nodes.prefix(5).map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
         for version in [nil, PacemakerVersion("3")] {
-            let upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: "shop", target: PacemakerTarget(version: version))
+            let upgrade = PacemakerUpgrade(
+                cib: cib,
+                members: members,
+                clusterName: "shop",
+                target: PacemakerTarget(version: version)
+            )
             for finding in upgrade.findings() where finding.severity <= .warning && finding.remedy == nil {
                 fatalError("no remedy: \(finding.summary)")
             }

@@ -12,7 +12,9 @@ struct CmanNodeTarget: FuzzTarget {
     private static let group = Endpoint(IPAddress(ipv4: 0x0A4D_01FF), 6809)
 
     /// The addresses in the captures. Non-members use the addresses after the last member's.
-    private static func endpoint(_ number: Int) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4D_0101 + UInt32(number)), 6809) }
+    private static func endpoint(_ number: Int) -> Endpoint {
+        Endpoint(IPAddress(ipv4: 0x0A4D_0101 + UInt32(number)), 6809)
+    }
 
     private static func cluster(of engines: [CmanNode], since time: Instant) -> Cluster {
         Cluster(engines, at: (0..<size).map(endpoint), group: group, start: time) { destination, _, _ in
@@ -41,14 +43,18 @@ struct CmanNodeTarget: FuzzTarget {
             return CmanNode(configuration: configuration, seed: UInt64(number))
         }
         let cluster = CmanNodeTarget.cluster(of: engines, since: Instant(nanoseconds: 1_000_000_000))
-        for host in 0..<size { cluster.cluster.command(host) { engine, now, effects in engine.join(at: now, into: &effects) } }
+        for host in 0..<size {
+            cluster.cluster.command(host) { engine, now, effects in engine.join(at: now, into: &effects) }
+        }
         cluster.run(for: .seconds(60))
         guard isWhole(cluster) else { fatalError("three nodes form no cluster") }
         return (cluster.engines, cluster.cluster.now)
     }()
 
     private static func isWhole(_ cluster: Cluster) -> Bool {
-        cluster.engines.allSatisfy { $0.state == .member && $0.members.filter { $0.state == .member }.map(\.id) == [1, 2, 3] }
+        cluster.engines.allSatisfy {
+            $0.state == .member && $0.members.filter { $0.state == .member }.map(\.id) == [1, 2, 3]
+        }
     }
 
     /// Pauses between two steps.
@@ -96,7 +102,12 @@ struct CmanNodeTarget: FuzzTarget {
         return datagram
     }
 
-    private func command(_ number: Int, _ cluster: EngineCluster<CmanNode>, _ host: Int, _ payload: UnsafeRawBufferPointer) {
+    private func command(
+        _ number: Int,
+        _ cluster: EngineCluster<CmanNode>,
+        _ host: Int,
+        _ payload: UnsafeRawBufferPointer
+    ) {
         cluster.command(host) { engine, now, effects in
             let value = payload.first ?? 0
             let node = UInt32(value % 4)
@@ -110,7 +121,13 @@ struct CmanNodeTarget: FuzzTarget {
             case 6: engine.closePort(value, at: now, into: &effects)
             case 7: engine.openPort(value)
             case 8: engine.pollQuorumDevice(votes: value, at: now, into: &effects)
-            case 9: engine.reconfigure(CmanParameter.allCases[Int(value % 3)], value: UInt32(value), at: now, into: &effects)
+            case 9:
+                engine.reconfigure(
+                    CmanParameter.allCases[Int(value % 3)],
+                    value: UInt32(value),
+                    at: now,
+                    into: &effects
+                )
             default: engine.acknowledge(CmanTag(UInt64(value)), at: now, into: &effects)
             }
         }

@@ -8,7 +8,9 @@ struct CmanTarget: FuzzTarget {
         let generation = choices.choice(of: CmanGeneration.allCases)
         let datagram = choices.rest
         _ = CmanEvidence(of: datagram, hasShortHeader: generation.hasShortHeader)
-        if GroupdMessage.matches(datagram), let message = try? GroupdMessage(reading: datagram), let written = try? message.bytes() {
+        if GroupdMessage.matches(datagram), let message = try? GroupdMessage(reading: datagram),
+            let written = try? message.bytes()
+        {
             expectSame(written, datagram, "groupd")
         }
         if ClvmdMessage.matches(datagram), let message = try? ClvmdMessage(reading: datagram),
@@ -17,7 +19,9 @@ struct CmanTarget: FuzzTarget {
             expectSame(written, datagram, "clvmd")
         }
         guard let packet = try? CmanPacket(reading: datagram, of: generation) else { return }
-        guard let written = try? packet.bytes(payload: datagram[packet.payload.range]) else { fatalError("cannot be written") }
+        guard let written = try? packet.bytes(payload: datagram[packet.payload.range]) else {
+            fatalError("cannot be written")
+        }
         expectSame(written, datagram, "\(generation.name)")
     }
 }

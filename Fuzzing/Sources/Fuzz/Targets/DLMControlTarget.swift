@@ -9,7 +9,9 @@ struct DLMControlTarget: FuzzTarget {
         let rest = message.rest
         let count = written.withUnsafeMutableBytes { buffer -> Int? in
             var writer = WireWriter(buffer)
-            guard (try? message.visit(&writer)) != nil, (try? writer.append(input[rest.range])) != nil else { return nil }
+            guard (try? message.visit(&writer)) != nil, (try? writer.append(input[rest.range])) != nil else {
+                return nil
+            }
             return writer.offset
         }
         guard let count else { fatalError("cannot be written") }

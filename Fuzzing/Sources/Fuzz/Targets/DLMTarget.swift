@@ -6,7 +6,8 @@ struct DLMTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         var rest = input
         while !rest.isEmpty {
-            guard case .record(let generation, let length) = DLMFraming(startOf: rest), length <= rest.count, length > 0 else {
+            guard case .record(let generation, let length) = DLMFraming(startOf: rest), length <= rest.count, length > 0
+            else {
                 rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst())
                 continue
             }
@@ -23,7 +24,9 @@ struct DLMTarget: FuzzTarget {
         let trailing = record.trailing
         let count = written.withUnsafeMutableBytes { buffer -> Int? in
             var writer = WireWriter(buffer)
-            guard (try? record.visit(&writer)) != nil, (try? writer.append(bytes[trailing.range])) != nil else { return nil }
+            guard (try? record.visit(&writer)) != nil, (try? writer.append(bytes[trailing.range])) != nil else {
+                return nil
+            }
             return writer.offset
         }
         guard let count else { fatalError("cannot be written") }

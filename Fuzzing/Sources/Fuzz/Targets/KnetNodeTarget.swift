@@ -18,7 +18,11 @@ struct KnetNodeTarget: FuzzTarget {
                 pair.send(choices.rest, from: kind & 1)
             } else {
                 let peer = KnetPair.endpoint(1 - kind & 1, link: kind >> 1 & 1)
-                pair.give(choices.rest, to: kind & 1, from: kind & 6 == 6 ? Endpoint(IPAddress(ipv4: 0x0A09_0001), 5405) : peer)
+                pair.give(
+                    choices.rest,
+                    to: kind & 1,
+                    from: kind & 6 == 6 ? Endpoint(IPAddress(ipv4: 0x0A09_0001), 5405) : peer
+                )
             }
             pair.run(kind & 0x10 == 0 ? .microseconds(100) : .milliseconds(300))
         }
@@ -31,7 +35,9 @@ struct KnetNodeTarget: FuzzTarget {
             pair.received = []
             message.withUnsafeBytes { pair.send($0, from: host) }
             pair.run(.milliseconds(10))
-            guard pair.received == [message] else { fatalError("host \(host) is not heard: \(pair.received.map(\.count)) bytes came") }
+            guard pair.received == [message] else {
+                fatalError("host \(host) is not heard: \(pair.received.map(\.count)) bytes came")
+            }
         }
     }
 }
@@ -54,11 +60,18 @@ private final class KnetPair {
         for host in 0...1 {
             var configuration = KnetConfiguration(
                 hostID: UInt16(host + 1),
-                peers: [KnetConfiguration.Peer(id: UInt16(2 - host), links: (0...1).map { Self.endpoint(1 - host, link: $0) })],
+                peers: [
+                    KnetConfiguration.Peer(
+                        id: UInt16(2 - host),
+                        links: (0...1).map { Self.endpoint(1 - host, link: $0) }
+                    )
+                ],
                 timers: KnetTimers(token: .seconds(1))
             )
             configuration.linkMode = mode
-            guard let node = try? KnetNode(configuration: configuration, salts: RandomSource(seed: 1)) else { fatalError("no host") }
+            guard let node = try? KnetNode(configuration: configuration, salts: RandomSource(seed: 1)) else {
+                fatalError("no host")
+            }
             hosts.append(node)
         }
         run(.seconds(1))
@@ -101,8 +114,12 @@ private final class KnetPair {
             switch effect {
             case .transmit(let packet, let destination):
                 let bytes = effects.bytes(packet)
-                guard bytes.count <= 1472 else { fatalError("a datagram of \(bytes.count) bytes, where 1472 are possible") }
-                underWay.append((now + .microseconds(50), 1 - host, Self.endpoint(host, link: Int(destination.link)), bytes))
+                guard bytes.count <= 1472 else {
+                    fatalError("a datagram of \(bytes.count) bytes, where 1472 are possible")
+                }
+                underWay.append(
+                    (now + .microseconds(50), 1 - host, Self.endpoint(host, link: Int(destination.link)), bytes)
+                )
             case .event(.received(let message, _)): received.append(effects.bytes(message))
             case .event: break
             }

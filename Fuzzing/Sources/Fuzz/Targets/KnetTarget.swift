@@ -24,7 +24,8 @@ struct KnetTarget: FuzzTarget {
                     to: IPAddress(ipv4: 9),
                     mark: mark
                 )
-            case .ping(let ping), .pong(let ping): defragmenter.note(ping, from: parsed.node, at: source, to: IPAddress(ipv4: 9))
+            case .ping(let ping), .pong(let ping):
+                defragmenter.note(ping, from: parsed.node, at: source, to: IPAddress(ipv4: 9))
             default: break
             }
         }

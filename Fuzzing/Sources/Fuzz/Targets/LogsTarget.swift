@@ -29,7 +29,9 @@ struct LogsTarget: FuzzTarget {
         reader.limits.unpackedBytes = 1 << 22
         guard var log = try? reader.read(files: files) else { return }
         log.align(withCapturedRings: [(representative: 1, sequence: 9, time: 1_798_290_000_000_000_000)])
-        guard zip(log.events, log.events.dropFirst()).allSatisfy({ $0.0.time <= $0.1.time }) else { fatalError("events are out of order") }
+        guard zip(log.events, log.events.dropFirst()).allSatisfy({ $0.0.time <= $0.1.time }) else {
+            fatalError("events are out of order")
+        }
         let names = Set(log.hosts.map(\.name))
         guard log.events.allSatisfy({ names.contains($0.host) }) else { fatalError("an event has no host") }
     }

@@ -3,7 +3,8 @@
 struct QuorumDeviceTarget: FuzzTarget {
     /// A preinit, and a reply with a vote.
     static let seed = PacketRun.bytes(of: [
-        [0, 0x18, 0, 0, 0, 0, 0, 0, 13, 0, 0, 0, 4, 0, 0, 0, 1, 0, 1, 0, 1, 0x61], [1, 0x18, 0, 0, 11, 0, 0, 0, 5, 0, 19, 0, 1, 1],
+        [0, 0x18, 0, 0, 0, 0, 0, 0, 13, 0, 0, 0, 4, 0, 0, 0, 1, 0, 1, 0, 1, 0x61],
+        [1, 0x18, 0, 0, 11, 0, 0, 0, 5, 0, 19, 0, 1, 1],
     ])
 
     func run(_ input: UnsafeRawBufferPointer) {

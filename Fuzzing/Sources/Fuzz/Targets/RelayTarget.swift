@@ -6,7 +6,9 @@ import WireFormat
 /// Packets of a four-node ring during an upgrade, through a relay's translator and through a whole relay. The first
 /// byte of each selects its source.
 struct RelayTarget: FuzzTarget {
-    private static let nodes = (1...4).map { RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A4D_0200 + UInt32($0))) }
+    private static let nodes = (1...4).map {
+        RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A4D_0200 + UInt32($0)))
+    }
 
     func run(_ input: UnsafeRawBufferPointer) {
         var translator = RingTranslator(Self.nodes)
@@ -54,7 +56,9 @@ struct RelayTarget: FuzzTarget {
         _ back: (UnsafeRawBufferPointer) throws -> ByteRange?
     ) {
         datagram.withUnsafeBytes { bytes in
-            guard (try? TotemPacket<Dialect>.identify(bytes)) != nil else { fatalError("no packet of \(Dialect.generation.name)") }
+            guard (try? TotemPacket<Dialect>.identify(bytes)) != nil else {
+                fatalError("no packet of \(Dialect.generation.name)")
+            }
             do { _ = try back(bytes) } catch { fatalError("no way back from \(Dialect.generation.name): \(error)") }
         }
     }

@@ -4,7 +4,9 @@ struct SCTPTarget: FuzzTarget {
         var frames: [[UInt8]] = []
         for packet in PacketRun(input) where packet.count <= 60_000 {
             let length = packet.count + 20
-            let header: [UInt8] = [0x45, 0, UInt8(length >> 8), UInt8(length & 255), 0, 1, 0, 0, 64, 132, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2]
+            let header: [UInt8] = [
+                0x45, 0, UInt8(length >> 8), UInt8(length & 255), 0, 1, 0, 0, 64, 132, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2,
+            ]
             frames.append(header + packet)
         }
         // The first byte chooses raw IP.

@@ -22,7 +22,9 @@ struct SecurityTarget: FuzzTarget {
                 to: destination,
                 wholeCount: cut == 0 ? choices.rest.count + 20 : nil
             )
-            if case .opened(let content) = opened, content.plaintext.count > choices.rest.count { fatalError("longer than its envelope") }
+            if case .opened(let content) = opened, content.plaintext.count > choices.rest.count {
+                fatalError("longer than its envelope")
+            }
         }
     }
 }

@@ -9,12 +9,15 @@ struct ServicesTarget: FuzzTarget {
         let group = choices.choice(of: ServiceGroup.allCases)
         let byteOrder: ByteOrder = choices.choice(2) == 0 ? .little : .big
         let payload = choices.rest
-        guard var message = try? ServiceMessage(reading: payload, in: group, of: generation, byteOrder: byteOrder) else { return }
+        guard var message = try? ServiceMessage(reading: payload, in: group, of: generation, byteOrder: byteOrder)
+        else { return }
         var written = [UInt8](repeating: 0, count: payload.count + 64)
         let rest = message.rest
         let count = written.withUnsafeMutableBytes { buffer -> Int? in
             var writer = WireWriter(buffer, byteOrder: byteOrder)
-            guard (try? message.visit(&writer)) != nil, (try? writer.append(payload[rest.range])) != nil else { return nil }
+            guard (try? message.visit(&writer)) != nil, (try? writer.append(payload[rest.range])) != nil else {
+                return nil
+            }
             return writer.offset
         }
         guard let count else { fatalError("cannot be written") }

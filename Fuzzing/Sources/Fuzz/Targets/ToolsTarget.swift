@@ -5,10 +5,16 @@ import UpgradeModel
 /// advice of `status`.
 struct ToolsTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
-        let texts = input.split(separator: 0, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) } + ["", "", ""]
+        let texts =
+            input.split(separator: 0, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) } + [
+                "", "", "",
+            ]
         _ = PacemakerGroups(texts[0]).nodes
         _ = (ToolOutput.links(statistics: texts[0], besides: 1), ToolOutput.ringID(quorumtool: texts[1]))
-        _ = (try? ToolOutput.instances(crmMon: texts[2]), ToolOutput.corosyncVersion(texts[3]), ToolOutput.pacemakerVersion(texts[3]))
+        _ = (
+            try? ToolOutput.instances(crmMon: texts[2]), ToolOutput.corosyncVersion(texts[3]),
+            ToolOutput.pacemakerVersion(texts[3])
+        )
         let corosync = try? CorosyncState(cmap: texts[0], quorumtool: texts[1])
         let observation = ClusterObservation(
             corosync: corosync.map(Observed.running) ?? .unknown(""),
@@ -16,6 +22,8 @@ struct ToolsTarget: FuzzTarget {
             dlm: .running(Lockspace.list(texts[3]))
         )
         let mayBeQuorate = corosync.map { $0.quorum?.isQuorate != false } ?? false
-        guard Assessment(observation).next.action == .fix || mayBeQuorate else { fatalError("a step is advised without quorum") }
+        guard Assessment(observation).next.action == .fix || mayBeQuorate else {
+            fatalError("a step is advised without quorum")
+        }
     }
 }

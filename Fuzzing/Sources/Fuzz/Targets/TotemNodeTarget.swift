@@ -19,7 +19,8 @@ struct TotemNodeTarget: FuzzTarget {
     /// For each generation, the traffic of its ring in normal operation and while it loses a processor.
     func seeds() -> [[UInt8]] {
         rings.enumerated().map {
-            [UInt8($0.offset)] + PacketRun.bytes(of: $0.element.conversation().map { [UInt8($0.host), 3] + $0.datagram })
+            [UInt8($0.offset)]
+                + PacketRun.bytes(of: $0.element.conversation().map { [UInt8($0.host), 3] + $0.datagram })
         }
     }
 }
@@ -38,7 +39,9 @@ private struct Ring<Dialect: TotemDialect>: FuzzedRing {
     private let engines: [TotemNode<Dialect>]
     private let time: Instant
 
-    private static func cluster(of engines: [TotemNode<Dialect>], on ring: RingTransport, since time: Instant) -> Cluster {
+    private static func cluster(of engines: [TotemNode<Dialect>], on ring: RingTransport, since time: Instant)
+        -> Cluster
+    {
         let cluster = Cluster(engines, at: ring.nodeIDs.map(ring.endpoint), group: RingTransport.group, start: time) {
             destination,
             engine,
@@ -46,7 +49,9 @@ private struct Ring<Dialect: TotemDialect>: FuzzedRing {
             ring.targets(of: destination, from: ring.nodeIDs[host], members: engine.members)
         }
         // There are no services to synchronise.
-        cluster.cluster.program = { _, engine, _, _ in if engine.state == .operational { engine.completeSynchronisation() } }
+        cluster.cluster.program = { _, engine, _, _ in
+            if engine.state == .operational { engine.completeSynchronisation() }
+        }
         return cluster
     }
 
@@ -63,7 +68,9 @@ private struct Ring<Dialect: TotemDialect>: FuzzedRing {
             return TotemNode<Dialect>(configuration: configuration, seed: UInt64(node))
         }
         let cluster = Self.cluster(of: processors, on: ring, since: Instant(nanoseconds: 1_000_000_000))
-        for host in ring.nodeIDs.indices { cluster.cluster.command(host) { engine, now, effects in engine.start(at: now, into: &effects) } }
+        for host in ring.nodeIDs.indices {
+            cluster.cluster.command(host) { engine, now, effects in engine.start(at: now, into: &effects) }
+        }
         cluster.run(for: .seconds(10))
         guard Self.isWhole(cluster) else { fatalError("three processors of \(Dialect.generation.name) form no ring") }
         engines = cluster.engines

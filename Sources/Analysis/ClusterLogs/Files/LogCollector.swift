@@ -194,7 +194,8 @@ final class LogCollector {
         }
     }
 
-    private func processLines(of input: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
+    private func processLines(of input: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError)
+    {
         var reader = LogFileReader(place: place, modified: modified)
         var sections = SupportconfigSections()
         var isLog = false

@@ -155,7 +155,8 @@ extension MessageRule {
     /// meant for a node log errors in every probe.
     private static func resource(inOutput prefix: String) -> String? {
         let key = prefix.prefix { !":[@ ".contains($0) }
-        guard !key.hasSuffix("_monitor_0"), case .pacemaker(let pacemakerEvent)? = result(key: String(key), on: nil, "error")
+        guard !key.hasSuffix("_monitor_0"),
+            case .pacemaker(let pacemakerEvent)? = result(key: String(key), on: nil, "error")
         else { return nil }
         return pacemakerEvent.resource
     }

@@ -24,7 +24,9 @@ struct CatalogueBuilder {
         if let index = messages.firstIndex(where: { $0.name == message && $0.protocol.isEqual(to: protocolName) }) {
             messages[index].dialects = merged(messages[index].dialects, dialects)
         } else {
-            messages.append(FieldCatalogue.Message(protocol: protocolName, name: message, isCarried: isCarried, dialects: dialects))
+            messages.append(
+                FieldCatalogue.Message(protocol: protocolName, name: message, isCarried: isCarried, dialects: dialects)
+            )
         }
         add(protocolName, of: isCarried ? message : "\(protocolName).\(message)", dialects: dialects, describe)
     }
@@ -38,7 +40,9 @@ struct CatalogueBuilder {
     ) {
         var describer = WireDescriber(LayoutCollector(protocolName))
         // A describer reads nothing, so a layout that throws describes an impossible packet.
-        do throws(WireError) { try describe(&describer) } catch { assertionFailure("\(protocolName) \(owner ?? ""): \(error)") }
+        do throws(WireError) { try describe(&describer) } catch {
+            assertionFailure("\(protocolName) \(owner ?? ""): \(error)")
+        }
         add(describer.sink, of: owner, dialects: dialects)
     }
 
@@ -85,7 +89,8 @@ struct CatalogueBuilder {
             variants: known.variants + [FieldCatalogue.Field.Variant(type: found.type, format: found.format)],
             isRepeated: known.isRepeated || found.isRepeated,
             dialects: merged(known.dialects, dialects),
-            messages: owner.map { known.messages.contains($0) ? known.messages : known.messages + [$0] } ?? known.messages
+            messages: owner.map { known.messages.contains($0) ? known.messages : known.messages + [$0] }
+                ?? known.messages
         )
     }
 
@@ -116,7 +121,9 @@ struct LayoutCollector: LayoutSink {
     }
 
     mutating func field(_ name: StaticString, type: String, _ format: FieldFormat) {
-        fields.append(Field(path: path + [name], type: type, format: format, isRepeated: lists > 0 || type.hasSuffix("[]")))
+        fields.append(
+            Field(path: path + [name], type: type, format: format, isRepeated: lists > 0 || type.hasSuffix("[]"))
+        )
     }
 
     mutating func beginGroup(_ name: StaticString, isList: Bool) {

@@ -8,14 +8,18 @@ extension FieldCatalogue {
 
     /// The descriptions that match no field.
     package var unusedDescriptions: [String] {
-        Set(FieldDescriptions.tables.keys).subtracting(fields.compactMap { FieldDescriptions.key(of: $0.name) }).sorted()
+        Set(FieldDescriptions.tables.keys).subtracting(fields.compactMap { FieldDescriptions.key(of: $0.name) })
+            .sorted()
     }
 
     /// The differences between `packet` and the catalogue. The tests check this for all their packets.
     package func gaps(in packet: Dissection) -> [String] {
         var gaps: [String] = []
-        if knownValues(of: .message)?.contains(packet.message.description) != true { gaps.append("message \(packet.message)") }
-        for carried in packet.carries where knownValues(of: .carriedMessage)?.contains(carried.message.description) != true {
+        if knownValues(of: .message)?.contains(packet.message.description) != true {
+            gaps.append("message \(packet.message)")
+        }
+        for carried in packet.carries
+        where knownValues(of: .carriedMessage)?.contains(carried.message.description) != true {
             gaps.append("carried message \(carried.message)")
         }
         let paths = TreePaths(packet.tree)
@@ -27,9 +31,13 @@ extension FieldCatalogue {
                     gaps.append(name)
                     continue
                 }
-                let kind = FieldReader.withDatum(value, packet.tree.format(ofNode: index), packet.tree, index) { $0.kind }
+                let kind = FieldReader.withDatum(value, packet.tree.format(ofNode: index), packet.tree, index) {
+                    $0.kind
+                }
                 // An address with an invalid length is shown as bytes.
-                if !field.kinds.contains(kind), !(kind == .bytes && field.kinds.contains(.address)) { gaps.append("\(name) as \(kind)") }
+                if !field.kinds.contains(kind), !(kind == .bytes && field.kinds.contains(.address)) {
+                    gaps.append("\(name) as \(kind)")
+                }
                 // A packet with an unknown message has only the header fields, which dialects share.
                 if let dialect = packet.dialect, !field.dialects.isEmpty, !field.dialects.contains(dialect) {
                     gaps.append("\(name) in \(dialect.name)")

@@ -38,7 +38,8 @@ extension CatalogueBuilder {
         for layer in FrameProtocol.allCases { add(layer.name) }
         var found: [(FrameProtocol, LayoutCollector)] = []
         let layers: [FrameProtocol] = [
-            .ethernet, .vlan, .linuxCooked, .ipv4, .ipv6, .udp, .tcp, .icmp, .icmpv6, .gre, .erspan, .vxlan, .geneve, .mpls,
+            .ethernet, .vlan, .linuxCooked, .ipv4, .ipv6, .udp, .tcp, .icmp, .icmpv6, .gre, .erspan, .vxlan, .geneve,
+            .mpls,
         ]
         for layer in layers {
             FrameHeaderLayouts.describe(LayoutCollector(layer.name)) { described, describer in
@@ -63,7 +64,8 @@ extension CatalogueBuilder {
                 try message.visit(&describer)
             }
         }
-        add(ClvmdMessage.protocolName, of: "cman.data", dialects: userland) { (describer: inout Describer) throws(WireError) in
+        add(ClvmdMessage.protocolName, of: "cman.data", dialects: userland) {
+            (describer: inout Describer) throws(WireError) in
             var message = ClvmdMessage()
             try message.visit(&describer)
         }
@@ -125,7 +127,8 @@ extension CatalogueBuilder {
 
     private mutating func addProcessGroups() {
         let dialects = TotemGeneration.allCases.map { Dialect($0) }
-        add(ProcessGroupPacket.protocolName, of: "totem.mcast", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+        add(ProcessGroupPacket.protocolName, of: "totem.mcast", dialects: dialects) {
+            (describer: inout Describer) throws(WireError) in
             var packet = ProcessGroupPacket()
             try packet.visit(&describer)
         }
@@ -158,7 +161,8 @@ extension CatalogueBuilder {
 
     private mutating func addPacemaker() {
         let dialects = TotemGeneration.allCases.filter { $0 >= .openais080 }.map { Dialect($0) }
-        add(PacemakerMessage.protocolName, of: "cpg.mcast", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+        add(PacemakerMessage.protocolName, of: "cpg.mcast", dialects: dialects) {
+            (describer: inout Describer) throws(WireError) in
             var message = PacemakerMessage()
             try message.visit(&describer)
         }
@@ -166,11 +170,13 @@ extension CatalogueBuilder {
 
     private mutating func addRedHatPrograms() {
         let dialects = [Dialect.openais080, .corosync1]
-        add(GroupdNotice.protocolName, of: "cpg.mcast", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+        add(GroupdNotice.protocolName, of: "cpg.mcast", dialects: dialects) {
+            (describer: inout Describer) throws(WireError) in
             var notice = GroupdNotice()
             try notice.visit(&describer)
         }
-        add(RgmanagerRequest.protocolName, of: "cman.data", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+        add(RgmanagerRequest.protocolName, of: "cman.data", dialects: dialects) {
+            (describer: inout Describer) throws(WireError) in
             var request = RgmanagerRequest()
             try request.visit(&describer)
         }

@@ -10,7 +10,9 @@ public struct DialectList {
     /// Appends one paragraph per dialect, or one JSON array.
     public func append(to text: inout TextBuffer, asJSON: Bool) {
         if asJSON { text.append("[") }
-        let dialects = Dialect.allCases.filter { dialect in catalogue.messages.contains { $0.dialects.contains(dialect) } }
+        let dialects = Dialect.allCases.filter { dialect in
+            catalogue.messages.contains { $0.dialects.contains(dialect) }
+        }
         for (index, dialect) in dialects.enumerated() {
             let messages = catalogue.messages.filter { $0.dialects.contains(dialect) }.map(\.qualifiedName)
             let evidence = dialect.isRecorded ? "recorded" : "constructed"
@@ -29,7 +31,9 @@ public struct DialectList {
                 text.append("}")
             } else {
                 if index > 0 { text.append("\n") }
-                text.append("\(dialect.name)\n  spoken by      \(dialect.speakers)\n  recognised by  \(dialect.recognition)\n")
+                text.append(
+                    "\(dialect.name)\n  spoken by      \(dialect.speakers)\n  recognised by  \(dialect.recognition)\n"
+                )
                 text.append("  evidence       \(evidence)\n  messages       \(messages.joined(separator: " "))\n")
             }
         }
@@ -66,11 +70,16 @@ extension Dialect {
     /// The features that identify a packet of this dialect.
     var recognition: StaticString {
         switch self {
-        case .cman2a: "header of 16 bytes without an acknowledgement, command and length that fit; there is no magic number"
-        case .cman2b: "header of 16 bytes with an acknowledgement, command and length that fit; there is no magic number"
-        case .cman3: "header of 20 bytes, command and length that fit, and a JOINREQ of version 3 or a message that only cman-3 has so"
-        case .cman4: "header of 20 bytes, command and length that fit, and a JOINREQ of version 4 or a message that only cman-4 has so"
-        case .cman5: "header of 20 bytes, command and length that fit, or a cluster number that was seen on the port before"
+        case .cman2a:
+            "header of 16 bytes without an acknowledgement, command and length that fit; there is no magic number"
+        case .cman2b:
+            "header of 16 bytes with an acknowledgement, command and length that fit; there is no magic number"
+        case .cman3:
+            "header of 20 bytes, command and length that fit, and a JOINREQ of version 3 or a message that only cman-3 has so"
+        case .cman4:
+            "header of 20 bytes, command and length that fit, and a JOINREQ of version 4 or a message that only cman-4 has so"
+        case .cman5:
+            "header of 20 bytes, command and length that fit, or a cluster number that was seen on the port before"
         case .totem2005: "type, endian detector and lengths of its own header; always in a security envelope"
         case .openais080: "endian detector 0xff22 and ring ids with addresses; the same bytes as corosync-1"
         case .corosync1: "endian detector 0xff22 and ring ids with addresses; the same bytes as openais-0.80"

@@ -90,7 +90,10 @@ public struct FieldCatalogue: Sendable {
         fieldIndex = Dictionary(uniqueKeysWithValues: builder.fields.enumerated().map { ($1.name, $0) })
         groupIndex = Dictionary(uniqueKeysWithValues: builder.groups.enumerated().map { ($1.name, $0) })
         // A message of cman on Totem can share its name with one of legacy cman. The name then matches both.
-        messageIndex = Dictionary(builder.messages.enumerated().map { ($1.qualifiedName, $0) }, uniquingKeysWith: { first, _ in first })
+        messageIndex = Dictionary(
+            builder.messages.enumerated().map { ($1.qualifiedName, $0) },
+            uniquingKeysWith: { first, _ in first }
+        )
     }
 
     /// The field called `name`.

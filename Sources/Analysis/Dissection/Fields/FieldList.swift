@@ -50,7 +50,8 @@ public struct FieldList {
                     isRepeated: message.isCarried,
                     dialects: message.dialects.map(\.name.description),
                     messages: [],
-                    description: message.isCarried ? "the packet completes such a message" : "the packet is such a message"
+                    description: message.isCarried
+                        ? "the packet completes such a message" : "the packet is such a message"
                 )
             )
         }

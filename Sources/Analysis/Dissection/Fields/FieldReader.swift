@@ -98,7 +98,11 @@ struct FieldReader {
     }
 
     private func read(_ message: MessageName, _ packet: Dissection, _ body: Body) {
-        if packet.message.isEqual(to: message.name), packet.isOf(protocol: message.protocolName), !body(.present, Style()) { return }
+        if packet.message.isEqual(to: message.name), packet.isOf(protocol: message.protocolName),
+            !body(.present, Style())
+        {
+            return
+        }
         for carried in packet.carries where carried.message.isEqual(to: message.qualifiedName) {
             guard body(.present, Style()) else { return }
         }
@@ -115,7 +119,9 @@ struct FieldReader {
         case .unsigned(let number): return body(FieldDatum(number, format))
         case .signed(let number): return body(.signed(number))
         case .bytes(let range):
-            return tree.withBytes(ofNode: index) { body(FieldDatum(UnsafeRawBufferPointer(rebasing: $0[range.range]), format)) }
+            return tree.withBytes(ofNode: index) {
+                body(FieldDatum(UnsafeRawBufferPointer(rebasing: $0[range.range]), format))
+            }
         }
     }
 
@@ -129,40 +135,52 @@ struct FieldReader {
         case .frameInterface, .interface: Self.emit(packet.interfaceName, to: body)
         case .frameComment:
             for var comment in packet.comments {
-                guard comment.withUTF8({ body(.text(UnsafeRawBufferPointer($0)), Style(format: .text)) }) else { return }
+                guard comment.withUTF8({ body(.text(UnsafeRawBufferPointer($0)), Style(format: .text)) }) else {
+                    return
+                }
             }
         case .file: Self.emit(packet.fileName, to: body)
         case .frameLength: _ = body(.unsigned(UInt64(packet.frameLength.original)), Style())
         case .frameRecordedLength: _ = body(.unsigned(UInt64(packet.frameLength.recorded)), Style())
         case .frameProtocols: built(body) { $0.append(protocolsOf: packet, separator: ":") }
         case .source: if packet.content.source != nil { built(body) { $0.append(source: packet.content) } }
-        case .destination: if packet.content.destination != nil { built(body) { $0.append(destination: packet.content) } }
+        case .destination:
+            if packet.content.destination != nil { built(body) { $0.append(destination: packet.content) } }
         case .protocols:
             for layer in packet.content.protocols { guard Self.emit(layer.name, to: body) else { return } }
             for name in packet.upperProtocols { guard Self.emit(name, to: body) else { return } }
         case .dialect: if let dialect = packet.dialect { _ = Self.emit(dialect.name, to: body) }
-        case .alternatives: for dialect in packet.alternatives { guard Self.emit(dialect.name, to: body) else { return } }
+        case .alternatives:
+            for dialect in packet.alternatives { guard Self.emit(dialect.name, to: body) else { return } }
         case .message: _ = Self.emit(packet.message, to: body)
         case .node: if let node = packet.node { _ = body(.unsigned(UInt64(node)), Style()) }
         case .ring: if let ring = packet.ring { built(body) { $0.append(ring) } }
-        case .length: if packet.content.kind == .datagram { _ = body(.unsigned(UInt64(packet.content.length)), Style()) }
-        case .carriedMessage: for carried in packet.carries { guard Self.emit(carried.message, to: body) else { return } }
-        case .carriedSender: for carried in packet.carries { guard body(.unsigned(UInt64(carried.sender)), Style()) else { return } }
+        case .length:
+            if packet.content.kind == .datagram { _ = body(.unsigned(UInt64(packet.content.length)), Style()) }
+        case .carriedMessage:
+            for carried in packet.carries { guard Self.emit(carried.message, to: body) else { return } }
+        case .carriedSender:
+            for carried in packet.carries { guard body(.unsigned(UInt64(carried.sender)), Style()) else { return } }
         case .summary: built(body) { packet.appendSummary(to: &$0) }
         case .problems: emit(packet.problems, to: body)
         case .notes: emit(packet.notes, to: body)
-        case .ipSource, .ipv6Source: _ = Self.emit(packet.content.source, of: key == .ipSource ? .ipv4 : .ipv6, to: body)
+        case .ipSource, .ipv6Source:
+            _ = Self.emit(packet.content.source, of: key == .ipSource ? .ipv4 : .ipv6, to: body)
         case .ipDestination, .ipv6Destination:
             _ = Self.emit(packet.content.destination, of: key == .ipDestination ? .ipv4 : .ipv6, to: body)
         case .ipAddress, .ipv6Address:
             let family: IPAddress.Family = key == .ipAddress ? .ipv4 : .ipv6
-            if Self.emit(packet.content.source, of: family, to: body) { _ = Self.emit(packet.content.destination, of: family, to: body) }
+            if Self.emit(packet.content.source, of: family, to: body) {
+                _ = Self.emit(packet.content.destination, of: family, to: body)
+            }
         case .udpSourcePort, .tcpSourcePort:
             if key.hasPorts(packet.content) { _ = body(.unsigned(UInt64(packet.content.sourcePort)), Style()) }
         case .udpDestinationPort, .tcpDestinationPort:
             if key.hasPorts(packet.content) { _ = body(.unsigned(UInt64(packet.content.destinationPort)), Style()) }
         case .udpPort, .tcpPort:
-            guard key.hasPorts(packet.content), body(.unsigned(UInt64(packet.content.sourcePort)), Style()) else { return }
+            guard key.hasPorts(packet.content), body(.unsigned(UInt64(packet.content.sourcePort)), Style()) else {
+                return
+            }
             _ = body(.unsigned(UInt64(packet.content.destinationPort)), Style())
         }
     }

@@ -56,7 +56,9 @@ public struct FieldReference: Sendable {
 extension FieldCatalogue {
     /// Resolves `name` as a key, a field, a structure, a protocol, or a message with its protocol, in this order.
     public func reference(_ name: String) -> FieldReference? {
-        if let key = PacketKey(rawValue: name) { return FieldReference(name, .key(key), kinds: [key.kind], interest: key.interest) }
+        if let key = PacketKey(rawValue: name) {
+            return FieldReference(name, .key(key), kinds: [key.kind], interest: key.interest)
+        }
         let field = self.field(name)
         let group = self.group(name)
         if let field {
@@ -122,7 +124,8 @@ extension FieldCatalogue {
     /// Whether no message of the process groups has fields of the protocol.
     private static func isOuter(_ protocolName: StaticString) -> Bool {
         [
-            TotemDissector.protocolName, KnetPacket.protocolName, EnvelopeLayout.protocolName, GroupdMessage.protocolName,
+            TotemDissector.protocolName, KnetPacket.protocolName, EnvelopeLayout.protocolName,
+            GroupdMessage.protocolName,
             ClvmdMessage.protocolName, DLMRecord.protocolName, SCTPPacket.protocolName, PacketDissector.dataProtocol,
             QuorumDeviceMessage.protocolName, DecodedGreeting.protocolName,
         ].contains { $0.isEqual(to: protocolName) }

@@ -28,7 +28,9 @@ enum NearestNames {
             var current = [row + 1]
             for (column, other) in right.enumerated() {
                 var best = min(current[column] + 1, last[column + 1] + 1, last[column] + (byte == other ? 0 : 1))
-                if row > 0, column > 0, byte == right[column - 1], left[row - 1] == other { best = min(best, beforeLast[column - 1] + 1) }
+                if row > 0, column > 0, byte == right[column - 1], left[row - 1] == other {
+                    best = min(best, beforeLast[column - 1] + 1)
+                }
                 current.append(best)
             }
             beforeLast = last

@@ -57,9 +57,11 @@ public enum PacketKey: String, CaseIterable, Sendable {
     /// The parts of a packet that must be dissected to determine it.
     var interest: Interest {
         switch self {
-        case .frame, .frameNumber, .frameTime, .time, .frameRelativeTime, .frameLength, .frameRecordedLength, .length: []
+        case .frame, .frameNumber, .frameTime, .time, .frameRelativeTime, .frameLength, .frameRecordedLength, .length:
+            []
         case .frameCalendarTime, .frameTimeDelta, .frameInterface, .frameComment, .file, .interface: []
-        case .source, .destination, .ipSource, .ipDestination, .ipAddress, .ipv6Source, .ipv6Destination, .ipv6Address: []
+        case .source, .destination, .ipSource, .ipDestination, .ipAddress, .ipv6Source, .ipv6Destination, .ipv6Address:
+            []
         case .udpSourcePort, .udpDestinationPort, .udpPort, .tcpSourcePort, .tcpDestinationPort, .tcpPort: []
         case .dialect, .alternatives, .message: [.message]
         case .node, .ring, .protocols, .frameProtocols: [.message, .origin]
@@ -75,7 +77,8 @@ public enum PacketKey: String, CaseIterable, Sendable {
         case .frameCalendarTime: "when the frame was recorded, as date and time in UTC"
         case .frameRelativeTime: "seconds since the first frame"
         case .frameTimeDelta: "seconds since the frame before"
-        case .frameInterface, .interface: "name of the interface that the frame came through, where the recording tells it"
+        case .frameInterface, .interface:
+            "name of the interface that the frame came through, where the recording tells it"
         case .frameComment: "what somebody noted about the frame in the file"
         case .file: "the file that the frame is from, where several are merged"
         case .frameLength: "bytes of the frame on the wire"
@@ -113,7 +116,8 @@ public enum PacketKey: String, CaseIterable, Sendable {
     /// Whether it can have several values.
     public var isRepeated: Bool {
         switch self {
-        case .protocols, .alternatives, .carriedMessage, .carriedSender, .problems, .notes, .ipAddress, .ipv6Address, .udpPort, .tcpPort:
+        case .protocols, .alternatives, .carriedMessage, .carriedSender, .problems, .notes, .ipAddress, .ipv6Address,
+            .udpPort, .tcpPort:
             true
         default: false
         }

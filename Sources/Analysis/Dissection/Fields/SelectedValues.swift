@@ -107,7 +107,9 @@ struct SelectedValues: ~Copyable {
 
     /// The successor of the current part for `name`; nil if no requested name continues with it.
     private func next(_ name: StaticString) -> Int32? {
-        for index in parts.base[Int(scope.part)].links where links.base[index].name.isEqual(to: name) { return links.base[index].part }
+        for index in parts.base[Int(scope.part)].links where links.base[index].name.isEqual(to: name) {
+            return links.base[index].part
+        }
         return nil
     }
 
@@ -140,7 +142,9 @@ struct SelectedValues: ~Copyable {
 
     mutating func append(_ content: Content, as field: Int32, format: Int32, width: Int) {
         let place = Int32(truncatingIfNeeded: values.count)
-        values.append(Value(content: content, format: format, width: Int32(truncatingIfNeeded: width), field: field, next: -1))
+        values.append(
+            Value(content: content, format: format, width: Int32(truncatingIfNeeded: width), field: field, next: -1)
+        )
         if first[Int(field)] < 0 {
             first[Int(field)] = place
         } else {

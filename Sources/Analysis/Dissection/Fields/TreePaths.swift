@@ -23,7 +23,9 @@ struct TreePaths {
             case .begin(.element): scopes.append((parent, false))
             case .field:
                 // An item of a list of plain values has the list's own name.
-                guard parent >= 0, scopes.last?.isNamed == true, case .begin(.list) = tree.nodes[parent].kind else { continue }
+                guard parent >= 0, scopes.last?.isNamed == true, case .begin(.list) = tree.nodes[parent].kind else {
+                    continue
+                }
                 if tree.nodes[parent].name.isEqual(to: node.name) { parents[index] = parents[parent] }
             case .end: continue
             }

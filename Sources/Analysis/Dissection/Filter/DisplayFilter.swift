@@ -62,7 +62,10 @@ public struct FilterError: Error, Sendable, CustomStringConvertible {
         let bytes = Array(text.utf8)
         // Columns count characters, not bytes.
         let before = String(decoding: bytes[..<min(range.lowerBound, bytes.count)], as: UTF8.self).count
-        let marked = String(decoding: bytes[min(range.lowerBound, bytes.count)..<min(range.upperBound, bytes.count)], as: UTF8.self).count
+        let marked = String(
+            decoding: bytes[min(range.lowerBound, bytes.count)..<min(range.upperBound, bytes.count)],
+            as: UTF8.self
+        ).count
         let mark = "^" + String(repeating: "~", count: max(0, marked - 1))
         return "display filter: \(reason)\n    \(text)\n    \(String(repeating: " ", count: before))\(mark)"
     }

@@ -25,7 +25,9 @@ struct FilterParser {
     mutating func parse() throws(FilterError) -> Int {
         let root = try expression()
         scanner.skipSpace()
-        guard scanner.isAtEnd else { throw scanner.failure("expected `and`, `or` or the end of the filter", scanner.here) }
+        guard scanner.isAtEnd else {
+            throw scanner.failure("expected `and`, `or` or the end of the filter", scanner.here)
+        }
         return root
     }
 
@@ -64,7 +66,9 @@ struct FilterParser {
         let bracket = scanner.here
         if scanner.consume("(") {
             let inside = try expression()
-            guard scanner.consume(")") else { throw scanner.failure("the bracket that opens here is not closed", bracket) }
+            guard scanner.consume(")") else {
+                throw scanner.failure("the bracket that opens here is not closed", bracket)
+            }
             return inside
         }
         tests.append(try test())
@@ -75,11 +79,13 @@ struct FilterParser {
 
     private static let comparisons: [(String, (FilterTest.Comparison, isForAll: Bool))] = [
         ("===", (.equal, true)), ("!==", (.notEqual, false)), ("~=", (.notEqual, false)), ("==", (.equal, false)),
-        ("!=", (.notEqual, true)), ("<=", (.lessOrEqual, false)), (">=", (.greaterOrEqual, false)), ("<", (.less, false)),
+        ("!=", (.notEqual, true)), ("<=", (.lessOrEqual, false)), (">=", (.greaterOrEqual, false)),
+        ("<", (.less, false)),
         (">", (.greater, false)),
     ]
     private static let comparisonWords: [String: (FilterTest.Comparison, isForAll: Bool)] = [
-        "eq": (.equal, false), "any_eq": (.equal, false), "all_eq": (.equal, true), "ne": (.notEqual, true), "all_ne": (.notEqual, true),
+        "eq": (.equal, false), "any_eq": (.equal, false), "all_eq": (.equal, true), "ne": (.notEqual, true),
+        "all_ne": (.notEqual, true),
         "any_ne": (.notEqual, false), "lt": (.less, false), "le": (.lessOrEqual, false), "gt": (.greater, false),
         "ge": (.greaterOrEqual, false),
     ]
@@ -87,17 +93,28 @@ struct FilterParser {
     private mutating func test() throws(FilterError) -> FilterTest {
         var quantifier: Bool?
         if let next = scanner.peekName(), catalogue.reference(next.name) == nil {
-            if scanner.consume(word: "any") { quantifier = false } else if scanner.consume(word: "all") { quantifier = true }
+            if scanner.consume(word: "any") {
+                quantifier = false
+            } else if scanner.consume(word: "all") {
+                quantifier = true
+            }
         }
         guard let (name, range) = scanner.readName() else {
-            throw scanner.failure(scanner.isAtEnd ? "the filter ends too early" : "the name of a field is expected here", scanner.here)
+            throw scanner.failure(
+                scanner.isAtEnd ? "the filter ends too early" : "the name of a field is expected here",
+                scanner.here
+            )
         }
         guard let field = catalogue.reference(name) else { throw unknown(name, range) }
         let values = FilterValues(field: field, nameRange: range, scanner: scanner, catalogue: catalogue)
 
         if scanner.consume(word: "contains") {
             let literal = try scanner.readLiteral()
-            return FilterTest(field: field, isForAll: quantifier ?? false, relation: .contains(SearchedBytes(try values.searched(literal))))
+            return FilterTest(
+                field: field,
+                isForAll: quantifier ?? false,
+                relation: .contains(SearchedBytes(try values.searched(literal)))
+            )
         }
         if let word = scanner.peekName(), word.name == "matches" {
             throw scanner.failure("matches is not supported; use contains", word.range)
@@ -112,7 +129,11 @@ struct FilterParser {
         scanner.skipSpace()
         let rest = scanner.here
         if !scanner.consume("&&"), scanner.consume("&") {
-            return FilterTest(field: field, isForAll: quantifier ?? false, relation: try values.bits(try scanner.readLiteral()))
+            return FilterTest(
+                field: field,
+                isForAll: quantifier ?? false,
+                relation: try values.bits(try scanner.readLiteral())
+            )
         }
         scanner.rewind(to: rest.lowerBound)
         return FilterTest(field: field, isForAll: false, relation: .isPresent)
@@ -120,13 +141,19 @@ struct FilterParser {
 
     private mutating func readComparison() -> (FilterTest.Comparison, isForAll: Bool)? {
         if let found = scanner.consumeFirst(of: Self.comparisons) { return found }
-        guard let word = scanner.peekName(), let found = Self.comparisonWords[word.name.lowercased()] else { return nil }
+        guard let word = scanner.peekName(), let found = Self.comparisonWords[word.name.lowercased()] else {
+            return nil
+        }
         _ = scanner.readName()
         return found
     }
 
-    private mutating func items(_ values: FilterValues) throws(FilterError) -> [(first: FilterConstant, last: FilterConstant)] {
-        guard scanner.consume("{") else { throw scanner.failure("in needs values in braces, as in {1, 3, 5..9}", scanner.here) }
+    private mutating func items(_ values: FilterValues) throws(FilterError) -> [(
+        first: FilterConstant, last: FilterConstant
+    )] {
+        guard scanner.consume("{") else {
+            throw scanner.failure("in needs values in braces, as in {1, 3, 5..9}", scanner.here)
+        }
         var items: [(first: FilterConstant, last: FilterConstant)] = []
         repeat {
             let literal = try scanner.readLiteral()

@@ -40,7 +40,9 @@ struct FilterScanner {
 
     private static func isNameByte(_ byte: UInt8) -> Bool {
         switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+            UInt8(ascii: "0")...UInt8(ascii: "9"):
+            true
         case UInt8(ascii: "_"), UInt8(ascii: "."), UInt8(ascii: "-"): true
         default: false
         }
@@ -78,7 +80,9 @@ struct FilterScanner {
             return try readQuoted(isRaw: true)
         }
         let start = position
-        while position < bytes.count, !" \t\n\r,{}()&|\"".utf8.contains(bytes[position]), !bytes[position...].starts(with: "..".utf8) {
+        while position < bytes.count, !" \t\n\r,{}()&|\"".utf8.contains(bytes[position]),
+            !bytes[position...].starts(with: "..".utf8)
+        {
             position += 1
         }
         guard position > start else { throw failure("a value is expected here", here) }
@@ -137,7 +141,10 @@ struct FilterScanner {
             }
             value.append(contentsOf: String(scalar).utf8)
         default:
-            throw failure("there is no escape \\\(String(decoding: [byte], as: UTF8.self)); a backslash itself is \\\\", start..<position)
+            throw failure(
+                "there is no escape \\\(String(decoding: [byte], as: UTF8.self)); a backslash itself is \\\\",
+                start..<position
+            )
         }
     }
 

@@ -40,7 +40,8 @@ struct FilterTest: Sendable {
         case .compares(let comparison, let constant): constant.holds(comparison, for: datum, format)
         case .isIn(let items):
             items.contains { item in
-                item.first.holds(.greaterOrEqual, for: datum, format) && item.last.holds(.lessOrEqual, for: datum, format)
+                item.first.holds(.greaterOrEqual, for: datum, format)
+                    && item.last.holds(.lessOrEqual, for: datum, format)
             }
         case .contains(let wanted):
             switch datum {
@@ -71,7 +72,8 @@ struct FilterConstant: Sendable {
         case .time(let value): time.map { comparison.holds(value < $0 ? -1 : value > $0 ? 1 : 0) } ?? false
         case .address(let value):
             addresses.map { range in
-                range.first.family == value.family && comparison.holds(value < range.first ? -1 : value > range.last ? 1 : 0)
+                range.first.family == value.family
+                    && comparison.holds(value < range.first ? -1 : value > range.last ? 1 : 0)
             } ?? false
         case .text(let run): text.map { comparison.holds(run.order(to: $0)) } ?? false
         case .bytes(let run): bytes.map { comparison.holds(run.order(to: $0)) } ?? false
@@ -79,7 +81,9 @@ struct FilterConstant: Sendable {
         }
     }
 
-    private func holds(_ comparison: FilterTest.Comparison, for value: Int128, meaning: UInt64, _ format: FieldFormat) -> Bool {
+    private func holds(_ comparison: FilterTest.Comparison, for value: Int128, meaning: UInt64, _ format: FieldFormat)
+        -> Bool
+    {
         if let number { return comparison.holds(value < number ? -1 : value > number ? 1 : 0) }
         guard let text else { return false }
         let isNamedSo = format.names(meaning, as: text)
@@ -123,7 +127,8 @@ extension FieldFormat {
         case .labelled(let label): label(number)?.isEqualIgnoringCase(to: text) ?? false
         case .flags(let labels):
             labels.contains { flag in
-                number & flag.mask == flag.mask && flag.mask != 0 && flag.name.utf8.elementsEqual(text, by: areEqualIgnoringCase)
+                number & flag.mask == flag.mask && flag.mask != 0
+                    && flag.name.utf8.elementsEqual(text, by: areEqualIgnoringCase)
             }
         default: false
         }

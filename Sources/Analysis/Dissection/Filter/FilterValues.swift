@@ -21,14 +21,17 @@ struct FilterValues {
             case .presence: break
             }
         }
-        if constant.number == nil, !names.isEmpty, names.contains(where: { $0.lowercased() == literal.string.lowercased() }) {
+        if constant.number == nil, !names.isEmpty,
+            names.contains(where: { $0.lowercased() == literal.string.lowercased() })
+        {
             guard comparison == .equal || comparison == .notEqual else {
                 throw scanner.failure("a symbolic name can be compared only with == or !=", literal.range)
             }
             constant.text = literal.bytes
         }
         let fits =
-            constant.number != nil || constant.time != nil || constant.addresses != nil || constant.text != nil || constant.bytes != nil
+            constant.number != nil || constant.time != nil || constant.addresses != nil || constant.text != nil
+            || constant.bytes != nil
         guard fits else { throw misfit(literal) }
         if comparison == .equal || comparison == .notEqual { try checkKnown(literal) }
         return constant
@@ -51,7 +54,9 @@ struct FilterValues {
         }
         if let number = Self.number(literal.string), let mask = UInt64(exactly: number) { return .hasBits(mask) }
         for case .flags(let labels) in field.formats {
-            if labels.contains(where: { $0.name.lowercased() == literal.string.lowercased() }) { return .hasFlag(literal.bytes) }
+            if labels.contains(where: { $0.name.lowercased() == literal.string.lowercased() }) {
+                return .hasFlag(literal.bytes)
+            }
         }
         throw misfit(literal)
     }
@@ -78,15 +83,21 @@ struct FilterValues {
         }
         let like = NearestNames.of(literal.string, among: names, limit: 3)
         let advice = like.isEmpty ? "" : "; did you mean \(like.map { "\"\($0)\"" }.joined(separator: ", or "))?"
-        return scanner.failure("\(field.name) takes \(Set(kinds).sorted().joined(separator: ", or "))\(advice)", literal.range)
+        return scanner.failure(
+            "\(field.name) takes \(Set(kinds).sorted().joined(separator: ", or "))\(advice)",
+            literal.range
+        )
     }
 
     /// Rejects an unknown value for a key whose values are all known.
     private func checkKnown(_ literal: FilterLiteral) throws(FilterError) {
-        guard case .key(let key) = field.target, let known = catalogue.knownValues(of: key), !known.contains(literal.string) else { return }
+        guard case .key(let key) = field.target, let known = catalogue.knownValues(of: key),
+            !known.contains(literal.string)
+        else { return }
         let like = NearestNames.of(literal.string, among: known, limit: 3)
         let advice =
-            like.isEmpty ? "`ringbridge dialects` lists all" : "did you mean \(like.map { "\"\($0)\"" }.joined(separator: ", or "))?"
+            like.isEmpty
+            ? "`ringbridge dialects` lists all" : "did you mean \(like.map { "\"\($0)\"" }.joined(separator: ", or "))?"
         throw scanner.failure(
             "unknown \(key == .dialect || key == .alternatives ? "dialect" : "message") name; \(advice)",
             literal.range
@@ -116,10 +127,14 @@ struct FilterValues {
     static func nanoseconds(_ text: String) -> Int64? {
         let isNegative = text.hasPrefix("-")
         let parts = (isNegative ? text.dropFirst() : text[...]).split(separator: ".", omittingEmptySubsequences: false)
-        guard (1...2).contains(parts.count), let seconds = Int64(parts[0]), parts[0].first?.isNumber == true else { return nil }
+        guard (1...2).contains(parts.count), let seconds = Int64(parts[0]), parts[0].first?.isNumber == true else {
+            return nil
+        }
         var fraction: Int64 = 0
         if parts.count == 2 {
-            guard (1...9).contains(parts[1].count), parts[1].allSatisfy(\.isNumber), let digits = Int64(parts[1]) else { return nil }
+            guard (1...9).contains(parts[1].count), parts[1].allSatisfy(\.isNumber), let digits = Int64(parts[1]) else {
+                return nil
+            }
             fraction = (0..<9 - parts[1].count).reduce(digits) { number, _ in number * 10 }
         }
         let (whole, overflow) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
@@ -141,7 +156,9 @@ struct FilterValues {
             first[index] &= mask
             last[index] = first[index] | ~mask
         }
-        guard let lowest = IPAddress(networkBytes: first), let highest = IPAddress(networkBytes: last) else { return nil }
+        guard let lowest = IPAddress(networkBytes: first), let highest = IPAddress(networkBytes: last) else {
+            return nil
+        }
         return (lowest, highest)
     }
 
@@ -151,7 +168,8 @@ struct FilterValues {
         if let separator {
             var bytes: [UInt8] = []
             for part in text.split(separator: separator, omittingEmptySubsequences: false) {
-                guard (1...2).contains(part.count), part.allSatisfy(\.isHexDigit), let byte = UInt8(part, radix: 16) else { return nil }
+                guard (1...2).contains(part.count), part.allSatisfy(\.isHexDigit), let byte = UInt8(part, radix: 16)
+                else { return nil }
                 bytes.append(byte)
             }
             return bytes
@@ -181,6 +199,7 @@ extension FieldCatalogue {
 
     /// The names of packets that are not a message of any dialect.
     static let otherMessages = [
-        "unknown", "encrypted", "icmp", "arp", "fragment", "other", "dlm.segment", "qdevice.segment", "qdevice.tcp", "qdevice.tls",
+        "unknown", "encrypted", "icmp", "arp", "fragment", "other", "dlm.segment", "qdevice.segment", "qdevice.tcp",
+        "qdevice.tls",
     ]
 }

@@ -32,7 +32,9 @@ struct QuorumDeviceDissector {
         if connections[ends] == nil, connections.count >= Self.connectionLimit { forgetOlderHalf(into: result) }
         var connection = connections.removeValue(forKey: ends) ?? Connection()
         // A new connection between the same ports.
-        if isFromClient, content.flags.contains(.synchronise), connection.client.opening != content.sequence { connection = Connection() }
+        if isFromClient, content.flags.contains(.synchronise), connection.client.opening != content.sequence {
+            connection = Connection()
+        }
         connection.lastFrame = result.frame
         result.upperProtocols.append(QuorumDeviceMessage.protocolName)
         let wasConnecting = connection.client.isConnecting
@@ -45,7 +47,9 @@ struct QuorumDeviceDissector {
             }
         }
         if !connection.isEncrypted { dissectMessages(payload, &connection, isFromClient: isFromClient, into: result) }
-        if result.carries.isEmpty, content.length > 0 { Self.describe(payload, isEncrypted: connection.isEncrypted, into: result) }
+        if result.carries.isEmpty, content.length > 0 {
+            Self.describe(payload, isEncrypted: connection.isEncrypted, into: result)
+        }
         Self.describeState(isFromClient: isFromClient, wasConnecting: wasConnecting, into: result)
         Self.note(novelty, into: result)
         if isFromClient { result.node = connection.node }
@@ -53,7 +57,8 @@ struct QuorumDeviceDissector {
         return true
     }
 
-    /// The connection of a segment: on qnetd's usual port, or on any other once a client has sent its first message there.
+    /// The connection of a segment: on qnetd's usual port, or on any other once a client has sent its first message
+    /// there.
     private func ends(of content: Decapsulation, _ payload: UnsafeRawBufferPointer) -> (Ends, isFromClient: Bool)? {
         guard let source = content.sourceEndpoint, let destination = content.destinationEndpoint else { return nil }
         let forward = Ends(client: source, server: destination)
@@ -103,7 +108,12 @@ struct QuorumDeviceDissector {
 
     /// Consumes the complete messages of a stream. Bytes that begin no message are dropped; the next segment usually
     /// begins with one.
-    private mutating func dissectMessages(of stream: Int, _ connection: inout Connection, isFromClient: Bool, into result: Dissection) {
+    private mutating func dissectMessages(
+        of stream: Int,
+        _ connection: inout Connection,
+        isFromClient: Bool,
+        into result: Dissection
+    ) {
         var isSynchronised = synchronised.contains(stream)
         let taken = streams.withBytes(of: stream) { bytes in
             var offset = 0
@@ -111,7 +121,9 @@ struct QuorumDeviceDissector {
                 let rest = UnsafeRawBufferPointer(rebasing: bytes[offset...])
                 if Self.recordType(ofTLS: rest) != nil { connection.isEncrypted = true }
                 if connection.isEncrypted { return bytes.count }
-                let size = rest.count < QuorumDeviceMessage.headerSize ? QuorumDeviceMessage.headerSize : QuorumDeviceMessage.size(of: rest)
+                let size =
+                    rest.count < QuorumDeviceMessage.headerSize
+                    ? QuorumDeviceMessage.headerSize : QuorumDeviceMessage.size(of: rest)
                 guard let size, size <= rest.count else {
                     if size != nil, isSynchronised { return offset }
                     if isSynchronised {
@@ -157,7 +169,9 @@ struct QuorumDeviceDissector {
             result.problems.add { $0.append(error.description) }
         }
         if isFromClient {
-            if let node = message.options.first(where: { $0.kind == .node }) { connection.node = UInt32(truncatingIfNeeded: node.number) }
+            if let node = message.options.first(where: { $0.kind == .node }) {
+                connection.node = UInt32(truncatingIfNeeded: node.number)
+            }
             if message.startsTLS { connection.isEncrypted = true }
         }
         if result.carries.isEmpty {
@@ -169,7 +183,9 @@ struct QuorumDeviceDissector {
         result.detail.append(message)
         let nodes = first..<tree.nodes.count
         let sender = isFromClient ? connection.node ?? 0 : 0
-        result.carries.append(CarriedMessage(message: message.name, sender: sender, order: nil, nodes: nodes, contentNodes: nodes))
+        result.carries.append(
+            CarriedMessage(message: message.name, sender: sender, order: nil, nodes: nodes, contentNodes: nodes)
+        )
     }
 
     // MARK: Segments

@@ -9,9 +9,12 @@ struct QuorumDeviceMessage: WireStructure {
 
     /// The names of the messages, by type.
     static let names: [StaticString] = [
-        "qdevice.preinit", "qdevice.preinit-reply", "qdevice.starttls", "qdevice.init", "qdevice.init-reply", "qdevice.server-error",
-        "qdevice.set-option", "qdevice.set-option-reply", "qdevice.echo-request", "qdevice.echo-reply", "qdevice.node-list",
-        "qdevice.node-list-reply", "qdevice.ask-for-vote", "qdevice.ask-for-vote-reply", "qdevice.vote-info", "qdevice.vote-info-reply",
+        "qdevice.preinit", "qdevice.preinit-reply", "qdevice.starttls", "qdevice.init", "qdevice.init-reply",
+        "qdevice.server-error",
+        "qdevice.set-option", "qdevice.set-option-reply", "qdevice.echo-request", "qdevice.echo-reply",
+        "qdevice.node-list",
+        "qdevice.node-list-reply", "qdevice.ask-for-vote", "qdevice.ask-for-vote-reply", "qdevice.vote-info",
+        "qdevice.vote-info-reply",
         "qdevice.heuristics-change", "qdevice.heuristics-change-reply",
     ]
     static let unknownName: StaticString = "qdevice.unknown"

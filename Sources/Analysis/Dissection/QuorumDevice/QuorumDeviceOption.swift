@@ -1,11 +1,13 @@
 import WireFormat
 
-/// An option of a `QuorumDeviceMessage`: type, length and value (docs/protocol/qdevice.md#options). The value of an unknown type, or of a
-/// length that its type never has, is shown as bytes.
+/// An option of a `QuorumDeviceMessage`: type, length and value (docs/protocol/qdevice.md#options). The value of an
+/// unknown type, or of a length that its type never has, is shown as bytes.
 struct QuorumDeviceOption: WireStructure {
     enum Kind: UInt16, CaseIterable {
-        case sequence, clusterName, tls, certificateRequired, messages, options, error, requestLimit, replyLimit, node, algorithms
-        case algorithm, heartbeat, ring, configVersion, dataCenter, nodeState, nodeInfo, listType, vote, quorate, tieBreaker, heuristics
+        case sequence, clusterName, tls, certificateRequired, messages, options, error, requestLimit, replyLimit, node,
+            algorithms
+        case algorithm, heartbeat, ring, configVersion, dataCenter, nodeState, nodeInfo, listType, vote, quorate,
+            tieBreaker, heuristics
         case keepsActivePartition
     }
 
@@ -96,7 +98,9 @@ struct QuorumDeviceOption: WireStructure {
         number = UInt64(truncatingIfNeeded: value)
     }
 
-    private func visitHeader<V: WireVisitor>(_ name: StaticString, _ kind: Kind, length: UInt32, _ visitor: inout V) throws(WireError) {
+    private func visitHeader<V: WireVisitor>(_ name: StaticString, _ kind: Kind, length: UInt32, _ visitor: inout V)
+        throws(WireError)
+    {
         let expected = UInt32(kind.rawValue) << 16 | length
         let offset = visitor.offset
         var header = expected
@@ -140,7 +144,14 @@ extension QuorumDeviceOption.Kind {
     private static let algorithmLabel = FieldFormat.labels("test", "ffsplit", "2nodelms", "lms")
     private static let stateLabel = FieldFormat.labels("not-set", "member", "dead", "leaving")
     private static let listLabel = FieldFormat.labels("initial-config", "changed-config", "membership", "quorum")
-    private static let voteLabel = FieldFormat.labels("undefined", "ACK", "NACK", "ask-later", "wait-for-reply", "no-change")
+    private static let voteLabel = FieldFormat.labels(
+        "undefined",
+        "ACK",
+        "NACK",
+        "ask-later",
+        "wait-for-reply",
+        "no-change"
+    )
     private static let tieBreakerLabel = FieldFormat.labels(nil, "lowest", "highest", "node")
     private static let heuristicsLabel = FieldFormat.labels("undefined", "pass", "fail")
     private static let errorLabel = FieldFormat.labels(

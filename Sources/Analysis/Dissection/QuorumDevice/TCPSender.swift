@@ -51,7 +51,9 @@ struct TCPSender {
                 && ($0.identification != 0 || (packet.time &- $0.time).magnitude <= Self.copyDelayLimit)
         }
         if let original {
-            return .copy(EarlierRecording(frame: original.frame, input: original.input, delay: packet.time &- original.time))
+            return .copy(
+                EarlierRecording(frame: original.frame, input: original.input, delay: packet.time &- original.time)
+            )
         }
         if recent.count == Self.recentLimit { recent.removeFirst() }
         recent.append(

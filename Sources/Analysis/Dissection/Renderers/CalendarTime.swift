@@ -67,7 +67,9 @@ extension TextBuffer {
 
     /// `Nov 22, 2026 10:42:29.018424000 UTC`, as Wireshark shows times.
     mutating func append(monthAndTime time: CalendarTime) {
-        let months: [StaticString] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+        let months: [StaticString] = [
+            "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
+        ]
         append(months[time.month - 1])
         append(time.day < 10 ? "  " : " ")
         append(time.day)

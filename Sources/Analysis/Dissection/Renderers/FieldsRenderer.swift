@@ -37,7 +37,8 @@ public struct FieldsRenderer: PacketRenderer {
 
     /// The fields of `-T csv` if none are selected.
     public static let defaultNames = [
-        "frame.number", "frame.time_epoch", "source", "destination", "dialect", "message", "node", "ring", "length", "summary", "problems",
+        "frame.number", "frame.time_epoch", "source", "destination", "dialect", "message", "node", "ring", "length",
+        "summary", "problems",
         "notes",
     ]
 
@@ -131,8 +132,14 @@ public struct FieldsRenderer: PacketRenderer {
         let options = options
         var isFirst = true
         reader.forEachValue(of: sources[index], in: packet) { datum, style in
-            if options.occurrence == .last { scratch.removeAll() } else if !isFirst { scratch.append(byte: options.aggregator) }
-            if options.isCSV, scratch.count == 0, case .text(let run) = datum, Self.isFormula(run) { scratch.append("'") }
+            if options.occurrence == .last {
+                scratch.removeAll()
+            } else if !isFirst {
+                scratch.append(byte: options.aggregator)
+            }
+            if options.isCSV, scratch.count == 0, case .text(let run) = datum, Self.isFormula(run) {
+                scratch.append("'")
+            }
             isFirst = false
             scratch.append(datum, style)
             return options.occurrence != .first
@@ -153,7 +160,9 @@ public struct FieldsRenderer: PacketRenderer {
         var quote = options.quote
         if options.isCSV {
             let separator = options.separator
-            let needsQuotes = scratch.bytes.contains { $0 == separator || $0 == UInt8(ascii: "\"") || $0 == 10 || $0 == 13 }
+            let needsQuotes = scratch.bytes.contains {
+                $0 == separator || $0 == UInt8(ascii: "\"") || $0 == 10 || $0 == 13
+            }
             quote = needsQuotes ? UInt8(ascii: "\"") : nil
         }
         guard let quote else { return text.append(bytes: scratch.bytes) }

@@ -78,7 +78,12 @@ final class FlatFieldWriter {
                 // A protocol starts a new name, even inside another protocol.
                 opened.append(around)
                 let scope = keys.scope(node.pointee.name, in: FlatKeys.outermost)
-                around = Opened(scope: scope, outer: FlatKeys.outermost, layer: layer(node.pointee.name, scope), listName: nil)
+                around = Opened(
+                    scope: scope,
+                    outer: FlatKeys.outermost,
+                    layer: layer(node.pointee.name, scope),
+                    listName: nil
+                )
             case .begin(let group):
                 opened.append(around)
                 if case .element = group {
@@ -117,17 +122,26 @@ final class FlatFieldWriter {
         }
         member.pointee = Member(first: place, last: place)
         let layer = layers.base + layer
-        if layer.pointee.lastKey >= 0 { members[Int(layer.pointee.lastKey)].next = key } else { layer.pointee.firstKey = key }
+        if layer.pointee.lastKey >= 0 {
+            members[Int(layer.pointee.lastKey)].next = key
+        } else {
+            layer.pointee.firstKey = key
+        }
         layer.pointee.lastKey = key
     }
 
     /// Appends a key with the values of its fields.
-    private func append(_ member: Member, _ key: Int32, needsComma: Bool, _ tree: FieldTree, to text: inout TextBuffer) {
+    private func append(_ member: Member, _ key: Int32, needsComma: Bool, _ tree: FieldTree, to text: inout TextBuffer)
+    {
         let isArray = member.first != member.last
         var isWritten = false
         text.write(atMost: keys.length(of: key) + FlatKeys.room + Self.valueRoom) { writer in
             keys.write(key, needsComma: needsComma, to: &writer)
-            if isArray { writer.append(byte: UInt8(ascii: "[")) } else { isWritten = write(Int(member.first), tree, to: &writer) }
+            if isArray {
+                writer.append(byte: UInt8(ascii: "["))
+            } else {
+                isWritten = write(Int(member.first), tree, to: &writer)
+            }
         }
         if isWritten { return }
         var index = member.first
@@ -153,10 +167,13 @@ final class FlatFieldWriter {
             writer.append(number)
         case .signed(let number): writer.append(number)
         case .bytes(let range):
-            guard range.count <= Self.byteLimit, format == FieldTree.FormatNumber.decimal || format == FieldTree.FormatNumber.hexadecimal
+            guard range.count <= Self.byteLimit,
+                format == FieldTree.FormatNumber.decimal || format == FieldTree.FormatNumber.hexadecimal
             else { return false }
             writer.append(byte: UInt8(ascii: "\""))
-            tree.withBytes(ofNode: index) { writer.append(hexadecimalOf: UnsafeRawBufferPointer(rebasing: $0[range.range])) }
+            tree.withBytes(ofNode: index) {
+                writer.append(hexadecimalOf: UnsafeRawBufferPointer(rebasing: $0[range.range]))
+            }
             writer.append(byte: UInt8(ascii: "\""))
         }
         return true

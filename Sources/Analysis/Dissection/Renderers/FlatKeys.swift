@@ -48,7 +48,9 @@ final class FlatKeys {
         // An index below `size`: the upper ten bits of the product, which depend on all input bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
-        if entry.pointee.name != start || entry.pointee.scope != scope { entry.pointee = Entry(name: start, scope: scope) }
+        if entry.pointee.name != start || entry.pointee.scope != scope {
+            entry.pointee = Entry(name: start, scope: scope)
+        }
         return entry
     }
 
@@ -89,7 +91,9 @@ final class FlatKeys {
 
     @inline(never)
     private func findScope(_ name: StaticString, in outer: Int32) -> Int32 {
-        if let known = scopes.firstIndex(where: { $0.outer == outer && $0.name.isEqual(to: name) }) { return Int32(known) }
+        if let known = scopes.firstIndex(where: { $0.outer == outer && $0.name.isEqual(to: name) }) {
+            return Int32(known)
+        }
         var prefix = TextBuffer()
         prefix.append(bytes: scopes[Int(outer)].prefix)
         prefix.append(part: name)

@@ -54,7 +54,8 @@ final class JSONFieldWriter {
 
     /// Writes entries while there is room. Returns the next entry, and whether it may need more than the usual room.
     @inline(never)
-    private func write(_ nodes: Range<Int>, _ tree: FieldTree, to writer: inout TextWriter) -> (next: Int, isLong: Bool) {
+    private func write(_ nodes: Range<Int>, _ tree: FieldTree, to writer: inout TextWriter) -> (next: Int, isLong: Bool)
+    {
         // A local copy lets the write position stay in a register.
         var line = writer
         defer { writer = line }
@@ -91,7 +92,9 @@ final class JSONFieldWriter {
                 guard beginField(index, entries, nodes, to: &writer) else { return false }
                 writer.append(number)
             case .bytes(let range):
-                guard isShort(range, node.pointee.format), beginField(index, entries, nodes, to: &writer) else { return false }
+                guard isShort(range, node.pointee.format), beginField(index, entries, nodes, to: &writer) else {
+                    return false
+                }
                 writer.append(byte: UInt8(ascii: "\""))
                 tree.withBytes(ofNode: index) { write($0, range, node.pointee.format, to: &writer) }
                 writer.append(byte: UInt8(ascii: "\""))
@@ -125,7 +128,12 @@ final class JSONFieldWriter {
     }
 
     @inline(__always)
-    private func write(_ bytes: UnsafeRawBufferPointer, _ range: ByteRange, _ format: Int32, to writer: inout TextWriter) {
+    private func write(
+        _ bytes: UnsafeRawBufferPointer,
+        _ range: ByteRange,
+        _ format: Int32,
+        to writer: inout TextWriter
+    ) {
         let run = UnsafeRawBufferPointer(rebasing: bytes[range.range])
         if format == FieldTree.FormatNumber.ipAddress {
             writer.append(ipv4: UInt32(bigEndian: run.loadUnaligned(as: UInt32.self)))
@@ -180,7 +188,8 @@ final class JSONFieldWriter {
 
     /// Writes the text before a field's value. Returns false if the key is too long for the usual room.
     @inline(__always)
-    private func beginField(_ index: Int, _ entries: Entries, _ nodes: Range<Int>, to writer: inout TextWriter) -> Bool {
+    private func beginField(_ index: Int, _ entries: Entries, _ nodes: Range<Int>, to writer: inout TextWriter) -> Bool
+    {
         if index <= lastOfSameName {
             writer.append(byte: UInt8(ascii: ","))
             return true
@@ -195,7 +204,9 @@ final class JSONFieldWriter {
     @inline(__always)
     private func findSameNames(_ index: Int, _ entries: Entries, _ nodes: Range<Int>) -> Bool {
         let name = entries[index].name
-        guard !isInArray, index + 1 < nodes.upperBound, isField(entries + index + 1, calledAs: name) else { return false }
+        guard !isInArray, index + 1 < nodes.upperBound, isField(entries + index + 1, calledAs: name) else {
+            return false
+        }
         var last = index + 1
         while last + 1 < nodes.upperBound, isField(entries + last + 1, calledAs: name) { last += 1 }
         lastOfSameName = last

@@ -50,14 +50,19 @@ final class JSONKeys {
         // An index below `size`: the upper ten bits of the product, which depend on all input bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
-        return _fastPath(entry.pointee.name == start && entry.pointee.scope == scope) ? entry : self.entry(name, in: scope, near: entry)
+        return _fastPath(entry.pointee.name == start && entry.pointee.scope == scope)
+            ? entry : self.entry(name, in: scope, near: entry)
     }
 
     /// Probes the slots from `first` on. If other keys occupy all of them, it evicts the first.
     @inline(never)
-    private func entry(_ name: StaticString, in scope: Int32, near first: UnsafeMutablePointer<Entry>) -> UnsafeMutablePointer<Entry> {
+    private func entry(_ name: StaticString, in scope: Int32, near first: UnsafeMutablePointer<Entry>)
+        -> UnsafeMutablePointer<Entry>
+    {
         let places = first..<first + Self.reach
-        let found = places.first { $0.pointee.name == nil || ($0.pointee.name == name.utf8Start && $0.pointee.scope == scope) }
+        let found = places.first {
+            $0.pointee.name == nil || ($0.pointee.name == name.utf8Start && $0.pointee.scope == scope)
+        }
         if found?.pointee.name == nil { fill(found ?? first, name, scope) }
         return found ?? first
     }
@@ -108,7 +113,9 @@ final class JSONKeys {
 
     @inline(never)
     private func findScope(_ name: StaticString, in outer: Int32) -> Int32 {
-        if let known = scopes.firstIndex(where: { $0.outer == outer && $0.name.isEqual(to: name) }) { return Int32(known) }
+        if let known = scopes.firstIndex(where: { $0.outer == outer && $0.name.isEqual(to: name) }) {
+            return Int32(known)
+        }
         var path = TextBuffer()
         path.append(bytes: scopes[Int(outer)].path)
         path.append(name)

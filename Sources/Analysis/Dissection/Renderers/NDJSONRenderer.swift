@@ -57,7 +57,8 @@ public struct NDJSONRenderer {
 
     /// Appends the source and destination of a packet with ports.
     @inline(__always)
-    private func append(_ source: Endpoint, _ destination: Endpoint, _ names: EndpointNames, to line: inout TextWriter) {
+    private func append(_ source: Endpoint, _ destination: Endpoint, _ names: EndpointNames, to line: inout TextWriter)
+    {
         line.append(",\"source\":\"")
         names.append(source, to: &line)
         line.append("\",\"destination\":\"")
@@ -68,7 +69,9 @@ public struct NDJSONRenderer {
     /// Appends the source and destination, if there are any.
     private func appendAddresses(of packet: Dissection, to text: inout TextBuffer) {
         if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
-            text.write(atMost: 2 * EndpointNames.room + 64) { append(source, destination, packet.endpointNames, to: &$0) }
+            text.write(atMost: 2 * EndpointNames.room + 64) {
+                append(source, destination, packet.endpointNames, to: &$0)
+            }
         } else {
             text.append(",\"source\":")
             append(optional: packet.content.source != nil, to: &text) { $0.append(source: packet.content) }

@@ -19,7 +19,9 @@ public struct PDMLRenderer: PacketRenderer {
     private static let frameKeys: [PacketKey] = [
         .frameTime, .frameRelativeTime, .frameNumber, .frameLength, .frameRecordedLength, .frameProtocols,
     ]
-    private static let ownKeys: [PacketKey] = [.dialect, .alternatives, .message, .node, .ring, .summary, .problems, .notes]
+    private static let ownKeys: [PacketKey] = [
+        .dialect, .alternatives, .message, .node, .ring, .summary, .problems, .notes,
+    ]
 
     /// A renderer of packets from `captureFile`.
     public init(captureFile: String) {
@@ -29,7 +31,9 @@ public struct PDMLRenderer: PacketRenderer {
     public var needsFrames: Bool { true }
 
     public mutating func begin(to text: inout TextBuffer) {
-        text.append("<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<pdml version=\"0\" creator=\"ringbridge\" capture_file=\"")
+        text.append(
+            "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<pdml version=\"0\" creator=\"ringbridge\" capture_file=\""
+        )
         var name = captureFile
         name.withUTF8 { scratch.append(foreign: UnsafeRawBufferPointer($0)) }
         text.append(xml: scratch.bytes)
@@ -55,10 +59,31 @@ public struct PDMLRenderer: PacketRenderer {
         text.append("  <proto name=\"geninfo\" pos=\"0\" showname=\"General information\" size=\"")
         text.append(size)
         text.append("\">\n")
-        appendGeneral("num", "Number", size, to: &text, show: { $0.append(packet.frame) }, value: { $0.append(digits: packet.frame) })
+        appendGeneral(
+            "num",
+            "Number",
+            size,
+            to: &text,
+            show: { $0.append(packet.frame) },
+            value: { $0.append(digits: packet.frame) }
+        )
         let original = packet.frameLength.original
-        appendGeneral("len", "Frame Length", size, to: &text, show: { $0.append(original) }, value: { $0.append(digits: original) })
-        appendGeneral("caplen", "Captured Length", size, to: &text, show: { $0.append(size) }, value: { $0.append(digits: size) })
+        appendGeneral(
+            "len",
+            "Frame Length",
+            size,
+            to: &text,
+            show: { $0.append(original) },
+            value: { $0.append(digits: original) }
+        )
+        appendGeneral(
+            "caplen",
+            "Captured Length",
+            size,
+            to: &text,
+            show: { $0.append(size) },
+            value: { $0.append(digits: size) }
+        )
         appendGeneral(
             "timestamp",
             "Captured Time",
@@ -218,7 +243,9 @@ public struct PDMLRenderer: PacketRenderer {
         text.append(xml: scratch.bytes)
         text.append("\" value=\"")
         if !node.isTakenApart {
-            tree.withBytes(ofNode: index) { text.append(hexadecimal: UnsafeRawBufferPointer(rebasing: $0[node.range.range])) }
+            tree.withBytes(ofNode: index) {
+                text.append(hexadecimal: UnsafeRawBufferPointer(rebasing: $0[node.range.range]))
+            }
         }
         text.append("\"/>\n")
     }
@@ -235,7 +262,8 @@ public struct PDMLRenderer: PacketRenderer {
         appendSizeAndPosition(index, tree, packet, to: &text)
     }
 
-    private func appendSizeAndPosition(_ index: Int, _ tree: FieldTree, _ packet: Dissection, to text: inout TextBuffer) {
+    private func appendSizeAndPosition(_ index: Int, _ tree: FieldTree, _ packet: Dissection, to text: inout TextBuffer)
+    {
         let range = tree.nodes[index].range
         text.append(" size=\"")
         text.append(range.count)

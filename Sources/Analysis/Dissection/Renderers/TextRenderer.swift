@@ -34,8 +34,8 @@ public struct TextRenderer {
         self.isLocal = isLocal && (times == .absolute || times == .absoluteWithDate)
     }
 
-    /// Appends a line for `packet` to `text`: frame, time since the first frame, source and destination, dialect, message and detail,
-    /// and the file where there are several.
+    /// Appends a line for `packet` to `text`: frame, time since the first frame, source and destination, dialect,
+    /// message and detail, and the file where there are several.
     public func append(_ packet: Dissection, to text: inout TextBuffer) {
         @inline(always)
         func write(_ line: inout TextWriter) {
@@ -51,7 +51,12 @@ public struct TextRenderer {
 
     /// A source or destination, as far as it is known.
     @inline(always)
-    private func append(_ endpoint: Endpoint?, or address: IPAddress?, _ names: EndpointNames, to line: inout TextWriter) {
+    private func append(
+        _ endpoint: Endpoint?,
+        or address: IPAddress?,
+        _ names: EndpointNames,
+        to line: inout TextWriter
+    ) {
         if let endpoint { names.append(endpoint, to: &line) } else { line = appending(address, to: line) }
     }
 
@@ -68,7 +73,8 @@ public struct TextRenderer {
     /// The maximum number of bytes that `appendMessage` writes.
     @inline(__always)
     private func messageRoom(of packet: Dissection) -> Int {
-        let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
+        let remarks =
+            packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
         return TextWriter.Limit.name + 32 &+ packet.detail.count &+ remarks
     }
 
@@ -77,7 +83,11 @@ public struct TextRenderer {
     private func appendPlace(of packet: Dissection, to line: inout TextWriter) {
         line.append(packet.frame, columns: 6)
         line.append(byte: UInt8(ascii: " "))
-        if _fastPath(times == .relative) { line.append(seconds: packet.relativeTime) } else { line = appendingTime(of: packet, to: line) }
+        if _fastPath(times == .relative) {
+            line.append(seconds: packet.relativeTime)
+        } else {
+            line = appendingTime(of: packet, to: line)
+        }
         line.append("  ")
     }
 

@@ -15,7 +15,11 @@ public struct CarriedStatistics: PacketStatistics {
 
     public mutating func count(_ packet: Dissection) {
         for carried in packet.carries {
-            table.update(Key(message: MessageKey(carried: carried.message), sender: carried.sender), empty: 0, for: packet) { $0 += 1 }
+            table.update(
+                Key(message: MessageKey(carried: carried.message), sender: carried.sender),
+                empty: 0,
+                for: packet
+            ) { $0 += 1 }
         }
     }
 

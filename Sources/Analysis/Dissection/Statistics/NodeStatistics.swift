@@ -20,14 +20,17 @@ public struct NodeStatistics: PacketStatistics {
 
     public func append(to text: inout TextBuffer) {
         var lines = TextTable(["node", "dialect", "message", "packets", "bytes"], numbers: [0, 3, 4])
-        for (node, places) in Dictionary(grouping: table.keys.indices, by: { table.keys[$0].node }).sorted(by: { $0.key < $1.key }) {
+        for (node, places) in Dictionary(grouping: table.keys.indices, by: { table.keys[$0].node }).sorted(by: {
+            $0.key < $1.key
+        }) {
             let sum = places.reduce(PacketCount()) { $0 + table.values[$1] }
             lines.add(["\(node)", "all", "", "\(sum.packets)", "\(sum.bytes)"])
             for place in places.sorted(by: { MessageKey.precedes(table.keys[$0].message, table.keys[$1].message) }) {
                 let key = table.keys[place].message
                 let count = table.values[place]
                 lines.add([
-                    "\(node)", key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)", "\(count.bytes)",
+                    "\(node)", key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)",
+                    "\(count.bytes)",
                 ])
             }
         }

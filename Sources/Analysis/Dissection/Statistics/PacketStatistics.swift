@@ -54,7 +54,12 @@ struct BoundedTable<Key: CountingKey, Value: Sendable>: Sendable {
 
     /// Updates the entry of `key`, which starts as `empty`. If the table is full, `packet` is counted in `refused`
     /// instead.
-    mutating func update(_ key: Key, empty: @autoclosure () -> Value, for packet: Dissection, _ change: (inout Value) -> Void) {
+    mutating func update(
+        _ key: Key,
+        empty: @autoclosure () -> Value,
+        for packet: Dissection,
+        _ change: (inout Value) -> Void
+    ) {
         let shortcut = Int(truncatingIfNeeded: key.mixedBits.mixed >> (64 - Self.recentBits))
         let place = Int(recent[shortcut])
         if place >= 0, keys[place] == key {

@@ -17,7 +17,9 @@ public struct TypeStatistics: PacketStatistics {
         for place in table.keys.indices.sorted(by: { MessageKey.precedes(table.keys[$0], table.keys[$1]) }) {
             let key = table.keys[place]
             let count = table.values[place]
-            lines.add([key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)", "\(count.bytes)"])
+            lines.add([
+                key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)", "\(count.bytes)",
+            ])
         }
         lines.add(["total", "", "\(total.packets)", "\(total.bytes)"])
         text.append("Packets by type\n")

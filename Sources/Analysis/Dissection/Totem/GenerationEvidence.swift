@@ -64,7 +64,9 @@ enum GenerationEvidence {
 
     private init?(mcast bytes: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) {
         let payload = 98
-        guard bytes.count >= payload + 8, bytes[1] == UInt8(bitPattern: Mcast<OpenAIS080>.notEncapsulated) else { return nil }
+        guard bytes.count >= payload + 8, bytes[1] == UInt8(bitPattern: Mcast<OpenAIS080>.notEncapsulated) else {
+            return nil
+        }
         if bytes[payload] != 0 || bytes[payload + 1] != 0 {
             self = .versionNotSet
             return
@@ -73,7 +75,8 @@ enum GenerationEvidence {
         let count = Int(byteOrder == .little ? UInt16(littleEndian: raw) : UInt16(bigEndian: raw))
         // Group count, length of the name, name.
         let name = payload + 8 + 2 * count + 4
-        guard bytes[payload + 5] == 0, bytes.count >= name + 6, bytes[name..<name + 6].elementsEqual("syncv2".utf8) else { return nil }
+        guard bytes[payload + 5] == 0, bytes.count >= name + 6, bytes[name..<name + 6].elementsEqual("syncv2".utf8)
+        else { return nil }
         self = .groupSyncV2
     }
 }

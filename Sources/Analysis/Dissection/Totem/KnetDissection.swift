@@ -8,7 +8,12 @@ extension TotemDissector {
     static let knetMessageLimit = 65_536
 
     /// A packet of knet, without any envelope.
-    mutating func dissectKnet(_ bytes: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint, into result: Dissection) {
+    mutating func dissectKnet(
+        _ bytes: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        to destination: Endpoint,
+        into result: Dissection
+    ) {
         result.upperProtocols.append(KnetPacket.protocolName)
         let byteOrder = KnetPacket.byteOrder(of: bytes)
         var packet = KnetPacket()
@@ -32,7 +37,9 @@ extension TotemDissector {
         switch packet.body {
         case .data(let data): dissect(data, of: packet.node, bytes, from: source, to: destination, into: result)
         case .ping(let ping):
-            if result.content.problem == nil { knet.note(ping, from: packet.node, at: source.address, to: destination.address) }
+            if result.content.problem == nil {
+                knet.note(ping, from: packet.node, at: source.address, to: destination.address)
+            }
             if result.interest.contains(.facts) { result.facts.record(ping) }
             append(ping, into: result)
         case .pong(let pong):
@@ -74,7 +81,8 @@ extension TotemDissector {
         }
         guard result.earlierRecording == nil else {
             // The receiver got this packet only once, so the defragmenter must also see it only once.
-            return data.isFragment ? append(data, into: result) : dissectMessage(payload, data, isCopy: true, into: result)
+            return data.isFragment
+                ? append(data, into: result) : dissectMessage(payload, data, isCopy: true, into: result)
         }
         let abandoned = knet.abandoned
         switch knet.add(data, payload, from: node, at: source.address, to: destination.address, mark: result.frame) {
@@ -157,7 +165,9 @@ extension TotemDissector {
         dissect(messages.corosync3.place, message, into: result)
     }
 
-    private func inflate(_ message: UnsafeRawBufferPointer, _ data: KnetData, into result: Dissection) -> UnsafeRawBufferPointer? {
+    private func inflate(_ message: UnsafeRawBufferPointer, _ data: KnetData, into result: Dissection)
+        -> UnsafeRawBufferPointer?
+    {
         let name = KnetCompression(rawValue: data.compression)?.name
         guard let method = MessageInflater.Method(rawValue: data.compression) else {
             result.notes.add {

@@ -101,7 +101,9 @@ struct MessageAssembler {
 
     /// Two runs that the mcast at `position` has made adjacent.
     @inline(never)
-    private func neighbours(after position: McastPosition, isLate: Bool, opened: UInt8?, rings: RingHistories) -> (Int, Int)? {
+    private func neighbours(after position: McastPosition, isLate: Bool, opened: UInt8?, rings: RingHistories) -> (
+        Int, Int
+    )? {
         for index in runs.indices where Self.canHaveChanged(runs[index], by: position, isLate: isLate, opened: opened) {
             if let before = predecessor(of: runs[index].first, continuation: runs[index].continuation, rings: rings) {
                 return (before, index)
@@ -116,7 +118,8 @@ struct MessageAssembler {
     private static func canHaveChanged(_ run: Run, by position: McastPosition, isLate: Bool, opened: UInt8?) -> Bool {
         guard !run.hasStart else { return false }
         if run.continuation == opened, run.first.sender == position.sender { return true }
-        return isLate && run.first.ring == position.ring && run.first.sequence &- position.sequence < RingHistory.adjacencyLimit
+        return isLate && run.first.ring == position.ring
+            && run.first.sequence &- position.sequence < RingHistory.adjacencyLimit
     }
 
     /// Removes a complete message, if there is one, and passes its bytes to `body`.
@@ -141,20 +144,28 @@ struct MessageAssembler {
         var nearest: Int?
         var older: Int?
         for index in runs.indices
-        where runs[index].last.sender == position.sender && runs[index].fragmented == continuation && !runs[index].hasEnd {
+        where runs[index].last.sender == position.sender && runs[index].fragmented == continuation
+            && !runs[index].hasEnd
+        {
             let last = runs[index].last
             if last.ring == position.ring {
                 let distance = Int32(bitPattern: position.sequence &- last.sequence)
                 guard distance > 0 else { continue }
                 if last.counter &+ 1 == position.counter { return index }
                 // Only the nearest run can be adjacent, because it lies between the piece and all other runs.
-                if nearest.map({ Int32(bitPattern: last.sequence &- runs[$0].last.sequence) > 0 }) ?? true { nearest = index }
-            } else if older == nil, last.ring.layout == position.ring.layout, last.ring.id.sequence < position.ring.id.sequence {
+                if nearest.map({ Int32(bitPattern: last.sequence &- runs[$0].last.sequence) > 0 }) ?? true {
+                    nearest = index
+                }
+            } else if older == nil, last.ring.layout == position.ring.layout,
+                last.ring.id.sequence < position.ring.id.sequence
+            {
                 older = index
             }
         }
         guard nearest != nil || older != nil, let history = rings[position.ring] else { return nil }
-        if let nearest, history.areAdjacent(runs[nearest].last.sequence, position.sequence, in: position.sender) { return nearest }
+        if let nearest, history.areAdjacent(runs[nearest].last.sequence, position.sequence, in: position.sender) {
+            return nearest
+        }
         if let older, canContinueOlder(position, history) { return older }
         return nil
     }
@@ -198,7 +209,9 @@ struct RingHistories {
         if let index = others.firstIndex(where: { $0.ring == ring }) { return swap(&current, &others[index]) }
         // The first ring replaces only the placeholder.
         if uses > 1 {
-            if others.count + 1 >= Self.limit, let oldest = others.indices.min(by: { others[$0].lastUse < others[$1].lastUse }) {
+            if others.count + 1 >= Self.limit,
+                let oldest = others.indices.min(by: { others[$0].lastUse < others[$1].lastUse })
+            {
                 others.remove(at: oldest)
             }
             others.append(current)

@@ -44,7 +44,9 @@ extension TotemDissector {
             return
         }
         // The bytes of fragments stay visible, because they may never form a complete message.
-        if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 { result.tree.markLastFieldAsDissected() }
+        if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 {
+            result.tree.markLastFieldAsDissected()
+        }
         deliver(packet, position, bytes, isNew: isNew, into: result)
     }
 

@@ -35,8 +35,8 @@ struct RingHistory {
     let ring: RingKey
     /// For evicting the least recently used ring.
     var lastUse = 0
-    /// The last tokens by the low bits of their numbers; empty before the first one. When a token is lost every member sends its last one
-    /// again, and a ring has at most 384.
+    /// The last tokens by the low bits of their numbers; empty before the first one. When a token is lost every member
+    /// sends its last one again, and a ring has at most 384.
     private var tokens: [TokenRecord] = []
     private static let tokenCount = 512
     private var records = [McastRecord](repeating: McastRecord(), count: 64)

@@ -35,11 +35,14 @@ struct TotemConversations {
         @inline(always)
         get {
             let entry = entries[Self.index(source.address, destination.port)]
-            return entry.port == destination.port && entry.source == source.address ? entry.conversation : Conversation()
+            return entry.port == destination.port && entry.source == source.address
+                ? entry.conversation : Conversation()
         }
         set {
             let index = Self.index(source.address, destination.port)
-            if entries[index].port != destination.port || entries[index].source != source.address { notedEnvelopes[index] = nil }
+            if entries[index].port != destination.port || entries[index].source != source.address {
+                notedEnvelopes[index] = nil
+            }
             entries[index] = Entry(source: source.address, port: destination.port, conversation: newValue)
             if newValue.generation != nil { ports[Int(destination.port >> 6)] |= 1 << UInt64(destination.port & 63) }
         }

@@ -58,7 +58,12 @@ struct TotemDissector {
             dissect(messages.openais2005.place, payload, into: result)
         case .addressed(let kind, let byteOrder):
             // A truncated header is not trusted.
-            dissectPlain(payload, identity: count >= EndianDetectorHeader.size ? (kind, byteOrder) : nil, arrival, into: result)
+            dissectPlain(
+                payload,
+                identity: count >= EndianDetectorHeader.size ? (kind, byteOrder) : nil,
+                arrival,
+                into: result
+            )
         case .ringTest(let kind, let byteOrder):
             recognise(.corosync1, .endianDetector, arrival.conversation, by: .ringTest, into: result)
             beginBytes(payload, into: result)
@@ -72,22 +77,31 @@ struct TotemDissector {
     /// Looking this up again is faster than passing it to a call, because it then stays in registers.
     @inline(__always)
     private func arrival(of result: Dissection) -> Arrival? {
-        guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else { return nil }
+        guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else {
+            return nil
+        }
         return Arrival(source: source, destination: destination, conversation: conversations[source, destination])
     }
 
     /// Describes a datagram that cannot be decrypted. Returns false if random-looking bytes are the only evidence of a
     /// cluster, because QUIC, RTP and WireGuard have them too.
     mutating func describe(_ suspicion: EnvelopeSuspicion, into result: Dissection) -> Bool {
-        guard suspicion.isIdentifiedByHeader || isClusterPort(result.content.sourcePort) || isClusterPort(result.content.destinationPort) else {
+        guard
+            suspicion.isIdentifiedByHeader || isClusterPort(result.content.sourcePort)
+                || isClusterPort(result.content.destinationPort)
+        else {
             return false
         }
         result.message = Self.encryptedMessage
         result.detail.append(result.content.length)
-        result.detail.append(result.content.problem == nil ? " bytes, no key fits: " : " bytes, truncated: no key can be checked: ")
+        result.detail.append(
+            result.content.problem == nil ? " bytes, no key fits: " : " bytes, truncated: no key can be checked: "
+        )
         result.detail.append(suspicion.description)
         for envelope in suspicion.envelopes {
-            for dialect in envelope.dialects where !result.alternatives.contains(dialect) { result.alternatives.append(dialect) }
+            for dialect in envelope.dialects where !result.alternatives.contains(dialect) {
+                result.alternatives.append(dialect)
+            }
         }
         if result.alternatives.count == 1 { result.dialect = result.alternatives.removeLast() }
         return true
@@ -112,7 +126,8 @@ struct TotemDissector {
     ) {
         var evidence = arrival.conversation.evidence
         if let (kind, byteOrder) = identity {
-            evidence = GenerationEvidence(payload, kind, byteOrder, from: arrival.source, to: arrival.destination) ?? evidence
+            evidence =
+                GenerationEvidence(payload, kind, byteOrder, from: arrival.source, to: arrival.destination) ?? evidence
         }
         // Without evidence, assume the later generation.
         let generation = evidence?.generation ?? .corosync1
@@ -148,11 +163,17 @@ struct TotemDissector {
     ) {
         result.dialect = Dialect(generation)
         result.recognisedBy = (form, evidence)
-        if known.generation != generation || known.evidence != evidence { remember(generation, evidence, ofSenderOf: result) }
+        if known.generation != generation || known.evidence != evidence {
+            remember(generation, evidence, ofSenderOf: result)
+        }
     }
 
     @inline(never)
-    private mutating func remember(_ generation: TotemGeneration, _ evidence: GenerationEvidence?, ofSenderOf result: Dissection) {
+    private mutating func remember(
+        _ generation: TotemGeneration,
+        _ evidence: GenerationEvidence?,
+        ofSenderOf result: Dissection
+    ) {
         guard var arrival = arrival(of: result) else { return }
         arrival.conversation.generation = generation
         arrival.conversation.evidence = evidence
@@ -173,7 +194,13 @@ struct TotemDissector {
             DecodedGreeting.dissect(payload, into: result)
             return .recognised
         }
-        switch opener.open(payload, from: arrival.source, to: arrival.destination, wholeCount: result.content.length, time: result.time) {
+        switch opener.open(
+            payload,
+            from: arrival.source,
+            to: arrival.destination,
+            wholeCount: result.content.length,
+            time: result.time
+        ) {
         case .plain:
             return .foreign
         case .unknownKey(let suspicion):
@@ -203,8 +230,11 @@ struct TotemDissector {
     }
 
     /// An unencrypted packet of corosync 2 may still end with a digest.
-    private func splitOffDigest(_ content: EnvelopeContent, _ arrival: inout Arrival, into result: Dissection) -> EnvelopeContent {
-        guard content.scheme == .corosync2Plain, arrival.conversation.unverifiedHash != SecurityHash.none, result.content.problem == nil,
+    private func splitOffDigest(_ content: EnvelopeContent, _ arrival: inout Arrival, into result: Dissection)
+        -> EnvelopeContent
+    {
+        guard content.scheme == .corosync2Plain, arrival.conversation.unverifiedHash != SecurityHash.none,
+            result.content.problem == nil,
             let hash = UnverifiedDigest.hash(behind: content.plaintext) ?? arrival.conversation.unverifiedHash
         else { return content }
         arrival.conversation.unverifiedHash = hash
@@ -212,7 +242,12 @@ struct TotemDissector {
     }
 
     /// A packet of which only the envelope is known.
-    private func describe(_ scheme: SecurityScheme, _ keyName: String?, _ payload: UnsafeRawBufferPointer, into result: Dissection) {
+    private func describe(
+        _ scheme: SecurityScheme,
+        _ keyName: String?,
+        _ payload: UnsafeRawBufferPointer,
+        into result: Dissection
+    ) {
         result.message = Self.encryptedMessage
         result.dialect = scheme.envelope.dialects.last
         if let layout = EnvelopeLayout(scheme, count: payload.count) {
@@ -248,7 +283,8 @@ struct TotemDissector {
         case (.openais, .of2005?): generation = .totem2005
         case (.openais, .addressed?): generation = .openais080
         case (.corosync1, .addressed?), (.corosync1, .ringTest?): generation = .corosync1
-        case (.corosync20, .addressed?), (.corosync20, .ringTest?), (.corosync22, .addressed?), (.corosync22, .ringTest?),
+        case (.corosync20, .addressed?), (.corosync20, .ringTest?), (.corosync22, .addressed?),
+            (.corosync22, .ringTest?),
             (.corosync23, .addressed?), (.corosync23, .ringTest?):
             generation = .corosync2
         case (.knet, .knet?), (.knet, .corosync3?): generation = .corosync3

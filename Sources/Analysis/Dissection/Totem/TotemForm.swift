@@ -36,7 +36,12 @@ enum TotemForm {
 
     /// A two-byte marker and a small number can occur by chance, so the rest must fit too.
     @inline(always)
-    private init?(endianDetector bytes: UnsafeRawBufferPointer, _ count: Int, _ order: ByteOrder, expecting expected: TotemGeneration?) {
+    private init?(
+        endianDetector bytes: UnsafeRawBufferPointer,
+        _ count: Int,
+        _ order: ByteOrder,
+        expecting expected: TotemGeneration?
+    ) {
         if let kind = RingTestKind(rawValue: Int8(bitPattern: bytes[0])) {
             guard count == RingTest.size || expected == .corosync1 || expected == .corosync2 else { return nil }
             self = .ringTest(kind, order)
@@ -58,7 +63,12 @@ enum TotemForm {
 
     /// Whether there is an address family at the offset where openais 0.80 and later have their first.
     @inline(always)
-    private static func hasAddresses(_ bytes: UnsafeRawBufferPointer, _ count: Int, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
+    private static func hasAddresses(
+        _ bytes: UnsafeRawBufferPointer,
+        _ count: Int,
+        _ kind: TotemMessageKind,
+        _ order: ByteOrder
+    ) -> Bool {
         @inline(always)
         func isFamily(at offset: Int) -> Bool {
             guard count >= offset + 2 else { return false }
@@ -78,10 +88,15 @@ enum TotemForm {
         }
     }
 
-    /// Whether the length is the one that the message of 2005 has (docs/protocol/totem-messages.md, less 36 bytes of security).
-    private static func hasLayoutOf2005(_ bytes: UnsafeRawBufferPointer, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
+    /// Whether the length is the one that the message of 2005 has (docs/protocol/totem-messages.md, less 36 bytes of
+    /// security).
+    private static func hasLayoutOf2005(_ bytes: UnsafeRawBufferPointer, _ kind: TotemMessageKind, _ order: ByteOrder)
+        -> Bool
+    {
         switch kind {
-        case .token: return bytes.count >= 42 && bytes.count <= 42 + 16 * OpenAIS2005.retransmitEntriesLimit && (bytes.count - 42) % 16 == 0
+        case .token:
+            return bytes.count >= 42 && bytes.count <= 42 + 16 * OpenAIS2005.retransmitEntriesLimit
+                && (bytes.count - 42) % 16 == 0
         case .mergeDetect, .holdCancel: return bytes.count == 16
         case .join: return bytes.count == 148
         case .commitToken: return bytes.count == 480

@@ -145,7 +145,12 @@ extension TotemDissector {
                 result.detail.append(number.1)
             }
             if hasRing, result.interest.contains(.text) {
-                note(tokenOf: RingKey(token.ring, in: Dialect.generation), from: result.node ?? 0, token.tokenSequence, into: result)
+                note(
+                    tokenOf: RingKey(token.ring, in: Dialect.generation),
+                    from: result.node ?? 0,
+                    token.tokenSequence,
+                    into: result
+                )
             }
         }
     }
@@ -166,7 +171,12 @@ extension TotemDissector {
         if result.interest.contains(.text) {
             result.detail.append(token)
             if result.problems.isEmpty {
-                note(tokenOf: RingKey(token.ring, in: Dialect.generation), from: result.node ?? 0, token.tokenSequence, into: result)
+                note(
+                    tokenOf: RingKey(token.ring, in: Dialect.generation),
+                    from: result.node ?? 0,
+                    token.tokenSequence,
+                    into: result
+                )
             }
         }
         finishMessage(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
@@ -179,7 +189,9 @@ extension TotemDissector {
         into result: Dissection
     ) throws(WireError) {
         var mcast = Mcast<Dialect>()
-        guard try read(&mcast, of: dialect, bytes, byteOrder, into: result) != nil else { return describe(mcast.ring, into: result) }
+        guard try read(&mcast, of: dialect, bytes, byteOrder, into: result) != nil else {
+            return describe(mcast.ring, into: result)
+        }
         result.node = mcast.header.sender
         result.ring = RingID(mcast.ring)
         if result.node == 0 || result.node == nil { result.node = mcast.systemFrom.nodeID }
@@ -201,7 +213,8 @@ extension TotemDissector {
                 try readFields(&message, bytes, byteOrder, end: &end, into: result)
             } else {
                 // Specialised for each byte order, so that no field has to test it.
-                end = try byteOrder == .little ? readValues(&message, bytes, .little) : readValues(&message, bytes, .big)
+                end =
+                    try byteOrder == .little ? readValues(&message, bytes, .little) : readValues(&message, bytes, .big)
             }
             return end
         } catch {
@@ -215,7 +228,11 @@ extension TotemDissector {
     }
 
     @inline(always)
-    private func readValues(_ message: inout some WireStructure, _ bytes: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) throws(WireError)
+    private func readValues(
+        _ message: inout some WireStructure,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder
+    ) throws(WireError)
         -> Int
     {
         var reader = WireReader(bytes, byteOrder: byteOrder)
@@ -264,7 +281,8 @@ extension TotemDissector {
     }
 
     @inline(__always)
-    private mutating func note(tokenOf ring: RingKey, from sender: UInt32, _ sequence: UInt32, into result: Dissection) {
+    private mutating func note(tokenOf ring: RingKey, from sender: UInt32, _ sequence: UInt32, into result: Dissection)
+    {
         guard !isCopy else { return }
         let destination = result.content.destination ?? IPAddress(ipv4: 0)
         rings.switchRing(to: ring)
@@ -272,7 +290,8 @@ extension TotemDissector {
         guard let first = rings.current.repeated(token) else { return }
         result.note(first.destination == destination ? .token : .copy, of: first.frame)
         let note: StaticString =
-            first.destination == destination ? "token sent again, first in frame " : "copy on another ring: repeats frame "
+            first.destination == destination
+            ? "token sent again, first in frame " : "copy on another ring: repeats frame "
         result.notes.add(note, first.frame)
     }
 
@@ -338,7 +357,11 @@ extension TotemDissector {
         guard result.interest.contains(.text) else { return }
         appendCarried(into: result)
         if assembler.abandoned > abandoned {
-            result.notes.add("", assembler.abandoned - abandoned, " incomplete messages discarded: the reassembly buffer is full")
+            result.notes.add(
+                "",
+                assembler.abandoned - abandoned,
+                " incomplete messages discarded: the reassembly buffer is full"
+            )
         }
     }
 
@@ -357,7 +380,12 @@ extension TotemDissector {
         do throws(WireError) {
             if result.wantsFields {
                 result.tree.markLastFieldAsDissected()
-                var dissector = WireDissector(bytes, offset: mcast.payload.start, byteOrder: byteOrder, sink: result.tree)
+                var dissector = WireDissector(
+                    bytes,
+                    offset: mcast.payload.start,
+                    byteOrder: byteOrder,
+                    sink: result.tree
+                )
                 defer { end = dissector.offset }
                 try dissector.structure("recovered", &recovered)
             } else {
@@ -375,7 +403,8 @@ extension TotemDissector {
             result.detail.append(recovered)
         }
         let position = McastPosition(recovered, Dialect.generation, byteOrder)
-        let isNew = outerIsNew && remember(position, bytes, recovered.payload, isInStream: true, in: outer.ring, into: result)
+        let isNew =
+            outerIsNew && remember(position, bytes, recovered.payload, isInStream: true, in: outer.ring, into: result)
         dissectPieces(position, recovered.payload.start, bytes, isNew: isNew, into: result)
     }
 
@@ -416,7 +445,8 @@ extension TotemDissector {
             case .recovery: "recovery: repeats frame "
             case .retransmission: "retransmission: repeats frame "
             case .copy, .token:
-                destination.address.isMulticastOrBroadcast ? "copy on another ring: repeats frame " : "copy for another receiver: repeats frame "
+                destination.address.isMulticastOrBroadcast
+                    ? "copy on another ring: repeats frame " : "copy for another receiver: repeats frame "
             }
         result.notes.add(note, known.frame)
         return false

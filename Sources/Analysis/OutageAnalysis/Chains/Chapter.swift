@@ -150,7 +150,8 @@ struct ChapterSplitter {
             case .transport: latestStateLines[StateKey(host: roster[event], subject: .transport)] = event
             case .members: latestStateLines[StateKey(host: roster[event], subject: .members)] = event
             case .quorumDeviceAwaited: latestStateLines[StateKey(host: roster[event], subject: .quorumDevice)] = event
-            case .stopping, .crashed, .exited, .booted: latestStateLines[StateKey(host: roster[event], subject: .members)] = nil
+            case .stopping, .crashed, .exited, .booted:
+                latestStateLines[StateKey(host: roster[event], subject: .members)] = nil
             default: break
             }
         }

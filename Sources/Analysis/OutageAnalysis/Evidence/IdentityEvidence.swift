@@ -97,7 +97,9 @@ extension CaptureAnalysis {
         guard hasForeignNodeIDs else { return [] }
         let listed = Set(cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
         let partners = Set(
-            traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast }.flatMap { [$0.source, $0.destination] }
+            traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast }.flatMap {
+                [$0.source, $0.destination]
+            }
         )
         func isForeign(_ address: IPAddress, beside other: IPAddress) -> Bool {
             if listed.contains(address) != listed.contains(other) { return listed.contains(other) }

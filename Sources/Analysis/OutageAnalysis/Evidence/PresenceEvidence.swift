@@ -45,7 +45,9 @@ struct PresenceEvidence {
             Set(analysis.traffic.senders.filter { roster.link(of: $0.address) == 0 }.compactMap(\.profile?.port)).count
             > 1
         unheardReplies = analysis.unheardReplies(roster)
-        var pairs = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast && roster.isVisible($0) }.map {
+        var pairs = analysis.traffic.routes.keys.filter {
+            !$0.destination.isMulticastOrBroadcast && roster.isVisible($0)
+        }.map {
             (roster[$0.source], roster[$0.destination])
         }
         if analysis.usesMulticast {

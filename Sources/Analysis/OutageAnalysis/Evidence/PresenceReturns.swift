@@ -6,8 +6,7 @@ import WireFormat
 /// Determines from the return of a silent host whether it had been paused, restarted or in a ring of its own.
 extension PresenceEvidence {
     /// A ring's sequence number grows by 4 with each ring, and by 1 when corosync starts (totemsrp.c:5132@cs3).
-    func comeback(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender, hasOutlasted: Bool) -> (Sign, String)?
-    {
+    func comeback(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender, hasOutlasted: Bool) -> (Sign, String)? {
         guard gap.after != nil else { return nil }
         let former = analysis.membership.formerSequence
         let known =

@@ -103,7 +103,9 @@ struct QualityEvidence {
         }
         for period in periods(slow) {
             // Most pongs of a route have to be slow, or it is chance.
-            let routes: [TrafficWatch.Route: [Sample]] = Dictionary(grouping: period) { $0.route }.filter { _, samples in
+            let routes: [TrafficWatch.Route: [Sample]] = Dictionary(grouping: period) { $0.route }.filter {
+                _,
+                samples in
                 let pongs: Int = samples[samples.count - 1].place - samples[0].place
                 return samples.count >= 4 && samples.count * 2 > pongs
             }

@@ -265,7 +265,9 @@ struct RingEvidence {
         let nonMembers = last.members.filter { !first.members.contains($0) }.compactMap { states[$0] }.filter {
             $0.state.votes > 0 && $0.state.expected > 0 && $0.state.expected < last.members.count
         }
-        guard nonMembers.count > 1, let since = nonMembers.map(\.moment).min(by: { $0.frame < $1.frame }) else { return }
+        guard nonMembers.count > 1, let since = nonMembers.map(\.moment).min(by: { $0.frame < $1.frame }) else {
+            return
+        }
         let hosts = nonMembers.map { Host.node($0.node) }
         let text =
             "\(wording.hosts(hosts)) expected \(nonMembers[0].state.expected) votes, "

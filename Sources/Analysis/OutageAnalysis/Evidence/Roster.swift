@@ -194,10 +194,12 @@ struct Roster {
                 ($0.ipv4Number ?? 0) >> 8 == ($1.ipv4Number ?? 0) >> 8
             }
         }
-        return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map { $0.filter { !$0.isMulticastOrBroadcast } }
-            .sorted {
-                $0.lexicographicallyPrecedes($1)
-            }
+        return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map {
+            $0.filter { !$0.isMulticastOrBroadcast }
+        }
+        .sorted {
+            $0.lexicographicallyPrecedes($1)
+        }
     }
 
     /// An address that never reveals its node id is assigned to the host whose address on another link ends in the same
@@ -253,10 +255,14 @@ struct Roster {
         if local.isEmpty, addressees.count == 1 { return addressees.first }
         guard analysis.inputs.count == 1 else { return analysis.places.host(of: input).map { self[$0] } }
         // The error for a neighbour that does not answer ARP comes from the sender's own kernel.
-        let reporters = Set(analysis.network.icmpErrors.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
+        let reporters = Set(
+            analysis.network.icmpErrors.keys.filter { $0.reporter == $0.source }.map { self[$0.source] }
+        )
         if reporters.count == 1 { return reporters.first }
         // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.
-        let routes = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination }
+        let routes = analysis.traffic.routes.keys.filter {
+            !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination
+        }
         guard let route = routes.first else { return nil }
         let common = routes.reduce(into: Set([self[route.source], self[route.destination]])) {
             $0.formIntersection([self[$1.source], self[$1.destination]])

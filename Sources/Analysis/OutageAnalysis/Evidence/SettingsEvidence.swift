@@ -58,7 +58,8 @@ struct SettingsEvidence {
         case (.unreadable, .opened(let scheme, _)) where scheme.cipher == .none:
             return ([.cipher], "encrypts its packets, unlike the others")
         case (.unreadable, .opened): return ([.key], "sends packets that cannot be decrypted with the other nodes' key")
-        case (.opened, .unreadable): return ([.key], "uses the given key, which does not decrypt the other nodes' packets")
+        case (.opened, .unreadable):
+            return ([.key], "uses the given key, which does not decrypt the other nodes' packets")
         case (.none, .none): return nil
         case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
         case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")
@@ -83,7 +84,9 @@ struct SettingsEvidence {
         for (route, counts) in links where counts.pongs >= 3 {
             answered[route.destination] = max(answered[route.destination] ?? 0, counts.lastPong?.time ?? 0)
         }
-        let unicast = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination }
+        let unicast = analysis.traffic.routes.keys.filter {
+            !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination
+        }
         let tokenHolders = Set(unicast.flatMap { [$0.source, $0.destination] })
         let passers = Set(
             unicast.filter { analysis.traffic.lastData(of: $0) > evidence.end.time - timeouts.idleRotation }.map(

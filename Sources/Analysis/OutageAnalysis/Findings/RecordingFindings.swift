@@ -35,7 +35,8 @@ struct RecordingFindings {
                 )
             )
         }
-        if recording.encrypted > 0, analysis.traffic.senders.contains(where: { $0.profile?.protection == .unreadable }) {
+        if recording.encrypted > 0, analysis.traffic.senders.contains(where: { $0.profile?.protection == .unreadable })
+        {
             let summary =
                 "no key fits \(recording.encrypted) encrypted packets, so only their addresses, "
                 + "sizes and times were used"

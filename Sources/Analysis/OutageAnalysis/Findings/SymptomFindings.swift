@@ -1,8 +1,8 @@
 import Captures
 import Reporting
 
-/// Symptoms that programs look for by their `kind` (docs/reference/formats.md#stable-interfaces). People read them as the
-/// evidence of an incident, so only JSON lists them apart, as notices.
+/// Symptoms that programs look for by their `kind` (docs/reference/formats.md#stable-interfaces). People read them as
+/// the evidence of an incident, so only JSON lists them apart, as notices.
 struct SymptomFindings {
     let analysis: CaptureAnalysis
     let diagnosis: Diagnosis

@@ -242,7 +242,9 @@ extension AnalysisReport.Examined {
         if unreadableLines > 0 {
             sentences.append("lines without a time and a program were skipped (\(unreadableLines))")
         }
-        if !missingHosts.isEmpty { sentences.append("there is no log of \(Phrase.list(missingHosts, conjunction: "or"))") }
+        if !missingHosts.isEmpty {
+            sentences.append("there is no log of \(Phrase.list(missingHosts, conjunction: "or"))")
+        }
         return sentences
     }
 }

@@ -42,7 +42,8 @@ struct SequenceColumns {
     /// Whether packets for `address` go to every node: legacy cman sends to the broadcast address of its network, whose
     /// length is not known.
     static func isGroupAddress(_ address: IPAddress, _ nodes: NodeDirectory) -> Bool {
-        address.isMulticastOrBroadcast || (address.ipv4Number.map { $0 & 0xFF == 0xFF } == true && nodes[address] == nil)
+        address.isMulticastOrBroadcast
+            || (address.ipv4Number.map { $0 & 0xFF == 0xFF } == true && nodes[address] == nil)
     }
 
     /// The column of `address`; nil for a multicast or broadcast address, and for one beyond the limit.

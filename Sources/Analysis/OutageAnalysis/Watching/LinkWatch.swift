@@ -55,10 +55,13 @@ struct LinkWatch {
 
     /// Returns the round trip time, if the ping was recorded.
     @discardableResult
-    mutating func processPong(on link: Link, clock: UInt64, at now: Moment) -> Int64? { links[link]?.processPong(clock, now) }
+    mutating func processPong(on link: Link, clock: UInt64, at now: Moment) -> Int64? {
+        links[link]?.processPong(clock, now)
+    }
 
     /// Processes an unreadable packet that has the size of a ping. Returns the round trips that it completes.
-    mutating func processProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
+    mutating func processProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)]
+    {
         var trips: [(link: Link, delay: Int64)] = []
         for (viewer, peer) in [(route.source, route.destination), (route.destination, route.source)] {
             let own = Link(from: viewer, to: peer, viewer: viewer)

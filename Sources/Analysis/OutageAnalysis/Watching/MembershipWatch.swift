@@ -132,7 +132,8 @@ struct MembershipWatch {
         }
     }
 
-    private mutating func processCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
+    private mutating func processCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?)
+    {
         guard let ring = packet.ring, !packet.facts.processors.isEmpty else { return }
         let now = Moment(packet)
         let sequence = packet.facts.tokenSequence
@@ -218,7 +219,8 @@ struct MembershipWatch {
                 failed: suspects.sorted(),
                 isOfAll: state.proposal == [sender],
                 gathering: suspects.filter(isGathering).sorted(),
-                notGathering: suspects.filter { nodeStates[$0]?.joins == nil && isRecent(nodeStates[$0]?.lastInRing) }.sorted(),
+                notGathering: suspects.filter { nodeStates[$0]?.joins == nil && isRecent(nodeStates[$0]?.lastInRing) }
+                    .sorted(),
                 unheard: state.proposal.filter { $0 != sender && nodeStates[$0]?.joins == nil }
             )
         )

@@ -98,7 +98,8 @@ struct NetworkWatch {
     }
 
     /// Processes an ICMP message, and returns the route of the cluster packet that it concerns.
-    mutating func process(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route? {
+    mutating func process(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route?
+    {
         guard let failure = message.failure, let reporter = packet.content.source, let source = message.source,
             let destination = message.destination, let port = message.destinationPort,
             ClusterPorts.totem.contains(port) || port == ClusterPorts.cman || traffic[source]?.profile?.port == port

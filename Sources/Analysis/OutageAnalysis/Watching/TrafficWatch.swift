@@ -172,7 +172,8 @@ struct TrafficWatch {
     /// other sockets.
     var unreadableIsKnet: Bool {
         !senders.contains {
-            $0.profile.map { $0.protection == .unreadable && $0.dialect != .corosync2 && $0.transport != .knet } ?? false
+            $0.profile.map { $0.protection == .unreadable && $0.dialect != .corosync2 && $0.transport != .knet }
+                ?? false
         }
     }
 
@@ -262,7 +263,8 @@ struct TrafficWatch {
         if senders[index].profile?.transport != .knet {
             let isUnicast = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
             let isUnreadableToken =
-                kind == .unreadable && isUnicast && packet.dialect == .corosync2 && length >= Self.shortestUnreadableToken
+                kind == .unreadable && isUnicast && packet.dialect == .corosync2
+                && length >= Self.shortestUnreadableToken
             resends.process(route, isToken: kind == .token || isUnreadableToken, at: now)
         }
         if route.source == route.destination {

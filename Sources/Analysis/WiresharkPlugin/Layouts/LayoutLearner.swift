@@ -64,7 +64,9 @@ final class LayoutLearner {
         var values: [Int: UInt64] { accepted.compactMapValues(\.first).merging(decided.mapValues(\.value)) { $1 } }
         /// Like `values`, but chosen so that products of them are not zero, if possible.
         var factors: [Int: UInt64] {
-            accepted.merging(decided.mapValues(\.all)) { $1 }.compactMapValues { all in all.first { $0 > 1 } ?? all.first }
+            accepted.merging(decided.mapValues(\.all)) { $1 }.compactMapValues { all in
+                all.first { $0 > 1 } ?? all.first
+            }
         }
     }
 
@@ -127,7 +129,8 @@ final class LayoutLearner {
             let value = Int(clamping: branches[index].values[0])
             let steps = branches[index].steps.filter { !$0.isEmpty }
             let same = branches.indices.first { other in
-                other != index && branches[other].steps.map { $0.where(variable.path, is: value) }.filter { !$0.isEmpty } == steps
+                other != index
+                    && branches[other].steps.map { $0.where(variable.path, is: value) }.filter { !$0.isEmpty } == steps
             }
             guard let same else { continue }
             branches[same].values += branches[index].values
@@ -152,7 +155,9 @@ final class LayoutLearner {
             } else {
                 .choice(
                     variable.path,
-                    branches.sorted { $0.values[0] < $1.values[0] }.map { LayoutCase(values: $0.values.sorted(), steps: middle($0.steps)) },
+                    branches.sorted { $0.values[0] < $1.values[0] }.map {
+                        LayoutCase(values: $0.values.sorted(), steps: middle($0.steps))
+                    },
                     otherwise: middle(otherwise)
                 )
             }
@@ -165,7 +170,9 @@ final class LayoutLearner {
         var steps = zip(base.steps, opposite.steps).map { $0.inOrder(of: $1) }
         var lengths = LengthLearner(learner: self, walk: walk, choices: choices, base: base)
         steps = lengths.rules(for: steps)
-        for check in choices.checks.sorted(by: { $0.place > $1.place }) { steps.insert(check.step, at: min(check.place, steps.count)) }
+        for check in choices.checks.sorted(by: { $0.place > $1.place }) {
+            steps.insert(check.step, at: min(check.place, steps.count))
+        }
         return steps
     }
 
@@ -183,7 +190,8 @@ final class LayoutLearner {
         var stepCount = 0
 
         func leads(where other: ValueClass) -> Bool {
-            isRefused == other.isRefused && zip(signature, other.signature).allSatisfy { $0 == $1 || $0 == 0 || $1 == 0 }
+            isRefused == other.isRefused
+                && zip(signature, other.signature).allSatisfy { $0 == $1 || $0 == 0 || $1 == 0 }
         }
 
         mutating func join(_ other: ValueClass) {
@@ -196,7 +204,9 @@ final class LayoutLearner {
     private func accept(_ walk: @escaping Walk, _ choices: inout Choices) {
         for _ in 0..<32 {
             let base = written(walk, choices)
-            guard let number = base.variables.indices.first(where: { base.refuses($0) && !base.variables[$0].isQuestion }),
+            guard
+                let number = base.variables.indices.first(where: { base.refuses($0) && !base.variables[$0].isQuestion }
+                ),
                 choices.accepted[number] == nil
             else { return }
             // This range includes the sizes of messages.
@@ -211,12 +221,16 @@ final class LayoutLearner {
     }
 
     /// The values of a field, grouped by the steps that follow; nil if all lead to the same steps.
-    private func classes(of number: Int, _ variable: ProbeRun.Variable, _ walk: @escaping Walk, _ choices: Choices) -> [ValueClass]? {
+    private func classes(of number: Int, _ variable: ProbeRun.Variable, _ walk: @escaping Walk, _ choices: Choices)
+        -> [ValueClass]?
+    {
         if variable.isQuestion { return classes(of: number, variable, [0, 1], Self.fills, walk, choices) }
         let greatest = variable.greatest
         let accepted = (choices.accepted[number] ?? []).prefix(8)
         // Fields of nested structures rarely decide, so they get fewer probes.
-        let some = Set(0...(variable.path.count > 1 ? 3 : 32)).union(variable.style.namedValues).union([variable.value, greatest]).union(
+        let some = Set(0...(variable.path.count > 1 ? 3 : 32)).union(variable.style.namedValues).union([
+            variable.value, greatest,
+        ]).union(
             accepted
         )
         guard classes(of: number, variable, some.sorted(), Self.firstFills, walk, choices) != nil else { return nil }
@@ -257,7 +271,9 @@ final class LayoutLearner {
             var values = choices.values
             values[number] = value
             var run = self.run(walk, ProbeRun(chosen: values, fill: fill))
-            if run.refuses(number), run.count > number + 1, let other = retriedWalk(number, values, fill, variable, walk, choices) {
+            if run.refuses(number), run.count > number + 1,
+                let other = retriedWalk(number, values, fill, variable, walk, choices)
+            {
                 run = other
             }
             if run.refuses(number), let error = run.error {
@@ -283,7 +299,8 @@ final class LayoutLearner {
         _ choices: Choices
     ) -> ProbeRun? {
         let written = run(walk, ProbeRun(chosen: values, fill: fill, isWritten: true))
-        for other in written.variables.indices.dropFirst(number + 1) where !written.variables[other].style.namedValues.isEmpty {
+        for other in written.variables.indices.dropFirst(number + 1)
+        where !written.variables[other].style.namedValues.isEmpty {
             for value in written.variables[other].style.namedValues {
                 var values = values
                 values[other] = value
@@ -303,7 +320,8 @@ extension LayoutStep {
     /// The step with its byte order, inferred by comparing it with the step for a big-endian sender.
     fileprivate func inOrder(of opposite: LayoutStep) -> LayoutStep {
         switch (self, opposite) {
-        case (.number(let name, let type, .little, let style), .number(_, _, .big, _)): .number(name, type: type, .sender, style)
+        case (.number(let name, let type, .little, let style), .number(_, _, .big, _)):
+            .number(name, type: type, .sender, style)
         case (.numbers(let name, let type, .little, let count, let style), .numbers(_, _, .big, _, _)):
             .numbers(name, type: type, .sender, count, style)
         default: self

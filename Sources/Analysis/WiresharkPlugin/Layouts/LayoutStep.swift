@@ -94,7 +94,9 @@ enum FieldStyle: Hashable {
         case .labelled(let label):
             // No supported protocol names greater values.
             let last: UInt64 = width == 1 ? 0xFF : 0xFFF
-            self = .labels((0...last).compactMap { value in label(value).map { Label(value: value, text: $0.description) } })
+            self = .labels(
+                (0...last).compactMap { value in label(value).map { Label(value: value, text: $0.description) } }
+            )
         }
     }
 
@@ -111,7 +113,8 @@ extension LayoutStep {
     /// The name of the field that it reads; nil for a decision.
     var name: String? {
         switch self {
-        case .number(let name, _, _, _), .bytes(let name, _, _), .terminated(let name, _), .payload(let name), .structure(let name, _),
+        case .number(let name, _, _, _), .bytes(let name, _, _), .terminated(let name, _), .payload(let name),
+            .structure(let name, _),
             .list(let name, _, _), .numbers(let name, _, _, _, _):
             name
         case .repeated(let step, _): step.name

@@ -30,7 +30,8 @@ struct LengthLearner {
 
     private func learnedRules() -> [LengthRule] {
         var samples: [[Int: [(value: Int, length: Int)]]] = Array(repeating: [:], count: base.lengths.count)
-        for number in base.variables.indices where !base.variables[number].isQuestion && base.variables[number].style != .padding {
+        for number in base.variables.indices
+        where !base.variables[number].isQuestion && base.variables[number].style != .padding {
             let found = values(of: number).compactMap { value in lengths([number: value]).map { (Int(value), $0) } }
             for slot in samples.indices where Set(found.map { $0.1[slot] }).count > 1 {
                 samples[slot][number] = found.map { ($0.0, $0.1[slot]) }
@@ -46,7 +47,10 @@ struct LengthLearner {
             default:
                 for (first, second) in [(1, 3), (2, 5)] as [(UInt64, UInt64)] {
                     let product = lengths([fields[0]: first, fields[1]: second])?[slot]
-                    precondition(fields.count == 2 && product == Int(first * second), unknown(fields.map { base.variables[$0].path }))
+                    precondition(
+                        fields.count == 2 && product == Int(first * second),
+                        unknown(fields.map { base.variables[$0].path })
+                    )
                 }
                 return .product(base.variables[fields[0]].path, base.variables[fields[1]].path)
             }
@@ -66,7 +70,8 @@ struct LengthLearner {
             if by > 0 { rules.append(.quotient(field, less: samples[0].value - by * samples[0].length, by: by)) }
         }
         rules += [4, 8, 16].map { .filler(field, multiple: $0) }
-        guard let rule = rules.first(where: { rule in samples.allSatisfy { rule.length($0.value) == $0.length } }) else {
+        guard let rule = rules.first(where: { rule in samples.allSatisfy { rule.length($0.value) == $0.length } })
+        else {
             preconditionFailure(unknown([field]))
         }
         return rule
@@ -92,7 +97,8 @@ extension LengthRule {
     /// The rule, specialised for this value of `field`.
     fileprivate func `where`(_ field: FieldPath, is value: Int) -> LengthRule {
         switch self {
-        case .value(field), .rest(_, field), .quotient(field, _, _), .filler(field, _): length(value).map(LengthRule.constant) ?? self
+        case .value(field), .rest(_, field), .quotient(field, _, _), .filler(field, _):
+            length(value).map(LengthRule.constant) ?? self
         default: self
         }
     }
@@ -102,7 +108,9 @@ extension LayoutStep {
     /// Whether it reads nothing.
     var isEmpty: Bool {
         switch self {
-        case .bytes(_, .constant(0), _), .list(_, _, .constant(0)), .numbers(_, _, _, .constant(0), _), .repeated(_, .constant(0)): true
+        case .bytes(_, .constant(0), _), .list(_, _, .constant(0)), .numbers(_, _, _, .constant(0), _),
+            .repeated(_, .constant(0)):
+            true
         default: false
         }
     }
@@ -127,7 +135,8 @@ extension LayoutStep {
             let count = rules.removeFirst()
             return count == .constant(1) ? bytes : .repeated(bytes, count)
         case .list(let name, let layout, .some): return .list(name, layout, rules.removeFirst())
-        case .numbers(let name, let type, let order, _, let style): return .numbers(name, type: type, order, rules.removeFirst(), style)
+        case .numbers(let name, let type, let order, _, let style):
+            return .numbers(name, type: type, order, rules.removeFirst(), style)
         default: return self
         }
     }

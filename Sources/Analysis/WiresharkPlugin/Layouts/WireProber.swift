@@ -45,7 +45,9 @@ struct WireProber: WireVisitor {
         _ value: inout InlineArray<count, UInt8>,
         _ format: @autoclosure () -> FieldFormat
     ) throws(WireError) {
-        run.step(name, 3 | UInt64(count) << 8) { .bytes(name.description, .constant(count), FieldStyle(format(), width: 1)) }
+        run.step(name, 3 | UInt64(count) << 8) {
+            .bytes(name.description, .constant(count), FieldStyle(format(), width: 1))
+        }
         run.offset += count
     }
 
@@ -141,7 +143,13 @@ struct WireProber: WireVisitor {
         let type = T.wireTypeName
         let order = order(byteOrder)
         run.step(name, 10 | UInt64(width) << 8, [count]) {
-            .numbers(name.description, type: type.description, order, .constant(count), FieldStyle(format(), width: width))
+            .numbers(
+                name.description,
+                type: type.description,
+                order,
+                .constant(count),
+                FieldStyle(format(), width: width)
+            )
         }
         let value = T(truncatingIfNeeded: run.value(name, initial: 0, width: width, format))
         elements = Array(repeating: value, count: max(0, min(count, Self.arrayLimit)))

@@ -47,7 +47,8 @@ struct AddressClaim {
     }
 
     private mutating func wait() -> Interval {
-        random.map { _ in Interval(nanoseconds: Int64((random?.next() ?? 0) % UInt64(Self.spread.nanoseconds))) } ?? .zero
+        random.map { _ in Interval(nanoseconds: Int64((random?.next() ?? 0) % UInt64(Self.spread.nanoseconds))) }
+            ?? .zero
     }
 
     var isProbing: Bool { if case .probing = state { true } else { false } }

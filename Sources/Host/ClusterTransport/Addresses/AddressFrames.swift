@@ -15,7 +15,9 @@ struct AddressFrames {
             packet.operation = ARPPacket.request
             packet.senderHardware = hardware.bytes
             packet.target = number
-            return try ethernet(to: .broadcast, type: EtherType.arp) { writer throws(WireError) in try packet.visit(&writer) }
+            return try ethernet(to: .broadcast, type: EtherType.arp) { writer throws(WireError) in
+                try packet.visit(&writer)
+            }
         }
         var message = NeighbourMessage()
         message.type = NeighbourMessage.solicitation
@@ -31,7 +33,9 @@ struct AddressFrames {
             packet.senderHardware = hardware.bytes
             packet.sender = number
             packet.target = number
-            return try ethernet(to: .broadcast, type: EtherType.arp) { writer throws(WireError) in try packet.visit(&writer) }
+            return try ethernet(to: .broadcast, type: EtherType.arp) { writer throws(WireError) in
+                try packet.visit(&writer)
+            }
         }
         var message = NeighbourMessage()
         message.type = NeighbourMessage.advertisement
@@ -55,7 +59,8 @@ struct AddressFrames {
                 var packet = ARPPacket()
                 try packet.visit(&reader)
                 let isClaimed =
-                    packet.isForEthernet && packet.sender == address.ipv4Number && HardwareAddress(packet.senderHardware) != hardware
+                    packet.isForEthernet && packet.sender == address.ipv4Number
+                    && HardwareAddress(packet.senderHardware) != hardware
                 return isClaimed ? HardwareAddress(packet.senderHardware) : nil
             case EtherType.ipv6:
                 var header = IPv6Header()
@@ -64,7 +69,8 @@ struct AddressFrames {
                 var message = NeighbourMessage()
                 try message.visit(&reader)
                 guard message.type == NeighbourMessage.advertisement, message.target == address else { return nil }
-                return message.option == NeighbourMessage.targetLinkAddress ? HardwareAddress(message.linkAddress) : source
+                return message.option == NeighbourMessage.targetLinkAddress
+                    ? HardwareAddress(message.linkAddress) : source
             default: return nil
             }
         } catch {
@@ -85,12 +91,16 @@ struct AddressFrames {
             case EtherType.arp:
                 var packet = ARPPacket()
                 try packet.visit(&reader)
-                guard packet.isForEthernet, packet.operation == ARPPacket.request, packet.sender == 0 else { return nil }
+                guard packet.isForEthernet, packet.operation == ARPPacket.request, packet.sender == 0 else {
+                    return nil
+                }
                 return packet.target == address.ipv4Number ? source : nil
             case EtherType.ipv6:
                 var header = IPv6Header()
                 try header.visit(&reader)
-                guard header.nextHeader == IPProtocol.icmp6, header.hopLimit == 255, header.sourceHigh == 0, header.sourceLow == 0 else {
+                guard header.nextHeader == IPProtocol.icmp6, header.hopLimit == 255, header.sourceHigh == 0,
+                    header.sourceLow == 0
+                else {
                     return nil
                 }
                 var message = NeighbourMessage()
@@ -108,7 +118,9 @@ struct AddressFrames {
         IPAddress(ipv6High: 0xFF02 << 48, low: 0x0000_0001_FF00_0000 | (address.ipv6Numbers?.low ?? 0) & 0xFF_FFFF)
     }
 
-    private func neighbour(_ message: inout NeighbourMessage, from source: IPAddress, to target: IPAddress) throws(WireError) -> [UInt8] {
+    private func neighbour(_ message: inout NeighbourMessage, from source: IPAddress, to target: IPAddress)
+        throws(WireError) -> [UInt8]
+    {
         let size: UInt16 = message.option == 0 ? 24 : 32
         var checksum = InternetChecksum()
         checksum.add(source.networkBytes)

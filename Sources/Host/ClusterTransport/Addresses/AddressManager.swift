@@ -131,15 +131,25 @@ package final class AddressManager {
         guard entries[address] == nil else { return outcomes.append((address, .held)) }
         do throws(SystemCallError) {
             if address.isLoopback {
-                entries[address] = Entry(interface: try NetworkInterface.holding(address).interface, stage: .there, token: token())
+                entries[address] = Entry(
+                    interface: try NetworkInterface.holding(address).interface,
+                    stage: .there,
+                    token: token()
+                )
                 return outcomes.append((address, .held))
             }
             switch policy {
             case .present:
-                entries[address] = Entry(interface: try NetworkInterface.holding(address).interface, stage: .there, token: token())
+                entries[address] = Entry(
+                    interface: try NetworkInterface.holding(address).interface,
+                    stage: .there,
+                    token: token()
+                )
                 reportHeld(address, at: now)
             case .hook(let program):
-                guard let interface else { return outcomes.append((address, .refused("no interface is configured for it"))) }
+                guard let interface else {
+                    return outcomes.append((address, .refused("no interface is configured for it")))
+                }
                 let child = try ChildProcess(program, ["acquire", "\(address)", interface.name])
                 entries[address] = Entry(interface: interface, stage: .asking(child), token: token())
                 polls = now + Self.hookPoll
@@ -154,7 +164,11 @@ package final class AddressManager {
     /// Reports `address` as held, or as restored.
     private func reportHeld(_ address: IPAddress, at now: Instant) {
         guard let entry = entries[address] else { return }
-        if !entry.isReported { outcomes.append((address, .held)) } else if entry.isMissing { outcomes.append((address, .restored)) }
+        if !entry.isReported {
+            outcomes.append((address, .held))
+        } else if entry.isMissing {
+            outcomes.append((address, .restored))
+        }
         entry.isReported = true
         entry.isMissing = false
         if nextInspection == nil { nextInspection = now + Self.inspection }
@@ -216,7 +230,8 @@ package final class AddressManager {
             if interfaces[name] == nil { interfaces[name] = try? NetworkInterface(named: name) }
             if present.contains(address) {
                 if entry.isMissing { reportHeld(address, at: now) }
-                guard case .managed = policy, let interface = interfaces[name], interface.hardwareAddress != entry.interface.hardwareAddress
+                guard case .managed = policy, let interface = interfaces[name],
+                    interface.hardwareAddress != entry.interface.hardwareAddress
                 else { continue }
                 renew(entry, AddressClaim(announcingAt: now), address)
                 continue
@@ -242,7 +257,8 @@ package final class AddressManager {
     private func loss(of address: IPAddress, from interface: String) -> String {
         switch policy {
         case .managed, .hook: "\(address) has disappeared from \(interface): restoring it"
-        case .present: "\(address) has disappeared from \(interface): add it to this host again, or set manageAddresses: true"
+        case .present:
+            "\(address) has disappeared from \(interface): add it to this host again, or set manageAddresses: true"
         }
     }
 
@@ -277,7 +293,12 @@ package final class AddressManager {
         var system = linuxnet_address(address)
         let result = linuxnet_address_change(0, interface.index, &system)
         if result < 0, -result != EADDRNOTAVAIL {
-            outcomes.append((address, .stuck(SystemCallError("remove \(address) from \(interface.name)", code: -result).description)))
+            outcomes.append(
+                (
+                    address,
+                    .stuck(SystemCallError("remove \(address) from \(interface.name)", code: -result).description)
+                )
+            )
         }
     }
 
@@ -380,7 +401,9 @@ package final class AddressManager {
             var system = linuxnet_address(address)
             let result = linuxnet_address_change(1, interface.index, &system)
             // An earlier process of this bridge may have left the address behind; no other host answers for it.
-            guard result == 0 || -result == EEXIST else { throw SystemCallError("add \(address) to \(interface.name)", code: -result) }
+            guard result == 0 || -result == EEXIST else {
+                throw SystemCallError("add \(address) to \(interface.name)", code: -result)
+            }
             // An IPv6 packet socket receives all IPv6 traffic, and only probing needs it.
             if address.family == .ipv6 { registry.forget(socket.descriptor) }
             reportHeld(address, at: now)

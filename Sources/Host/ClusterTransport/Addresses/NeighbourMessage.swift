@@ -1,6 +1,7 @@
 import WireFormat
 
-/// A neighbour solicitation or advertisement with at most one option, the link-layer address (RFC 4861 sections 4.3, 4.4, 4.6.1).
+/// A neighbour solicitation or advertisement with at most one option, the link-layer address (RFC 4861 sections 4.3,
+/// 4.4, 4.6.1).
 struct NeighbourMessage: WireStructure {
     static let solicitation: UInt8 = 135
     static let advertisement: UInt8 = 136

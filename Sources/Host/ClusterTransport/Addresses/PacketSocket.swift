@@ -9,7 +9,10 @@ final class PacketSocket {
 
     init(on interface: NetworkInterface, type: UInt16) throws(SystemCallError) {
         self.interface = interface
-        let number = try SystemCallError.check(linuxnet_packet_open(interface.index, type), "open a packet socket on \(interface.name)")
+        let number = try SystemCallError.check(
+            linuxnet_packet_open(interface.index, type),
+            "open a packet socket on \(interface.name)"
+        )
         descriptor = FileDescriptor(owning: number)
     }
 

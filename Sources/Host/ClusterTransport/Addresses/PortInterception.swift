@@ -58,7 +58,8 @@ public struct PortInterception: Sendable {
     private var isOvertaken: Bool {
         let routes = hosts.map(route)
         return routes.contains(0)
-            || (routes.contains { [EACCES, ENETUNREACH, EINVAL].contains(-$0) } && (try? NetworkInterface.holding(source)) != nil)
+            || (routes.contains { [EACCES, ENETUNREACH, EINVAL].contains(-$0) }
+                && (try? NetworkInterface.holding(source)) != nil)
     }
 
     /// Moves the rules forward until no other rule comes first, or until they have priority 0.
@@ -84,22 +85,40 @@ public struct PortInterception: Sendable {
 
     private func changeRoute(adds: Bool, _ host: IPAddress) throws(SystemCallError) -> Bool {
         var address = linuxnet_address(host)
-        return try check(linuxnet_local_route_change(adds ? 1 : 0, &address, UInt32(port)), adds, "the route", "\(host)")
+        return try check(
+            linuxnet_local_route_change(adds ? 1 : 0, &address, UInt32(port)),
+            adds,
+            "the route",
+            "\(host)"
+        )
     }
 
     private func changeRule(adds: Bool, _ host: IPAddress, priority: Int32) throws(SystemCallError) -> Bool {
         var address = linuxnet_address(host)
-        return try check(linuxnet_port_rule_change(adds ? 1 : 0, &address, port, UInt32(port), priority), adds, "the rule", "\(host)")
+        return try check(
+            linuxnet_port_rule_change(adds ? 1 : 0, &address, port, UInt32(port), priority),
+            adds,
+            "the rule",
+            "\(host)"
+        )
     }
 
-    /// Older kernels check the source of an incoming datagram without swapping its ports, and would drop those from port `exempt` too.
+    /// Older kernels check the source of an incoming datagram without swapping its ports, and would drop those from
+    /// port `exempt` too.
     private func changeExemption(adds: Bool, priority: Int32) throws(SystemCallError) -> Bool {
         guard source.family == .ipv4 else { return false }
-        return try check(linuxnet_port_exemption_change(adds ? 1 : 0, 4, exempt, port, priority), adds, "the rule", "probes")
+        return try check(
+            linuxnet_port_exemption_change(adds ? 1 : 0, 4, exempt, port, priority),
+            adds,
+            "the rule",
+            "probes"
+        )
     }
 
     /// False when there was nothing to change.
-    private func check(_ result: Int32, _ adds: Bool, _ what: String, _ whose: @autoclosure () -> String) throws(SystemCallError) -> Bool {
+    private func check(_ result: Int32, _ adds: Bool, _ what: String, _ whose: @autoclosure () -> String)
+        throws(SystemCallError) -> Bool
+    {
         guard adds ? result != -EEXIST : result != -ENOENT && result != -ESRCH else { return false }
         try SystemCallError.check(result, "\(adds ? "add" : "remove") \(what) for UDP port \(port) of \(whose())")
         return true

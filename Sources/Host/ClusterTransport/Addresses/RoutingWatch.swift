@@ -7,7 +7,9 @@ public final class RoutingWatch: Sendable {
     package let changes: FileDescriptor
 
     public init() throws(SystemCallError) {
-        changes = FileDescriptor(owning: try SystemCallError.check(linuxnet_routing_watch(), "watch for routing changes"))
+        changes = FileDescriptor(
+            owning: try SystemCallError.check(linuxnet_routing_watch(), "watch for routing changes")
+        )
     }
 
     /// Whether the routing changed since the last call, also through this process. Costs one system call if it did not.

@@ -54,7 +54,9 @@ package final class KnetHost {
             configuration: KnetConfiguration(
                 hostID: UInt16(truncatingIfNeeded: id),
                 peers: peers,
-                links: settings.hostLinks(interfaces: try ends.map { try NetworkInterface.holding($0.address).interface.mtu }),
+                links: settings.hostLinks(
+                    interfaces: try ends.map { try NetworkInterface.holding($0.address).interface.mtu }
+                ),
                 linkMode: settings.linkMode,
                 security: envelope.map { KnetSecurity(active: $0) } ?? .none
             ),
@@ -82,7 +84,9 @@ package final class KnetHost {
     package var status: [KnetLinkStatus] { node.status }
 
     /// Replaces the other hosts. If it throws, nothing has changed.
-    package func setPeers(_ peers: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) { try node.setPeers(peers) }
+    package func setPeers(_ peers: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) {
+        try node.setPeers(peers)
+    }
 
     // MARK: Receiving
 
@@ -101,7 +105,9 @@ package final class KnetHost {
     /// Runs the timers that are due.
     package func advance(to now: Instant, _ handler: Handler) {
         let isPacketRefused = buffers.tooLarge != knownTooLarge
-        if latestMTUCheck.map({ $0 + (isPacketRefused ? Self.mtuCheckInterval : settings.timers.pathMTUInterval) <= now }) ?? true {
+        if latestMTUCheck.map({
+            $0 + (isPacketRefused ? Self.mtuCheckInterval : settings.timers.pathMTUInterval) <= now
+        }) ?? true {
             checkInterfaceMTUs(at: now)
         }
         node.advance(to: now, into: &effects)
@@ -115,7 +121,12 @@ package final class KnetHost {
         for (link, socket) in sockets.enumerated() {
             // A missing interface is skipped: it will come back with its own MTU.
             guard let interface = try? NetworkInterface.holding(socket.local.address).interface else { continue }
-            try? node.setInterfaceMTU(settings.packetLimit(interface: interface.mtu), ofLink: link, at: now, into: &effects)
+            try? node.setInterfaceMTU(
+                settings.packetLimit(interface: interface.mtu),
+                ofLink: link,
+                at: now,
+                into: &effects
+            )
         }
     }
 
@@ -136,8 +147,15 @@ package final class KnetHost {
 
     private static var nothing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
 
-    private func open(_ message: UnsafeRawBufferPointer, _ compression: KnetCompression, from host: UInt16, _ handler: Handler) {
-        if let method = MessageInflater.Method(rawValue: compression.rawValue), let inflated = inflater.inflate(message, method) {
+    private func open(
+        _ message: UnsafeRawBufferPointer,
+        _ compression: KnetCompression,
+        from host: UInt16,
+        _ handler: Handler
+    ) {
+        if let method = MessageInflater.Method(rawValue: compression.rawValue),
+            let inflated = inflater.inflate(message, method)
+        {
             handler(.received(ByteRange(start: 0, count: inflated.count), from: host), inflated)
         } else if let source = node.status.first(where: { $0.host == host })?.endpoint {
             handler(.refused(.compressed(host: host, by: compression.rawValue), from: source), Self.nothing)
@@ -152,7 +170,9 @@ package final class KnetHost {
         case .everyone, .members: node.send(packet, to: .all, at: now, into: &sending)
         case .node(let id):
             address(packet, to: id)
-            addressed.withUnsafeBytes { _ = node.send($0, to: .host(UInt16(truncatingIfNeeded: id)), at: now, into: &sending) }
+            addressed.withUnsafeBytes {
+                _ = node.send($0, to: .host(UInt16(truncatingIfNeeded: id)), at: now, into: &sending)
+            }
         }
         transmit(sending)
         sending.removeAll()
@@ -195,7 +215,9 @@ package final class KnetHost {
     private func send(_ run: KnetPacketRun, _ effects: borrowing KnetNode.Output) {
         let socket = sockets[Int(run.destination.link)]
         effects.withBytes(run.place) { bytes in
-            if let recorder { run.forEach(in: bytes) { recorder.sent($0, from: socket.local, to: run.destination.endpoint) } }
+            if let recorder {
+                run.forEach(in: bytes) { recorder.sent($0, from: socket.local, to: run.destination.endpoint) }
+            }
             buffers.send(run, bytes, through: socket)
         }
     }

@@ -84,7 +84,8 @@ final class KnetTransport: TotemTransport {
         case .received(_, let host): if let source = endpoints[host] { receiver(message, source, Arrival()) }
         case .linkUp(let host, let link): linkChanged(host, link, isUp: true)
         case .linkDown(let host, let link): linkChanged(host, link, isUp: false)
-        case .packetSize(let size, let host, let link): logger.info("packets to node \(host) over link \(link) carry \(size) bytes")
+        case .packetSize(let size, let host, let link):
+            logger.info("packets to node \(host) over link \(link) carry \(size) bytes")
         case .compressed: break
         case .refused(let refusal, let source):
             if refusal == .unconfirmed { unconfirmed += 1 }
@@ -100,7 +101,8 @@ final class KnetTransport: TotemTransport {
 
     // MARK: Sending
 
-    func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant) {
+    func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant)
+    {
         host.send(datagram, to: destination, at: now)
     }
 

@@ -16,7 +16,10 @@ extension ProcessorConfiguration {
     package init(_ configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem) {
         self.init(nodeID: configuration.id, nodes: totem.peers.map(\.id).sorted())
         self.totem.timers = totem.timers
-        self.totem.addresses = Dictionary(totem.peers.map { ($0.id, $0.addresses) }, uniquingKeysWith: { first, _ in first })
+        self.totem.addresses = Dictionary(
+            totem.peers.map { ($0.id, $0.addresses) },
+            uniquingKeysWith: { first, _ in first }
+        )
         self.totem.networkMTU = totem.generation.networkMTU(
             ofPackets: totem.networkMTU,
             family: configuration.local.address.family,
@@ -40,7 +43,12 @@ extension ProcessorConfiguration {
     }
 
     /// The settings of a processor that starts now, with the values that `state` kept from its last run.
-    package init(starting configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem, state: StateFile?, lastRing: UInt64 = 0) {
+    package init(
+        starting configuration: NodeConfiguration,
+        _ totem: NodeConfiguration.Totem,
+        state: StateFile?,
+        lastRing: UInt64 = 0
+    ) {
         self.init(configuration, totem)
         bootTime = UInt64(max(0, WallClock.now()))
         self.totem.storedRingSequence = state?.all(.ringSequence)[configuration.id] ?? lastRing
@@ -83,13 +91,18 @@ extension NodeConfiguration.Totem {
     /// stay unchanged. Nil if `new` changes the dialect, the number of networks or the processor's address.
     package func reloaded(from new: NodeConfiguration, of id: UInt32, logger: Logger) -> Self? {
         guard case .totem(var ring) = new.side, ring.generation == generation, ring.networks.count == networks.count,
-            let own = peers.first(where: { $0.id == id }), ring.peers.contains(where: { $0.id == id && $0.addresses == own.addresses })
+            let own = peers.first(where: { $0.id == id }),
+            ring.peers.contains(where: { $0.id == id && $0.addresses == own.addresses })
         else {
-            logger.error("\(new.place.file): this node's id, address or dialect has changed, or networks were added: restart it")
+            logger.error(
+                "\(new.place.file): this node's id, address or dialect has changed, or networks were added: restart it"
+            )
             return nil
         }
         if ring.networks != networks || ring.security != security {
-            logger.warning("\(new.place.file): changes to ports, groups and security take effect only after this process is restarted")
+            logger.warning(
+                "\(new.place.file): changes to ports, groups and security take effect only after this process is restarted"
+            )
         }
         ring.networks = networks
         ring.security = security

@@ -70,7 +70,9 @@ final class RingTransport: TotemTransport {
                 recorder: recorder
             )
             try registry.watch(sockets.node.descriptor, as: MemberToken.node(of: number).moved(by: tokenBase))
-            if let group = sockets.group { try registry.watch(group.descriptor, as: MemberToken.group(of: number).moved(by: tokenBase)) }
+            if let group = sockets.group {
+                try registry.watch(group.descriptor, as: MemberToken.group(of: number).moved(by: tokenBase))
+            }
             networks.append(sockets)
         }
         self.networks = networks
@@ -79,11 +81,18 @@ final class RingTransport: TotemTransport {
 
     /// Replaces the processors of the ring.
     func setPeers(_ peers: [NodeConfiguration.Peer]) {
-        for (number, sockets) in networks.enumerated() { sockets.setPeers(Self.endpoints(of: peers, on: number, ports[number])) }
+        for (number, sockets) in networks.enumerated() {
+            sockets.setPeers(Self.endpoints(of: peers, on: number, ports[number]))
+        }
     }
 
-    private static func endpoints(of peers: [NodeConfiguration.Peer], on network: Int, _ port: UInt16) -> [UInt32: Endpoint] {
-        Dictionary(peers.map { ($0.id, Endpoint($0.addresses[network], port)) }, uniquingKeysWith: { first, _ in first })
+    private static func endpoints(of peers: [NodeConfiguration.Peer], on network: Int, _ port: UInt16) -> [UInt32:
+        Endpoint]
+    {
+        Dictionary(
+            peers.map { ($0.id, Endpoint($0.addresses[network], port)) },
+            uniquingKeysWith: { first, _ in first }
+        )
     }
 
     /// When `advance` must be called next.
@@ -113,10 +122,14 @@ final class RingTransport: TotemTransport {
             }
         } else {
             for (number, sockets) in networks.enumerated() {
-                sockets.receiveMulticasts { handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
+                sockets.receiveMulticasts {
+                    handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver)
+                }
             }
             for (number, sockets) in networks.enumerated() {
-                sockets.receive(viaGroup: false, inOrder: false) { handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
+                sockets.receive(viaGroup: false, inOrder: false) {
+                    handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver)
+                }
             }
         }
         ring.monitor(receptions, at: now, into: &effects)
@@ -137,7 +150,9 @@ final class RingTransport: TotemTransport {
             guard let opened = opener.open(datagram) else {
                 unconfirmed += 1
                 guard let others = refusals.admit(at: now) else { return }
-                return logger.warning("refused a datagram from \(source) \(reason(datagram)) (\(others) more suppressed)")
+                return logger.warning(
+                    "refused a datagram from \(source) \(reason(datagram)) (\(others) more suppressed)"
+                )
             }
             plain = opened
         }
@@ -158,7 +173,8 @@ final class RingTransport: TotemTransport {
             case .encrypted, .unknown: false
             }
         return isOther
-            ? "that speaks \(speech), but this ring runs \(generation.name): they cannot form one ring" : "that failed authentication"
+            ? "that speaks \(speech), but this ring runs \(generation.name): they cannot form one ring"
+            : "that failed authentication"
     }
 
     /// Runs the timers that are due.
@@ -173,7 +189,9 @@ final class RingTransport: TotemTransport {
             for effect in current.effects {
                 switch effect {
                 case .transmit(let range, let destination):
-                    current.withBytes(range) { send($0, to: .node(destination.node), over: RingInterfaces(destination.interface), nil) }
+                    current.withBytes(range) {
+                        send($0, to: .node(destination.node), over: RingInterfaces(destination.interface), nil)
+                    }
                 case .event(let event): handle(event, receiver)
                 }
             }
@@ -201,7 +219,8 @@ final class RingTransport: TotemTransport {
     // MARK: Sending
 
     /// Queues a packet of the processor. `members` is the ring's membership, or nil during a membership change.
-    func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant) {
+    func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant)
+    {
         send(datagram, to: destination, over: ring.interfaces(for: destination, at: now, into: &effects), members)
     }
 
@@ -212,7 +231,9 @@ final class RingTransport: TotemTransport {
         _ members: [UInt32]?
     ) {
         hasGathered = true
-        if case .node = destination { tokenNetwork = networks.indices.first { interfaces.contains(number: $0) } ?? tokenNetwork }
+        if case .node = destination {
+            tokenNetwork = networks.indices.first { interfaces.contains(number: $0) } ?? tokenNetwork
+        }
         guard let sealer else {
             for number in networks.indices where interfaces.contains(number: number) {
                 networks[number].send(datagram, to: destination, members: members)

@@ -81,20 +81,36 @@ extension NodeConfiguration.Totem {
                 report: report
             )
         }
-        return try RingTransport(id, self, registry: registry, recorder: recorder, tokenBase: tokenBase, logger: logger, report: report)
+        return try RingTransport(
+            id,
+            self,
+            registry: registry,
+            recorder: recorder,
+            tokenBase: tokenBase,
+            logger: logger,
+            report: report
+        )
     }
 }
 
 extension TotemTransport {
     /// Sends the datagrams among the `effects` of processor `id`. Events that affect sending keep their order, and a
     /// new ring sequence number is stored before any peer learns of it.
-    package func transmit(_ effects: borrowing ProcessorEffects, of id: UInt32, members: [UInt32]?, state: StateFile?, at now: Instant) {
+    package func transmit(
+        _ effects: borrowing ProcessorEffects,
+        of id: UInt32,
+        members: [UInt32]?,
+        state: StateFile?,
+        at now: Instant
+    ) {
         for effect in effects.effects {
             switch effect {
-            case .transmit(let range, let destination): effects.withBytes(range) { send($0, to: destination, members: members, at: now) }
+            case .transmit(let range, let destination):
+                effects.withBytes(range) { send($0, to: destination, members: members, at: now) }
             case .event(.storeRingSequence(let sequence)): state?.store(sequence, .ringSequence, of: id)
             case .event(.storeExpectedVotes(let votes)): state?.store(UInt64(votes), .expectedVotes, of: id)
-            case .event(.membership(let membership)) where !membership.isTransitional: membersChanged(to: membership.members)
+            case .event(.membership(let membership)) where !membership.isTransitional:
+                membersChanged(to: membership.members)
             case .event: break
             }
         }

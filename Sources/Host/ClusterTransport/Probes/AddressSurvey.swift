@@ -12,7 +12,8 @@ package enum AddressSurvey {
         on interface: NetworkInterface,
         timeout: Interval = .milliseconds(600)
     ) throws(SystemCallError) -> [IPAddress: Set<HardwareAddress>]? {
-        guard let hardware = interface.hardwareAddress, !interface.isLoopback, let family = addresses.first?.family else { return nil }
+        guard let hardware = interface.hardwareAddress, !interface.isLoopback, let family = addresses.first?.family
+        else { return nil }
         let socket = try PacketSocket(on: interface, type: family == .ipv4 ? EtherType.arp : EtherType.ipv6)
         let frames = addresses.map { AddressFrames(address: $0, hardware: hardware) }
         for each in frames {

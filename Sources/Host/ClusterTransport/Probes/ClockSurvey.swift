@@ -12,7 +12,9 @@ package enum ClockSurvey {
         to hosts: [IPAddress],
         timeout: Interval = .milliseconds(600)
     ) throws(SystemCallError) -> [IPAddress: Int] {
-        let socket = FileDescriptor(owning: try SystemCallError.check(linuxnet_clock_open(), "query the clocks of other hosts"))
+        let socket = FileDescriptor(
+            owning: try SystemCallError.check(linuxnet_clock_open(), "query the clocks of other hosts")
+        )
         let identifier = UInt16(truncatingIfNeeded: getpid())
         let begin = MonotonicClock.now()
         var asked: [IPAddress: Instant] = [:]

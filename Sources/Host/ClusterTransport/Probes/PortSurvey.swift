@@ -30,7 +30,10 @@ package enum PortSurvey {
     ) throws(SystemCallError) -> [Endpoint: Answer] {
         let socket = try DatagramSocket(bindingTo: Endpoint(local, 0), role: .node)
         let descriptor = socket.descriptor.number
-        try SystemCallError.check(linuxnet_probe_prepare(descriptor, Int32(local.family.rawValue)), "enable ICMP error reports on a socket")
+        try SystemCallError.check(
+            linuxnet_probe_prepare(descriptor, Int32(local.family.rawValue)),
+            "enable ICMP error reports on a socket"
+        )
         var answers: [Endpoint: Answer] = [:]
         let end = MonotonicClock.now() + timeout
         var isOver = false
@@ -42,7 +45,9 @@ package enum PortSurvey {
             }
             // Hosts limit the rate of ICMP errors.
             let round = min(end, MonotonicClock.now() + .milliseconds(500))
-            while answers.count < targets.count, wait(for: descriptor, until: round) { readReports(descriptor, into: &answers) }
+            while answers.count < targets.count, wait(for: descriptor, until: round) {
+                readReports(descriptor, into: &answers)
+            }
             isOver = answers.count >= targets.count || MonotonicClock.now() >= end
         }
         return targets.reduce(into: [:]) { $0[$1] = answers[$1] ?? .nothing }
@@ -63,7 +68,8 @@ package enum PortSurvey {
     /// "Administratively prohibited" (RFC 792, RFC 1812 section 5.2.7.1; RFC 4443 section 3.1).
     private static func isForbidden(_ report: linuxnet_report) -> Bool {
         report.target.family == 4
-            ? report.type == 3 && [9, 10, 13].contains(report.code) : report.type == 1 && [1, 5, 6].contains(report.code)
+            ? report.type == 3 && [9, 10, 13].contains(report.code)
+            : report.type == 1 && [1, 5, 6].contains(report.code)
     }
 
     /// Whether `descriptor` became ready before `end`.

@@ -27,7 +27,13 @@ package enum TrafficSurvey {
         let end = MonotonicClock.now() + time
         while PortSurvey.wait(for: socket.descriptor.number, until: end) {
             socket.receive { frame in
-                let packet = CapturedPacket(frame: 1, time: 0, linkType: .ethernet, originalLength: frame.count, bytes: frame)
+                let packet = CapturedPacket(
+                    frame: 1,
+                    time: 0,
+                    linkType: .ethernet,
+                    originalLength: frame.count,
+                    bytes: frame
+                )
                 let content = decapsulator.decapsulate(packet)
                 guard content.kind == .datagram, content.problem == nil, content.destinationPort == daemon.port,
                     let source = content.sourceEndpoint

@@ -86,7 +86,9 @@ package final class FlightRecorder {
     }
 
     private func beginBatch() {
-        guard batches.count >= Self.parts else { return batches.append(PacketBatch(capacity: limits.memory / Self.parts)) }
+        guard batches.count >= Self.parts else {
+            return batches.append(PacketBatch(capacity: limits.memory / Self.parts))
+        }
         var oldest = batches.removeFirst()
         oldest.removeAll()
         batches.append(oldest)
@@ -116,7 +118,9 @@ package final class FlightRecorder {
     /// Writes the recorded packets to a file in the background. With `keepingOpen`, `extend` can append to it.
     package func record(_ event: String, at now: Instant, keepingOpen: Bool = false) {
         recorded[event] = now
-        guard !isWriting else { return logger.warning("no recording of this \(event): the last one is still being written") }
+        guard !isWriting else {
+            return logger.warning("no recording of this \(event): the last one is still being written")
+        }
         let batches = batches
         let recording = Recording(directory: directory, name: name, event: event, files: limits.files)
         unwritten = 0
@@ -149,9 +153,13 @@ package final class FlightRecorder {
         write(failing: "the recording ends early") { [outcome, logger] in
             guard let file = outcome.open.withLock({ $0.take() }) else { return }
             if surplus < 0 {
-                logger.warning("\(-surplus) packets are missing in \(file.writer.path): they arrived faster than they could be written")
+                logger.warning(
+                    "\(-surplus) packets are missing in \(file.writer.path): they arrived faster than they could be written"
+                )
             }
-            for (index, batch) in newest.enumerated() { try batch.write(to: file.writer, skipping: index == 0 ? surplus : 0) }
+            for (index, batch) in newest.enumerated() {
+                try batch.write(to: file.writer, skipping: index == 0 ? surplus : 0)
+            }
             try file.writer.synchronise()
             if !closing { outcome.open.withLock { $0 = file } }
         }
@@ -181,7 +189,9 @@ private struct Recording: Sendable {
 
     /// Writes the packets of `batches` into a new file, removes older files of the same kind, and returns the new one.
     func write(_ batches: [PacketBatch]) throws -> PcapngWriter {
-        if mkdir(directory, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(directory)", code: errno) }
+        if mkdir(directory, 0o700) != 0, errno != EEXIST {
+            throw SystemCallError("create the directory \(directory)", code: errno)
+        }
         // The file names of one kind sort by time.
         let kind = "\(name)-\(event)-"
         let file = "\(kind)\(Self.stamp()).pcapng"

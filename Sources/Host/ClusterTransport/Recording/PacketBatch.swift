@@ -54,24 +54,37 @@ struct PacketBatch: Sendable {
             offset = range.upperBound
             guard index >= skipped else { continue }
             let result = bytes.withUnsafeBytes { all in
-                Result { () throws(CaptureError) in try Self.write(UnsafeRawBufferPointer(rebasing: all[range]), entry, to: writer) }
+                Result { () throws(CaptureError) in
+                    try Self.write(UnsafeRawBufferPointer(rebasing: all[range]), entry, to: writer)
+                }
             }
             try result.get()
         }
     }
 
-    private static func write(_ packet: UnsafeRawBufferPointer, _ entry: Entry, to writer: some PacketWriter) throws(CaptureError) {
+    private static func write(_ packet: UnsafeRawBufferPointer, _ entry: Entry, to writer: some PacketWriter)
+        throws(CaptureError)
+    {
         switch entry.kind {
         case .datagram(let source, let target): try writer.write(packet, from: source, to: target, time: entry.time)
         case .frame(let linkType, let originalLength):
-            try writer.write(CapturedPacket(frame: 0, time: entry.time, linkType: linkType, originalLength: originalLength, bytes: packet))
+            try writer.write(
+                CapturedPacket(
+                    frame: 0,
+                    time: entry.time,
+                    linkType: linkType,
+                    originalLength: originalLength,
+                    bytes: packet
+                )
+            )
         }
     }
 }
 
 /// A capture file of either format.
 protocol PacketWriter {
-    func write(_ payload: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint, time: Int64) throws(CaptureError)
+    func write(_ payload: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint, time: Int64)
+        throws(CaptureError)
     func write(_ packet: CapturedPacket) throws(CaptureError)
 }
 

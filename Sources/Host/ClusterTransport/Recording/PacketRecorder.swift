@@ -15,7 +15,9 @@ package final class PacketRecorder {
     private let flight: FlightRecorder?
 
     /// Truncates the file `path` and records into it. `direction` applies to that file only.
-    package init(path: String?, direction: CaptureDirection, flight: FlightRecorder? = nil, logger: Logger) throws(CaptureError) {
+    package init(path: String?, direction: CaptureDirection, flight: FlightRecorder? = nil, logger: Logger)
+        throws(CaptureError)
+    {
         self.direction = direction
         self.flight = flight
         guard let path else {

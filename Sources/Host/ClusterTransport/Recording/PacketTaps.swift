@@ -27,7 +27,9 @@ struct PacketTaps {
     /// Whether the kernel's list of packet sockets includes a capture socket.
     static func names(recorderIn list: String) -> Bool {
         // sk               RefCnt Type Proto  Iface R Rmem   User   Inode
-        list.split(separator: "\n").dropFirst().contains { $0.split(separator: " ").dropFirst(3).first == everyProtocol[...] }
+        list.split(separator: "\n").dropFirst().contains {
+            $0.split(separator: " ").dropFirst(3).first == everyProtocol[...]
+        }
     }
 
     /// The first page of the list: few hosts have more than one such socket.

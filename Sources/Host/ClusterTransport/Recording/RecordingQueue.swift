@@ -81,7 +81,9 @@ final class RecordingQueue: Sendable {
             }
             do throws(CaptureError) {
                 // The file was moved away, as by logrotate: start a new one.
-                if access(writer.path, F_OK) != 0 { writer = try CaptureWriter(path: writer.path, linkType: writer.linkType) }
+                if access(writer.path, F_OK) != 0 {
+                    writer = try CaptureWriter(path: writer.path, linkType: writer.linkType)
+                }
                 try batch.write(to: writer)
             } catch {
                 // A full disk must not terminate a cluster member.

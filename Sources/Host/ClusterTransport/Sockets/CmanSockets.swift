@@ -2,9 +2,9 @@ import CmanNode
 import LinuxRuntime
 import WireFormat
 
-/// The sockets of one legacy member on one interface: a receive-only one for the group address, and one that sends everything from
-/// the member's own address and receives what is addressed to it. (A socket bound to the group address would send from the
-/// interface's primary address.)
+/// The sockets of one legacy member on one interface: a receive-only one for the group address, and one that sends
+/// everything from the member's own address and receives what is addressed to it. (A socket bound to the group address
+/// would send from the interface's primary address.)
 package final class CmanSockets {
     /// Sends all of the member's packets, and receives its unicasts.
     package let node: DatagramSocket
@@ -21,7 +21,9 @@ package final class CmanSockets {
     package static let hops = 10
 
     /// Opens the sockets of a member at `local`; `group` is the multicast or broadcast address.
-    package init(local: Endpoint, interface: NetworkInterface, group: IPAddress, recorder: PacketRecorder?) throws(SystemCallError) {
+    package init(local: Endpoint, interface: NetworkInterface, group: IPAddress, recorder: PacketRecorder?)
+        throws(SystemCallError)
+    {
         node = try DatagramSocket.node(at: local, on: interface, hops: Self.hops)
         self.group = try DatagramSocket.receivingGroup(Endpoint(group, local.port), on: interface)
         self.recorder = recorder
@@ -60,6 +62,8 @@ package final class CmanSockets {
     package func flush() {
         outgoing.flush(through: node)
         // A send failed: the interface may have been recreated.
-        if outgoing.failed != knownFailures, node.renewMulticasts(), group.renewMulticasts() { knownFailures = outgoing.failed }
+        if outgoing.failed != knownFailures, node.renewMulticasts(), group.renewMulticasts() {
+            knownFailures = outgoing.failed
+        }
     }
 }

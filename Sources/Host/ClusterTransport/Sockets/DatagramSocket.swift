@@ -28,12 +28,14 @@ public final class DatagramSocket: Sendable {
     }
 
     /// A socket bound to `local`; port 0 lets the kernel choose one. A link-local address needs its `interface`.
-    public convenience init(bindingTo local: Endpoint, role: Role, on interface: NetworkInterface? = nil) throws(SystemCallError) {
+    public convenience init(bindingTo local: Endpoint, role: Role, on interface: NetworkInterface? = nil)
+        throws(SystemCallError)
+    {
         try self.init(bindingTo: local, role: role, on: interface, nil)
     }
 
-    /// A socket that takes over from one that was opened in the same way by a process of this user, which need not have exited yet.
-    /// The address need not be on an interface yet.
+    /// A socket that takes over from one that was opened in the same way by a process of this user, which need not have
+    /// exited yet. The address need not be on an interface yet.
     package convenience init(takingOver local: Endpoint, role: Role) throws(SystemCallError) {
         try self.init(bindingTo: local, role: role, on: nil, nil, options: LINUXNET_HANDOVER)
     }
@@ -88,11 +90,15 @@ public final class DatagramSocket: Sendable {
 
     /// Lets the kernel coalesce consecutive datagrams of one sender; `ReceiveBatch.eachPart` splits them again. An old
     /// kernel continues to deliver them singly.
-    package func receiveTogether(_ isWanted: Bool = true) { _ = linuxnet_udp_receive_together(descriptor.number, isWanted ? 1 : 0) }
+    package func receiveTogether(_ isWanted: Bool = true) {
+        _ = linuxnet_udp_receive_together(descriptor.number, isWanted ? 1 : 0)
+    }
 
     /// A socket that receives the datagrams for `group` on `interface`. It joins a multicast group; a broadcast address
     /// needs no setup.
-    public static func receivingGroup(_ group: Endpoint, on interface: NetworkInterface) throws(SystemCallError) -> DatagramSocket {
+    public static func receivingGroup(_ group: Endpoint, on interface: NetworkInterface) throws(SystemCallError)
+        -> DatagramSocket
+    {
         let isMulticast = group.address.isMulticast
         let socket = try DatagramSocket(
             bindingTo: group,

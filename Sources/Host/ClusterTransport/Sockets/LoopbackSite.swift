@@ -49,7 +49,9 @@ package final class LoopbackSite {
             do throws(SystemCallError) {
                 // This exclusive bind succeeds only if no socket receives the port's broadcasts. It is closed at once.
                 _ = try DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: 0x7FFF_FFFF), port), role: .node)
-                reservations.append(try DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: network | 254), port), role: .node))
+                reservations.append(
+                    try DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: network | 254), port), role: .node)
+                )
             } catch {
                 return nil
             }

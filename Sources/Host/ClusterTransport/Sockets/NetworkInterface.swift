@@ -34,7 +34,9 @@ public struct NetworkInterface: Sendable, Hashable {
 
     /// The interface that holds `address`, and its broadcast address there. Every address of 127.0.0.0/8 is held by the
     /// loopback interface, whose broadcast address is 127.255.255.255.
-    public static func holding(_ address: IPAddress) throws(SystemCallError) -> (interface: NetworkInterface, broadcast: IPAddress?) {
+    public static func holding(_ address: IPAddress) throws(SystemCallError) -> (
+        interface: NetworkInterface, broadcast: IPAddress?
+    ) {
         var found = linuxnet_interface()
         var broadcast = linuxnet_address()
         var wanted = linuxnet_address(address)
@@ -47,17 +49,21 @@ public struct NetworkInterface: Sendable, Hashable {
         return (NetworkInterface(name: text, found), broadcast.ipAddress)
     }
 
-    /// The broadcast address of the interface's network that `member` belongs to, or of its first one. The loopback interface has none of its
-    /// own, but the kernel delivers what is sent to that of its network.
+    /// The broadcast address of the interface's network that `member` belongs to, or of its first one. The loopback
+    /// interface has none of its own, but the kernel delivers what is sent to that of its network.
     public func broadcast(for member: IPAddress) throws(SystemCallError) -> IPAddress {
         if isLoopback { return IPAddress(ipv4: 0x7FFF_FFFF) }
         var address = linuxnet_address()
         var inside = linuxnet_address(member)
-        try SystemCallError.check(linuxnet_interface_broadcast(name, &inside, &address), "find the broadcast address of \(name)")
+        try SystemCallError.check(
+            linuxnet_interface_broadcast(name, &inside, &address),
+            "find the broadcast address of \(name)"
+        )
         return address.ipAddress ?? IPAddress(ipv4: 0xFFFF_FFFF)
     }
 
-    /// The addresses that this host has now; with `withoutNetwork` only those that were added as /32 or /128, as a bridge adds them.
+    /// The addresses that this host has now; with `withoutNetwork` only those that were added as /32 or /128, as a
+    /// bridge adds them.
     package static func localAddresses(withoutNetwork: Bool = false) throws(SystemCallError) -> Set<IPAddress> {
         var found = [linuxnet_address](repeating: linuxnet_address(), count: 4096)
         let count = try SystemCallError.check(

@@ -23,10 +23,18 @@ package final class PortTap {
         self.sourcePort = sourcePort
     }
 
-    /// Sends a small datagram from `sourcePort` to the same port of `host`, past any `PortInterception`. False if the kernel refuses it.
+    /// Sends a small datagram from `sourcePort` to the same port of `host`, past any `PortInterception`. False if the
+    /// kernel refuses it.
     package func send(_ datagram: UnsafeRawBufferPointer, to host: IPAddress) -> Bool {
         var target = linuxnet_address(host)
-        return linuxnet_tap_send(descriptor.number, sourcePort, &target, port, datagram.baseAddress, UInt16(datagram.count)) == 0
+        return linuxnet_tap_send(
+            descriptor.number,
+            sourcePort,
+            &target,
+            port,
+            datagram.baseAddress,
+            UInt16(datagram.count)
+        ) == 0
     }
 
     /// Calls `body` with each pending datagram and its sender.

@@ -41,13 +41,17 @@ package final class PortWatch {
 
     /// The fallback for `isTaken`, which scans the list of all sockets in /proc.
     var isListed: Bool {
-        guard let file = fopen(endpoint.address.family == .ipv4 ? "/proc/net/udp" : "/proc/net/udp6", "r") else { return false }
+        guard let file = fopen(endpoint.address.family == .ipv4 ? "/proc/net/udp" : "/proc/net/udp6", "r") else {
+            return false
+        }
         defer { fclose(file) }
         var line = [CChar](repeating: 0, count: 256)
         let wanted = ":" + Hex.digits(endpoint.port, width: 4, uppercase: true)
         let address = endpoint.address.ipv4Number.map { Hex.digits($0.byteSwapped, width: 8, uppercase: true) }
         while fgets(&line, Int32(line.count), file) != nil {
-            let words = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self).split(separator: " ")
+            let words = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self).split(
+                separator: " "
+            )
             guard words.count > 1, words[1].hasSuffix(wanted) else { continue }
             if address.map({ words[1].hasPrefix($0) || words[1].hasPrefix("00000000") }) ?? true { return true }
         }

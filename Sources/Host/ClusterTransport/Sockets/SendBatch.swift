@@ -67,7 +67,9 @@ public struct SendBatch: ~Copyable {
     /// Adds a copy of `bytes` for `target`, and first flushes through `socket` if the batch is full. Returns nil if
     /// `bytes` is too large for any datagram.
     @discardableResult
-    public mutating func add(_ bytes: UnsafeRawBufferPointer, to target: Endpoint, through socket: DatagramSocket) -> Stored? {
+    public mutating func add(_ bytes: UnsafeRawBufferPointer, to target: Endpoint, through socket: DatagramSocket)
+        -> Stored?
+    {
         add(bytes, segment: 0, to: target, through: socket)
     }
 
@@ -85,7 +87,9 @@ public struct SendBatch: ~Copyable {
             return nil
         }
         let stored = Stored(place: used..<used + bytes.count, segment: segment, filling: filling)
-        UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(store)[stored.place]).copyMemory(from: bytes)
+        UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(store)[stored.place]).copyMemory(
+            from: bytes
+        )
         used = stored.place.upperBound
         add(stored, to: target, through: socket)
         return stored
@@ -97,7 +101,9 @@ public struct SendBatch: ~Copyable {
             failed += 1
             return
         }
-        guard stored.segment > 0, !passesTogether() else { return put(stored.place, segment: stored.segment, to: target, through: socket) }
+        guard stored.segment > 0, !passesTogether() else {
+            return put(stored.place, segment: stored.segment, to: target, through: socket)
+        }
         for start in stride(from: stored.place.lowerBound, to: stored.place.upperBound, by: stored.segment) {
             put(start..<min(start + stored.segment, stored.place.upperBound), segment: 0, to: target, through: socket)
         }
@@ -113,7 +119,8 @@ public struct SendBatch: ~Copyable {
 
     /// Coalesces a datagram with the previous one, if the kernel can split them again.
     private mutating func join(_ place: Range<Int>, to target: Endpoint) -> Bool {
-        guard let last = open, last.target == target, last.place.upperBound == place.lowerBound, place.count <= last.length,
+        guard let last = open, last.target == target, last.place.upperBound == place.lowerBound,
+            place.count <= last.length,
             !place.isEmpty, segments[count - 1].count < Self.segmentLimit.count, passesTogether()
         else { return false }
         let whole = last.place.lowerBound..<place.upperBound

@@ -5,8 +5,8 @@ import WireFormat
 
 /// The sockets of one Totem processor on one network.
 ///
-/// With udpu one socket sends and receives everything; peers look at the source address only. With udp there is a second one that
-/// receives multicasts, or broadcasts.
+/// With udpu one socket sends and receives everything; peers look at the source address only. With udp there is a
+/// second one that receives multicasts, or broadcasts.
 package final class TotemSockets {
     /// Sends all of the processor's packets, and receives its unicasts.
     package let node: DatagramSocket
@@ -36,7 +36,8 @@ package final class TotemSockets {
     /// The count of refused datagrams when the group was last rejoined.
     private var knownFailures: UInt64 = 0
 
-    /// Opens the sockets of processor `nodeID`, which speaks as `generation`, at `local`; `peers` are the endpoints of all processors, this one included.
+    /// Opens the sockets of processor `nodeID`, which speaks as `generation`, at `local`; `peers` are the endpoints of
+    /// all processors, this one included.
     package init(
         _ generation: TotemGeneration,
         local: Endpoint,
@@ -51,7 +52,9 @@ package final class TotemSockets {
         // Like the daemons, assume one udp processor per interface and disable multicast loopback, because each looped
         // packet would cost a wakeup. On the loopback interface, no processor would hear anything without it.
         node = try DatagramSocket.node(at: local, on: interface, hops: hops, loops: interface.isLoopback)
-        self.group = try group.map { group throws(SystemCallError) in try DatagramSocket.receivingGroup(group, on: interface) }
+        self.group = try group.map { group throws(SystemCallError) in
+            try DatagramSocket.receivingGroup(group, on: interface)
+        }
         self.generation = generation
         self.nodeID = nodeID
         self.isSealed = isSealed
@@ -145,7 +148,8 @@ package final class TotemSockets {
         body(datagram, source, viaGroup)
     }
 
-    /// Sends a datagram. `members` are the members of the ring, or nil while it changes: copies then go to every processor.
+    /// Sends a datagram. `members` are the members of the ring, or nil while it changes: copies then go to every
+    /// processor.
     package func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?) {
         switch destination {
         case .node(let id):
@@ -208,6 +212,8 @@ package final class TotemSockets {
         sendDelayed()
         outgoing.flush(through: node)
         // A send failed: the interface may have been recreated.
-        if outgoing.failed != knownFailures, node.renewMulticasts(), group?.renewMulticasts() ?? true { knownFailures = outgoing.failed }
+        if outgoing.failed != knownFailures, node.renewMulticasts(), group?.renewMulticasts() ?? true {
+            knownFailures = outgoing.failed
+        }
     }
 }

@@ -9,7 +9,9 @@ package enum FilePaths {
     }
 
     /// Resolves a relative `path` against `directory`.
-    package static func resolve(_ path: String, from directory: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
+    package static func resolve(_ path: String, from directory: String) -> String {
+        path.hasPrefix("/") ? path : "\(directory)/\(path)"
+    }
 
     /// Whether the file at `path` is a program that this process may run.
     package static func isExecutable(_ path: String) -> Bool {

@@ -13,7 +13,8 @@ package enum RuntimeDirectory {
     /// The directory for sockets and heartbeat files: the runtime directory of this process's systemd service
     /// (`RuntimeDirectory=`), or `/run/ringbridge`.
     package static var ofThisBoot: String {
-        getenv("RUNTIME_DIRECTORY").flatMap { String(cString: $0).split(separator: ":").first }.map(String.init) ?? standard
+        getenv("RUNTIME_DIRECTORY").flatMap { String(cString: $0).split(separator: ":").first }.map(String.init)
+            ?? standard
     }
 
     /// The directory for files that must survive a reboot: the service's state directory, or `/var/lib/ringbridge`. A
@@ -25,6 +26,8 @@ package enum RuntimeDirectory {
     /// Creates the directory of the file `path` with mode 0700 if it is missing. Its parent must exist.
     package static func make(containing path: String) throws(SystemCallError) {
         let directory = FilePaths.directory(of: path)
-        if mkdir(directory, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(directory)", code: errno) }
+        if mkdir(directory, 0o700) != 0, errno != EEXIST {
+            throw SystemCallError("create the directory \(directory)", code: errno)
+        }
     }
 }

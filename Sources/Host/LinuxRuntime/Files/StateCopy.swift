@@ -115,7 +115,9 @@ final class StateCopy: Sendable {
     }
 
     private static func privateMemory() throws(SystemCallError) -> UnsafeMutableRawPointer {
-        guard let start = mmap(nil, StateFile.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), start != MAP_FAILED else {
+        guard let start = mmap(nil, StateFile.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
+            start != MAP_FAILED
+        else {
             throw SystemCallError("allocate memory for the state", code: errno)
         }
         return start

@@ -50,7 +50,9 @@ public final class StateFile {
         let first = copy.memory.start.bindMemory(to: Slot.self, capacity: Self.capacity + 1)
         slots = UnsafeMutableBufferPointer(start: first + 1, count: Self.capacity)
         for (index, slot) in slots.enumerated() {
-            guard let kind = Kind(rawValue: slot.kind), places.updateValue(index, forKey: Key(kind: kind, node: slot.node)) == nil else {
+            guard let kind = Kind(rawValue: slot.kind),
+                places.updateValue(index, forKey: Key(kind: kind, node: slot.node)) == nil
+            else {
                 break
             }
         }
@@ -62,7 +64,8 @@ public final class StateFile {
         copy.finish()
     }
 
-    /// Stores the number of `kind` of `node`: one memory write, unless it is the first one. Returns false when the file is full.
+    /// Stores the number of `kind` of `node`: one memory write, unless it is the first one. Returns false when the file
+    /// is full.
     @discardableResult
     public func store(_ value: UInt64, _ kind: Kind, of node: UInt32) -> Bool {
         defer { copy.changes.add(1, ordering: .releasing) }

@@ -1,8 +1,8 @@
 import CLinuxNet
 import Glibc
 
-/// A directory that root works in although another user may write to it or to its parents. It is held by descriptor, and was reached
-/// without following any symbolic link of that user.
+/// A directory that root works in although another user may write to it or to its parents. It is held by descriptor,
+/// and was reached without following any symbolic link of that user.
 package final class TrustedDirectory {
     private let descriptor: FileDescriptor
     /// For messages.
@@ -17,9 +17,13 @@ package final class TrustedDirectory {
 
     /// Opens `path` relative to `start` or the working directory; nil if it does not exist. Follows only symbolic links
     /// owned by root or by this process's user.
-    package static func open(_ path: String, from start: TrustedDirectory? = nil) throws(SystemCallError) -> TrustedDirectory? {
+    package static func open(_ path: String, from start: TrustedDirectory? = nil) throws(SystemCallError)
+        -> TrustedDirectory?
+    {
         let shown = start.map { "\($0.path)/\(path)" } ?? path
-        func parts(_ path: String) -> [String] { (path.hasPrefix("/") ? ["/"] : []) + path.split(separator: "/").map { String($0) } }
+        func parts(_ path: String) -> [String] {
+            (path.hasPrefix("/") ? ["/"] : []) + path.split(separator: "/").map { String($0) }
+        }
         var current = start
         var rest = parts(path)[...]
         var links = 0
@@ -33,12 +37,17 @@ package final class TrustedDirectory {
                 continue
             }
             guard found.st_uid == 0 || found.st_uid == geteuid() else {
-                throw SystemCallError("open \(shown): the symbolic link \(name) belongs to user \(found.st_uid), not to root", code: EPERM)
+                throw SystemCallError(
+                    "open \(shown): the symbolic link \(name) belongs to user \(found.st_uid), not to root",
+                    code: EPERM
+                )
             }
             var target = [CChar](repeating: 0, count: Int(PATH_MAX))
             let count = readlinkat(number, "", &target, target.count)
             links += 1
-            guard count > 0, links <= linkLimit else { throw SystemCallError("open \(shown)", code: count > 0 ? ELOOP : errno) }
+            guard count > 0, links <= linkLimit else {
+                throw SystemCallError("open \(shown)", code: count > 0 ? ELOOP : errno)
+            }
             rest = (parts(String(decoding: target[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)) + rest)[...]
         }
         let number = openat(current?.descriptor.number ?? AT_FDCWD, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -60,7 +69,9 @@ package final class TrustedDirectory {
         defer { closedir(stream) }
         var names: [String] = []
         while let entry = readdir(stream) {
-            names.append(withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) })
+            names.append(
+                withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+            )
         }
         return names.filter { $0 != "." && $0 != ".." }
     }
@@ -91,13 +102,17 @@ package final class TrustedDirectory {
         guard source >= 0 else { throw SystemCallError(operation, code: errno) }
         defer { close(source) }
         var found = stat()
-        guard fstat(source, &found) == 0, found.st_mode & S_IFMT == S_IFREG else { throw SystemCallError(operation, code: EXDEV) }
+        guard fstat(source, &found) == 0, found.st_mode & S_IFMT == S_IFREG else {
+            throw SystemCallError(operation, code: EXDEV)
+        }
         let copy = openat(target.descriptor.number, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard copy >= 0 else { throw SystemCallError(operation, code: errno) }
         defer { close(copy) }
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while case let count = read(source, &buffer, buffer.count), count != 0 {
-            guard count > 0, SmallFile.write(buffer[..<count], to: copy) else { throw SystemCallError(operation, code: errno) }
+            guard count > 0, SmallFile.write(buffer[..<count], to: copy) else {
+                throw SystemCallError(operation, code: errno)
+            }
         }
         try Self.copyOwnerAndMode(found, to: copy, "\(target.path)/\(name)")
         guard fsync(copy) == 0, fsync(target.descriptor.number) == 0, unlinkat(descriptor.number, name, 0) == 0 else {
@@ -106,7 +121,8 @@ package final class TrustedDirectory {
     }
 
     private static func copyOwnerAndMode(_ model: stat, to descriptor: Int32, _ path: String) throws(SystemCallError) {
-        guard fchown(descriptor, model.st_uid, model.st_gid) == 0, fchmod(descriptor, model.st_mode & 0o3777) == 0 else {
+        guard fchown(descriptor, model.st_uid, model.st_gid) == 0, fchmod(descriptor, model.st_mode & 0o3777) == 0
+        else {
             throw SystemCallError("set the owner and mode of \(path)", code: errno)
         }
     }

@@ -60,7 +60,10 @@ public final class EventLoop {
 
         /// Reports `descriptor` as ready to be read under `token` until it is closed or forgotten.
         public func watch(_ descriptor: borrowing FileDescriptor, as token: Token) throws(SystemCallError) {
-            try SystemCallError.check(linuxnet_epoll_add(epoll, descriptor.number, token.rawValue), "watch a descriptor")
+            try SystemCallError.check(
+                linuxnet_epoll_add(epoll, descriptor.number, token.rawValue),
+                "watch a descriptor"
+            )
         }
 
         /// Reports standard input as ready under `token`. Returns false if epoll does not support it, as for a regular
@@ -96,7 +99,8 @@ public final class EventLoop {
     public var registry: Registry { Registry(epoll: epoll.number) }
 
     /// Runs `participant` until it is finished.
-    public func run<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError) {
+    public func run<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError)
+    {
         var deadline = participant.nextDeadline
         while !participant.isFinished {
             report(try wait(until: deadline), to: &participant)
@@ -112,7 +116,9 @@ public final class EventLoop {
 
     /// Reads all pending input before a due timer runs. A process that was stopped or starved finds its timers expired
     /// while the packets that would have reset them are unread; running the timers first would declare live peers dead.
-    private func readBeforeTimers<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError) {
+    private func readBeforeTimers<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant)
+        throws(SystemCallError)
+    {
         // Bounded, because senders could keep the sockets busy indefinitely.
         for _ in 0..<Self.readsBeforeTimers where !participant.isFinished {
             guard Self.isDue(participant.nextDeadline) else { return }
@@ -146,7 +152,9 @@ public final class EventLoop {
     private func wait(until deadline: Instant?) throws(SystemCallError) -> Int {
         let span = deadline.map { max(0, ($0 - MonotonicClock.now()).nanoseconds) } ?? -1
         let capacity = Int32(tokens.count)
-        return Int(try SystemCallError.check(linuxnet_epoll_wait(epoll.number, &tokens, capacity, span), "wait for epoll"))
+        return Int(
+            try SystemCallError.check(linuxnet_epoll_wait(epoll.number, &tokens, capacity, span), "wait for epoll")
+        )
     }
 }
 
@@ -155,7 +163,9 @@ private final class SignalWatch: Sendable {
     let descriptor: FileDescriptor
 
     init() throws(SystemCallError) {
-        descriptor = FileDescriptor(owning: try SystemCallError.check(linuxnet_signals_open(), "open a signal descriptor"))
+        descriptor = FileDescriptor(
+            owning: try SystemCallError.check(linuxnet_signals_open(), "open a signal descriptor")
+        )
     }
 
     /// The number of the signal that arrived; nil when none did.

@@ -22,7 +22,8 @@ public struct SystemCallError: Error, Sendable, Hashable, CustomStringConvertibl
 
     /// Returns `result`, or throws if it is a negated errno.
     @discardableResult
-    package static func check(_ result: Int32, _ operation: @autoclosure () -> String) throws(SystemCallError) -> Int32 {
+    package static func check(_ result: Int32, _ operation: @autoclosure () -> String) throws(SystemCallError) -> Int32
+    {
         guard result < 0 else { return result }
         throw SystemCallError(operation(), code: -result)
     }

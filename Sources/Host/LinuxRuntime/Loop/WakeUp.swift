@@ -28,7 +28,9 @@ package final class WakeUp: Sendable {
     package func wait(atMost limit: Interval? = nil) { wait([reading.number], limit) }
 
     /// Also returns when `other` is readable.
-    package func wait(atMost limit: Interval?, or other: borrowing FileDescriptor) { wait([reading.number, other.number], limit) }
+    package func wait(atMost limit: Interval?, or other: borrowing FileDescriptor) {
+        wait([reading.number, other.number], limit)
+    }
 
     private func wait(_ descriptors: [Int32], _ limit: Interval?) {
         var watched = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }

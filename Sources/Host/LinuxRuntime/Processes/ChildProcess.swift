@@ -132,7 +132,9 @@ public final class ChildProcess {
             var reading: Int32 = 0
             var writing: Int32 = 0
             try SystemCallError.check(linuxnet_pipe(&reading, &writing), "create a pipe")
-            let pipe = target == STDIN_FILENO ? Pipe(childEnd: reading, ownEnd: writing) : Pipe(childEnd: writing, ownEnd: reading)
+            let pipe =
+                target == STDIN_FILENO
+                ? Pipe(childEnd: reading, ownEnd: writing) : Pipe(childEnd: writing, ownEnd: reading)
             posix_spawn_file_actions_adddup2(&actions, pipe.childEnd, target)
             return pipe
         }

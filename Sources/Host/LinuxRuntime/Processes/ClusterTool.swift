@@ -33,8 +33,8 @@ package enum ClusterTool {
         return directories.map { "\($0)/\(name)" }.first(where: FilePaths.isExecutable)
     }
 
-    /// Runs the tool `name`, and kills it at `deadline` or when it has printed more than `limit` bytes. `withErrors` includes its standard
-    /// error in the output.
+    /// Runs the tool `name`, and kills it at `deadline` or when it has printed more than `limit` bytes. `withErrors`
+    /// includes its standard error in the output.
     package static func run(
         _ name: String,
         _ arguments: [String],
@@ -58,7 +58,9 @@ package enum ClusterTool {
                 output += buffer[..<count]
                 guard output.count <= limit else { throw Failure("\(name) printed more than \(limit) bytes") }
             } else if count == 0 {
-                if let status = child.exitStatus() { return Answer(status: status, output: String(decoding: output, as: UTF8.self)) }
+                if let status = child.exitStatus() {
+                    return Answer(status: status, output: String(decoding: output, as: UTF8.self))
+                }
                 usleep(1000)
             }
         }

@@ -85,7 +85,9 @@ public final class Heartbeat {
     }
 
     /// Arms the watchdog: this process must not be silent for longer than `watchdogTimeout`. Nil disarms it.
-    public func expect(within watchdogTimeout: Interval?) { content.pointee.watchdogTimeout = watchdogTimeout?.nanoseconds ?? 0 }
+    public func expect(within watchdogTimeout: Interval?) {
+        content.pointee.watchdogTimeout = watchdogTimeout?.nanoseconds ?? 0
+    }
 
     /// Whether this process was the last to claim the heartbeat.
     public var isOwn: Bool { content.pointee.process == own }
@@ -104,14 +106,17 @@ public final class Heartbeat {
     public var lastBeat: Instant { Instant(nanoseconds: content.pointee.beat) }
 
     /// How long the process may be silent; nil while its silence is harmless.
-    public var watchdogTimeout: Interval? { content.pointee.watchdogTimeout > 0 ? Interval(nanoseconds: content.pointee.watchdogTimeout) : nil }
+    public var watchdogTimeout: Interval? {
+        content.pointee.watchdogTimeout > 0 ? Interval(nanoseconds: content.pointee.watchdogTimeout) : nil
+    }
 
     /// Nil for a process of release 3a82cd2.
     public var details: Details? {
         let content = content.pointee
         guard content.process != 0, content.detailsOf == content.process else { return nil }
         let (high, low) = content.address
-        let address = content.family == 4 ? IPAddress(ipv4: UInt32(truncatingIfNeeded: low)) : IPAddress(ipv6High: high, low: low)
+        let address =
+            content.family == 4 ? IPAddress(ipv4: UInt32(truncatingIfNeeded: low)) : IPAddress(ipv6High: high, low: low)
         return Details(
             limit: Interval(nanoseconds: content.limit),
             started: content.started == 0 ? nil : content.started,

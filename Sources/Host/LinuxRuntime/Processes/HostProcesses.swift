@@ -16,11 +16,17 @@ public enum HostProcesses {
         guard let directory = opendir("/proc") else { return [] }
         defer { closedir(directory) }
         let own = namespace(of: "self")
-        let places = Dictionary(names.enumerated().map { (String($1.prefix(15)), $0) }, uniquingKeysWith: { first, _ in first })
+        let places = Dictionary(
+            names.enumerated().map { (String($1.prefix(15)), $0) },
+            uniquingKeysWith: { first, _ in first }
+        )
         var found: [(place: Int, process: Found)] = []
         while let entry = readdir(directory) {
-            let text = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-            guard let id = Int32(text), let name = name(of: text), let place = places[name], namespace(of: text) == own else { continue }
+            let text = withUnsafeBytes(of: &entry.pointee.d_name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            guard let id = Int32(text), let name = name(of: text), let place = places[name], namespace(of: text) == own
+            else { continue }
             found.append((place, Found(id: id, name: name)))
         }
         return found.sorted { ($0.place, $0.process.id) < ($1.place, $1.process.id) }.map(\.process)
@@ -32,14 +38,16 @@ public enum HostProcesses {
     /// When process `id` started, in clock ticks since boot. This distinguishes it from a later process with the same
     /// id (proc(5)).
     package static func startTime(of id: Int32) -> Int64? {
-        guard let bytes = try? SmallFile.read("/proc/\(id)/stat"), let end = bytes.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+        guard let bytes = try? SmallFile.read("/proc/\(id)/stat"), let end = bytes.lastIndex(of: UInt8(ascii: ")"))
+        else { return nil }
         let fields = bytes[end...].split(separator: UInt8(ascii: " "))
         return fields.count > 20 ? Int64(String(decoding: fields[20], as: UTF8.self)) : nil
     }
 
     /// Kills process `id` if it started at `time` or, without a `time`, if it has the same name as this process.
     package static func kill(_ id: Int32, startedAt time: Int64?) -> Bool {
-        guard id > 1, id != getpid(), time.map({ $0 == startTime(of: id) }) ?? (name(of: "\(id)") == name(of: "self")) else { return false }
+        guard id > 1, id != getpid(), time.map({ $0 == startTime(of: id) }) ?? (name(of: "\(id)") == name(of: "self"))
+        else { return false }
         return Glibc.kill(id, SIGKILL) == 0
     }
 

@@ -58,7 +58,8 @@ public final class BackgroundOutput: Sendable {
         guard let work, state.withLock({ $0.isThreaded }) else { return write(bytes[...]) }
         while true {
             let isTaken = state.withLock { state in
-                if state.waiting.count + state.underWay + bytes.count > limit, state.waiting.count + state.underWay > 0 {
+                if state.waiting.count + state.underWay + bytes.count > limit, state.waiting.count + state.underWay > 0
+                {
                     if overflow == .loses { state.lost += 1 }
                     return overflow == .loses
                 }
@@ -98,7 +99,9 @@ public final class BackgroundOutput: Sendable {
         var rest = bytes
         while !rest.isEmpty {
             let end = overflow == .loses ? rest.firstIndex(of: UInt8(ascii: "\n")) : nil
-            let count = rest[...(end ?? rest.endIndex - 1)].withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            let count = rest[...(end ?? rest.endIndex - 1)].withUnsafeBytes {
+                Glibc.write(descriptor, $0.baseAddress, $0.count)
+            }
             if count > 0 {
                 rest = rest.dropFirst(count)
             } else if errno == EAGAIN {

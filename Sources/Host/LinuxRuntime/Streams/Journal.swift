@@ -6,7 +6,8 @@ import Logging
 struct Journal: Sendable {
     /// Nil unless this process's standard error is connected to the journal.
     static let ofStandardError =
-        isStream(getenv("JOURNAL_STREAM").map { String(cString: $0) }, STDERR_FILENO) ? Journal(path: "/run/systemd/journal/socket") : nil
+        isStream(getenv("JOURNAL_STREAM").map { String(cString: $0) }, STDERR_FILENO)
+        ? Journal(path: "/run/systemd/journal/socket") : nil
 
     let path: String
 

@@ -34,11 +34,15 @@ public struct LineLogHandler: LogHandler {
         let text = Self.shown("\(event.message)")
         if let journal {
             var record = JournalRecord(text, level: event.level, program: program)
-            for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) { record.add(key, "\(value)") }
+            for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) {
+                record.add(key, "\(value)")
+            }
             if journal.send(record) { return }
         }
         // systemd parses the priority prefix and adds its own timestamp (sd-daemon(3)).
-        let beginning = journal == nil ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"
+        let beginning =
+            journal == nil
+            ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"
         BackgroundOutput.log.write(Array("\(beginning)\(text)\n".utf8))
     }
 
@@ -59,7 +63,9 @@ public struct LineLogHandler: LogHandler {
         var offset = [CChar](repeating: 0, count: 8)
         strftime(&offset, offset.count, "%z", &parts)
         let milliseconds = String(nanoseconds / 1_000_000 % 1000 + 1000).dropFirst()
-        func string(_ text: [CChar]) -> String { String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self) }
+        func string(_ text: [CChar]) -> String {
+            String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        }
         return "\(string(text)).\(milliseconds)\(string(offset))"
     }
 }

@@ -6,7 +6,9 @@ import Reporting
 /// Released versions call the Totem side `corosync`, so it is written under that key as well as under `totem`. Their
 /// bridges write no `totem`, so `corosync` is the key that is read.
 package enum StatusCoding {
-    package static func encode(_ document: StatusDocument) throws -> String { try JSON.line(Answer(document: document)) }
+    package static func encode(_ document: StatusDocument) throws -> String {
+        try JSON.line(Answer(document: document))
+    }
 
     static func decode(_ bytes: some Sequence<UInt8>) throws -> StatusDocument {
         var document = try JSON.read(StatusDocument.self, from: bytes)

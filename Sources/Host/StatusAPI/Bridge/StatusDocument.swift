@@ -26,7 +26,14 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         /// Earlier versions do not report it.
         public var standing: NodeState?
 
-        package init(id: UInt32, name: String, votes: UInt32, legacyAddress: String, totemAddress: String, standing: NodeState? = nil) {
+        package init(
+            id: UInt32,
+            name: String,
+            votes: UInt32,
+            legacyAddress: String,
+            totemAddress: String,
+            standing: NodeState? = nil
+        ) {
             self.id = id
             self.name = name
             self.votes = votes
@@ -216,7 +223,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         /// report it.
         public var handedOver: UInt64?
 
-        package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil) {
+        package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil)
+        {
             self.received = received
             self.sent = sent
             self.sendFailures = sendFailures

@@ -14,13 +14,17 @@ package enum StatusText {
         for side in [status.legacy, status.totem] { lines += describe(side) }
         let sockets = status.sockets
         if sockets.sendFailures + sockets.truncated > 0 {
-            lines.append("datagrams: \(sockets.sendFailures) that the kernel refused to send, \(sockets.truncated) too long to be read")
+            lines.append(
+                "datagrams: \(sockets.sendFailures) that the kernel refused to send, \(sockets.truncated) too long to be read"
+            )
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }
         for problem in status.problems { lines.append("problem: \(problem)") }
         lines.append("next step: \(status.nextStep)")
         // Escape the lines: names come from files, and address holders from the network.
-        return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(separator: "\n") + "\n"
+        return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(
+            separator: "\n"
+        ) + "\n"
     }
 
     private static func columns(_ node: StatusDocument.Node, _ status: StatusDocument) -> [String] {
@@ -49,7 +53,9 @@ package enum StatusText {
         let quorum =
             !isSeen
             ? "no members visible"
-            : side.quorum.map { "\($0.isQuorate ? "quorate" : "NOT quorate"), \($0.votes) of \($0.expected) votes, \($0.needed) needed" }
+            : side.quorum.map {
+                "\($0.isQuorate ? "quorate" : "NOT quorate"), \($0.votes) of \($0.expected) votes, \($0.needed) needed"
+            }
                 ?? "quorum unknown"
         lines.append("\(side.name): \(quorum)\(side.isOperational || !isSeen ? "" : ", not operational")")
         let counters = side.counters

@@ -21,7 +21,9 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
         }
 
         package var quorumText: String {
-            quorum.map { "\($0.isQuorate ? "quorate" : "not quorate"): \($0.total) of \($0.expected) votes, \($0.needed) needed" }
+            quorum.map {
+                "\($0.isQuorate ? "quorate" : "not quorate"): \($0.total) of \($0.expected) votes, \($0.needed) needed"
+            }
                 ?? "quorum unknown"
         }
     }
@@ -81,7 +83,9 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
     init?(answer: [UInt8], at now: Instant) {
         guard let status = try? JSON.read(Self.self, from: answer), status.program == "gateway" else { return nil }
         self = status
-        if age(at: now) > Self.ageLimit { problems.insert("the gateway hangs: its status is more than 5 s old; restart it", at: 0) }
+        if age(at: now) > Self.ageLimit {
+            problems.insert("the gateway hangs: its status is more than 5 s old; restart it", at: 0)
+        }
     }
 
     func age(at now: Instant) -> Double { Double(now.nanoseconds) / 1e9 - clock }
@@ -94,7 +98,9 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
     package var rings: [Ring] { sides.map(\.ring) + (sides.count == 1 ? sides.compactMap(\.far) : []) }
 
     func text(width: Int) -> String {
-        let ringRows = rings.map { [$0.name, "\($0.node)", $0.members.map(String.init).joined(separator: " "), $0.quorumText] }
+        let ringRows = rings.map {
+            [$0.name, "\($0.node)", $0.members.map(String.init).joined(separator: " "), $0.quorumText]
+        }
         var lines = ["gateway, process \(processID), groups: \(groups.joined(separator: ", "))".visible, ""]
         lines += TextTable.lines([["ring", "gateway", "members", "quorum"]] + ringRows, width: width) + [""]
         for side in sides {

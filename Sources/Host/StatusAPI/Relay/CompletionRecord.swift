@@ -5,7 +5,8 @@ import RingRelay
 
 /// The record that an upgrade has been committed or reopened (docs/internals/architecture.md#the-completion-record).
 ///
-/// One copy is on disk. Another is in `/run`, where the relay can write it without waiting, and even if the disk is full.
+/// One copy is on disk. Another is in `/run`, where the relay can write it without waiting, and even if the disk is
+/// full.
 package struct CompletionRecord: Codable, Equatable {
     /// Identifies the pair of files of one upgrade. Timeouts, `netmtu` and single nodes may change afterwards.
     package struct Upgrade: Codable, Equatable {
@@ -34,7 +35,9 @@ package struct CompletionRecord: Codable, Equatable {
         case onDisk
         case ofThisBoot
 
-        var path: String { "\(self == .onDisk ? RuntimeDirectory.persistent : RuntimeDirectory.ofThisBoot)/completion.json" }
+        var path: String {
+            "\(self == .onDisk ? RuntimeDirectory.persistent : RuntimeDirectory.ofThisBoot)/completion.json"
+        }
     }
 
     /// A record that exists but cannot be used.

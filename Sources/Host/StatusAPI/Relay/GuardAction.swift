@@ -49,24 +49,31 @@ public struct GuardAction: Codable, Sendable, Equatable {
     package var advice: String {
         guard let active else { return "SBD or the DLM may be active: \(remedy)" }
         guard !active.isEmpty else { return "no SBD or DLM was active: \(remedy)" }
-        return "\(active.joined(separator: " and ")) active\(needsFencing ? "" : ", so the node had to be reset"): \(remedy)".visible
+        return
+            "\(active.joined(separator: " and ")) active\(needsFencing ? "" : ", so the node had to be reset"): \(remedy)"
+            .visible
     }
 
     /// The event and the remedy in one line.
-    public var notice: String { "the guard killed corosync because the relay failed and could not be replaced; \(advice)" }
+    public var notice: String {
+        "the guard killed corosync because the relay failed and could not be replaced; \(advice)"
+    }
 }
 
 extension GuardAction {
     private static let name = "guard-action.json"
 
     /// While this file exists, corosync must not run. A boot removes it, and so can an administrator.
-    package static func latch(in directory: String = RuntimeDirectory.ofThisBoot) -> String { "\(directory)/fence-required" }
+    package static func latch(in directory: String = RuntimeDirectory.ofThisBoot) -> String {
+        "\(directory)/fence-required"
+    }
 
     /// The record next to the relay's status socket, by default this host's, including a record from before a reset.
     /// Nil if the guard has not acted.
     public static func recorded(beside socket: String? = nil) -> GuardAction? {
         let directory = FilePaths.directory(of: socket ?? RelayPaths.statusSocket)
-        let paths = ([directory] + (directory == RuntimeDirectory.ofThisBoot ? [RuntimeDirectory.persistent] : [])).map { "\($0)/\(name)" }
+        let paths = ([directory] + (directory == RuntimeDirectory.ofThisBoot ? [RuntimeDirectory.persistent] : [])).map
+        { "\($0)/\(name)" }
         let path = paths.first { access($0, F_OK) == 0 }
         let isLatched = access(latch(in: directory), F_OK) == 0
         guard path != nil || isLatched else { return nil }
@@ -83,5 +90,7 @@ extension GuardAction {
     }
 
     /// Removes the records of this host.
-    package static func clear() { for directory in [RuntimeDirectory.ofThisBoot, RuntimeDirectory.persistent] { unlink("\(directory)/\(name)") } }
+    package static func clear() {
+        for directory in [RuntimeDirectory.ofThisBoot, RuntimeDirectory.persistent] { unlink("\(directory)/\(name)") }
+    }
 }

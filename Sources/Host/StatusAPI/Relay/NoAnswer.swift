@@ -1,6 +1,7 @@
 import RingRelay
 
-/// The error of a status request on a node whose files explain why no relay answers. The usual message would advise a restart.
+/// The error of a status request on a node whose files explain why no relay answers. The usual message would advise a
+/// restart.
 public struct NoAnswer: Error, CustomStringConvertible {
     public let description: String
 

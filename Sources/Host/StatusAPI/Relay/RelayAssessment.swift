@@ -15,7 +15,10 @@ extension RelayStatus {
 
     /// The relay's state for the upgrade model.
     package var state: RelayState {
-        var state = RelayState(nodes: nodes.map { .init(id: $0.id, name: $0.name, standing: $0.standing) }, progress: progress)
+        var state = RelayState(
+            nodes: nodes.map { .init(id: $0.id, name: $0.name, standing: $0.standing) },
+            progress: progress
+        )
         state.completion = completion
         state.unrecorded = unrecorded ?? []
         state.problems = relayProblems ?? []
@@ -26,20 +29,30 @@ extension RelayStatus {
 
     /// Replaces the relay's inferences with what the daemons report. `age` is the age of the relay's answer in seconds,
     /// and `action` is the guard's record, which the relay does not include.
-    package mutating func assess(_ observation: ClusterObservation, age: Double = 0, guardAction action: GuardAction? = nil) {
+    package mutating func assess(
+        _ observation: ClusterObservation,
+        age: Double = 0,
+        guardAction action: GuardAction? = nil
+    ) {
         var observation = observation
         if let other = observation.corosync.value?.node, other != node {
-            observation.corosync = .unknown("the corosync that answers is node \(other), and this is the relay of node \(node)")
+            observation.corosync = .unknown(
+                "the corosync that answers is node \(other), and this is the relay of node \(node)"
+            )
         }
         if let action, time <= action.time { hasDaemon = false }
         if observation.corosync.state == .running { hasDaemon = true }
         // The endpoint's thread keeps answering when the relay's event loop hangs.
-        let hang = "the relay (process \(processID)) has done nothing for \(Int(min(max(age, 0), 1e9))) s: start it again"
+        let hang =
+            "the relay (process \(processID)) has done nothing for \(Int(min(max(age, 0), 1e9))) s: start it again"
         let known = age > Self.ageLimit ? [Problem(.relay, hang)] : []
         var assessment = Assessment(observation, relay: state, known: known)
         if let action, action.needsFencing || !hasDaemon {
             // The other problems advise starting something, which must wait.
-            assessment = Assessment([Problem(.guard, action.notice)] + (action.needsFencing ? [] : known), remedy: action.remedy)
+            assessment = Assessment(
+                [Problem(.guard, action.notice)] + (action.needsFencing ? [] : known),
+                remedy: action.remedy
+            )
             guardAction = action
         }
         observed = observation
@@ -56,12 +69,15 @@ extension RelayStatus {
         let ids = Set(known.map(\.id))
         let others = (corosync?.nodes ?? []).filter { !ids.contains($0.id) }
         let members = Dictionary((corosync?.members ?? []).map { ($0.id, $0.votes) }) { first, _ in first }
-        return (known + others.map { Node(id: $0.id, name: $0.name, address: $0.address, votes: $0.votes, standing: standing) }).map {
-            node in
-            var node = node
-            node.isMember = corosync.map { _ in members[node.id] != nil }
-            node.votes = members[node.id] ?? node.votes
-            return node
-        }
+        return
+            (known
+            + others.map { Node(id: $0.id, name: $0.name, address: $0.address, votes: $0.votes, standing: standing) })
+            .map {
+                node in
+                var node = node
+                node.isMember = corosync.map { _ in members[node.id] != nil }
+                node.votes = members[node.id] ?? node.votes
+                return node
+            }
     }
 }

@@ -12,7 +12,14 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         /// Whether the node is in the ring; nil if unknown. The client replaces the relay's view with corosync's.
         public var isMember: Bool?
 
-        package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.NodeState, isMember: Bool? = nil) {
+        package init(
+            id: UInt32,
+            name: String,
+            address: String,
+            votes: UInt32,
+            standing: RelayState.NodeState,
+            isMember: Bool? = nil
+        ) {
             self.id = id
             self.name = name
             self.address = address
@@ -35,7 +42,8 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         /// Refused by the kernel.
         public var unsent: UInt64
 
-        package init(upgraded: UInt64, downgraded: UInt64, passedOn: UInt64, refused: [String: UInt64], unsent: UInt64) {
+        package init(upgraded: UInt64, downgraded: UInt64, passedOn: UInt64, refused: [String: UInt64], unsent: UInt64)
+        {
             self.upgraded = upgraded
             self.downgraded = downgraded
             self.passedOn = passedOn

@@ -13,7 +13,8 @@ extension BridgeLogText {
     static func fields(of alarm: BridgeAlarm) -> Logger.Metadata {
         switch alarm {
         case .doubleIdentity(let node, _): fields(node: node)
-        case .addressRefused(let node, let side, _), .unknownNode(let node, let side), .proxyLost(let node, let side, _),
+        case .addressRefused(let node, let side, _), .unknownNode(let node, let side),
+            .proxyLost(let node, let side, _),
             .refused(_, let side, let node, _):
             fields(node: node, side: side)
         case .acknowledgedEarly(let side, _): fields(side: side)

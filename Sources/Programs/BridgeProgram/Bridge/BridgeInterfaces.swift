@@ -15,7 +15,8 @@ extension BridgeSettings {
 
     /// The interface of a redundant ring's second network; nil if there is only one network.
     func interfaceOfSecondNetwork() throws -> NetworkInterface? {
-        secondAddresses.isEmpty ? nil : try interface(named: secondInterface, of: Array(secondAddresses.values), "totem.secondInterface")
+        secondAddresses.isEmpty
+            ? nil : try interface(named: secondInterface, of: Array(secondAddresses.values), "totem.secondInterface")
     }
 
     /// A socket that receives the legacy members' broadcasts or multicasts.

@@ -12,7 +12,8 @@ enum BridgeLogText {
     /// id of `node`, which is not at fault.
     private static func impostor(_ holder: String, of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String? {
         for other in nodes where other.id != node {
-            for address in [other.legacyAddress, other.totemAddress] where holder.hasPrefix("\(Endpoint(address, 0))".dropLast()) {
+            for address in [other.legacyAddress, other.totemAddress]
+            where holder.hasPrefix("\(Endpoint(address, 0))".dropLast()) {
                 return "\(address) (\(other.name))"
             }
         }
@@ -30,7 +31,8 @@ enum BridgeLogText {
             """
         case .addressRefused(let node, let side, let holder):
             "the \(side.name) address of \(name(of: node, nodes)) cannot be acquired: \(holder)"
-        case .unknownNode(let node, let side): "node \(node) of the \(side.name) side is not in the configuration: it is not bridged"
+        case .unknownNode(let node, let side):
+            "node \(node) of the \(side.name) side is not in the configuration: it is not bridged"
         case .proxyLost(let node, let side, let loss):
             "the \(side.name) proxy of \(name(of: node, nodes)) was lost: \(describe(loss))"
         case .refused(let refusal, let side, let node, let count):
@@ -52,7 +54,8 @@ enum BridgeLogText {
         case .queueFull: "; the other side cannot keep up: reduce the application's send rate"
         case .unsafeSize:
             "; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, or set legacy.allowUnsafeSizes if no legacy node has that bug"
-        case .barrier: "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
+        case .barrier:
+            "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
         case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
         case .reconfiguration: "; change the votes on the other side, too"
         case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""

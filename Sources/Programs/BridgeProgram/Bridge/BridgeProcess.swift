@@ -101,15 +101,36 @@ public struct BridgeProcess: LoopParticipant {
         flight = settings.recordings.map { FlightRecorder(directory: $0, name: settings.cluster, logger: logger) }
         let recorder =
             settings.capture == nil && flight == nil
-            ? nil : try PacketRecorder(path: settings.capture, direction: settings.captureDirection, flight: flight, logger: logger)
-        sockets = try BridgeSockets(settings, interfaces: interfaces, registry: registry, recorder: recorder, logger: logger)
+            ? nil
+            : try PacketRecorder(
+                path: settings.capture,
+                direction: settings.captureDirection,
+                flight: flight,
+                logger: logger
+            )
+        sockets = try BridgeSockets(
+            settings,
+            interfaces: interfaces,
+            registry: registry,
+            recorder: recorder,
+            logger: logger
+        )
         if let hook = settings.addressHook, !FilePaths.isExecutable(hook) {
-            throw ConfigurationError(settings.place, "addressHook: \(hook) cannot be run", remedy: "give the path of an executable")
+            throw ConfigurationError(
+                settings.place,
+                "addressHook: \(hook) cannot be run",
+                remedy: "give the path of an executable"
+            )
         }
         let policy: AddressManager.Policy =
-            if let hook = settings.addressHook { .hook(hook) } else if settings.manageAddresses { .managed } else { .present }
+            if let hook = settings.addressHook { .hook(hook) } else if settings.manageAddresses { .managed } else {
+                .present
+            }
         addresses = AddressManager(policy: policy, registry: registry, firstToken: Self.firstAddressToken)
-        engine = BridgeEngine(configuration: settings.engineConfiguration(state: state), seed: UInt64.random(in: 0 ... .max))
+        engine = BridgeEngine(
+            configuration: settings.engineConfiguration(state: state),
+            seed: UInt64.random(in: 0 ... .max)
+        )
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
@@ -152,7 +173,9 @@ public struct BridgeProcess: LoopParticipant {
     private func addressesInUse() throws(SystemCallError) -> Set<IPAddress> {
         guard !interfaces.legacy.isLoopback, !interfaces.totem.isLoopback else { return [] }
         let present = try NetworkInterface.localAddresses(withoutNetwork: true)
-        let endpoints = SideID.allCases.flatMap { side in settings.nodes.compactMap { sockets.endpoint(of: $0.id, on: side) } }
+        let endpoints = SideID.allCases.flatMap { side in
+            settings.nodes.compactMap { sockets.endpoint(of: $0.id, on: side) }
+        }
         let inUse = endpoints.filter { present.contains($0.address) && PortWatch($0).isTaken }
         guard inUse.count < 2 else {
             throw SystemCallError(
@@ -166,7 +189,9 @@ public struct BridgeProcess: LoopParticipant {
     /// Addresses are still held at exit only if the stop was interrupted.
     private func releaseAllAddresses() {
         for address in addresses.releaseAll(at: MonotonicClock.now()) {
-            logger.error("\(address) may still be on this host: call the address hook with release, or its node cannot use it")
+            logger.error(
+                "\(address) may still be on this host: call the address hook with release, or its node cannot use it"
+            )
         }
         for (address, outcome) in addresses.takeOutcomes() {
             if case .stuck(let reason) = outcome { reportStuck(address, reason) }
@@ -202,8 +227,13 @@ public struct BridgeProcess: LoopParticipant {
             addresses.ready(token)
             settle(at: now)
         } else {
-            sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) { datagram, source, arrival in
-                sightings.observe(datagram, from: source, on: arrival.side, at: now) { [sockets] in sockets.isOpen($0, on: $1) }
+            sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) {
+                datagram,
+                source,
+                arrival in
+                sightings.observe(datagram, from: source, on: arrival.side, at: now) { [sockets] in
+                    sockets.isOpen($0, on: $1)
+                }
                 engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
                 settle(at: now)
             }
@@ -223,7 +253,9 @@ public struct BridgeProcess: LoopParticipant {
         if snapshots.isDue(at: now) { publish(at: now) }
         if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
-        if let rival = addresses.rival, !isInterrupted, Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1 {
+        if let rival = addresses.rival, !isInterrupted,
+            Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1
+        {
             logger.error(
                 """
                 the host with the Ethernet address \(rival.hardware) holds or is claiming \
@@ -307,7 +339,13 @@ public struct BridgeProcess: LoopParticipant {
         }
     }
 
-    private mutating func apply(_ outcome: AddressManager.Outcome, of node: UInt32, on side: SideID, _ address: IPAddress, at now: Instant) {
+    private mutating func apply(
+        _ outcome: AddressManager.Outcome,
+        of node: UInt32,
+        on side: SideID,
+        _ address: IPAddress,
+        at now: Instant
+    ) {
         switch outcome {
         case .held:
             // A proxy gets the addresses of all its networks, or none.
@@ -346,7 +384,10 @@ public struct BridgeProcess: LoopParticipant {
 
     private func logAddresses(of node: UInt32, on side: SideID, are state: String) {
         for (address, _) in sockets.addresses(of: node, on: side) {
-            logger.info("address \(address) of node \(node) is \(state)", metadata: BridgeLogText.fields(node: node, side: side))
+            logger.info(
+                "address \(address) of node \(node) is \(state)",
+                metadata: BridgeLogText.fields(node: node, side: side)
+            )
         }
     }
 
@@ -397,7 +438,9 @@ public struct BridgeProcess: LoopParticipant {
             settings.corosyncConf = new.corosyncConf
             settings.totemClusterConf = new.totemClusterConf
             if new.nodes != settings.nodes {
-                logger.error("\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change")
+                logger.error(
+                    "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
+                )
             }
             // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
@@ -434,7 +477,8 @@ public struct BridgeProcess: LoopParticipant {
             releaseAddresses(of: node, on: side, at: now)
             logAddresses(of: node, on: side, are: "released")
         case .storeRingSequence(let proxy, let sequence): state.store(sequence, .ringSequence, of: proxy)
-        case .storeReliableSequence(let sender, let sequence): state.store(UInt64(sequence), .reliableSequence, of: sender)
+        case .storeReliableSequence(let sender, let sequence):
+            state.store(UInt64(sequence), .reliableSequence, of: sender)
         case .storeJoin(let join): state.store(join)
         case .alarm(let alarm):
             let text = BridgeLogText.describe(alarm, nodes: settings.nodes)

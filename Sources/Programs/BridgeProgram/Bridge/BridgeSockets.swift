@@ -75,7 +75,9 @@ final class BridgeSockets {
         legacyGroup = try settings.openLegacyGroup(on: legacyInterface)
         second = try SecondNetwork(settings, registry: registry, recorder: recorder)
         hops = settings.corosyncConf.hops
-        knet = settings.corosyncConf.knet.map { KnetProxies($0, settings.totemSecurity, recorder: recorder, logger: logger) }
+        knet = settings.corosyncConf.knet.map {
+            KnetProxies($0, settings.totemSecurity, recorder: recorder, logger: logger)
+        }
         generation = settings.corosyncConf.generation
         envelopes = knet == nil ? try settings.totemSecurity.map { try RingEnvelopes($0, logger: logger) } : nil
         totemPort = settings.corosyncConf.port
@@ -86,9 +88,13 @@ final class BridgeSockets {
         }
         endpoints = PerSide(
             legacy: Dictionary(
-                uniqueKeysWithValues: settings.nodes.map { ($0.id, Endpoint($0.legacyAddress, settings.clusterConf.port)) }
+                uniqueKeysWithValues: settings.nodes.map {
+                    ($0.id, Endpoint($0.legacyAddress, settings.clusterConf.port))
+                }
             ),
-            totem: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, Endpoint($0.totemAddress, totemPort)) })
+            totem: Dictionary(
+                uniqueKeysWithValues: settings.nodes.map { ($0.id, Endpoint($0.totemAddress, totemPort)) }
+            )
         )
         setFurtherNodes(settings.furtherNodes)
         try registry.watch(legacyGroup.descriptor, as: Self.legacyGroupToken)
@@ -197,7 +203,9 @@ final class BridgeSockets {
         case Self.totemGroupToken: receiveMulticasts(at: now, refused, body)
         case _ where second?.watches(token) == true: receiveOverSecond(token, at: now, refused, body)
         default:
-            guard token.rawValue >= Self.firstProxyToken, let side = SideID(rawValue: UInt8(token.rawValue & 1)) else { return }
+            guard token.rawValue >= Self.firstProxyToken, let side = SideID(rawValue: UInt8(token.rawValue & 1)) else {
+                return
+            }
             let node = UInt32(truncatingIfNeeded: (token.rawValue - Self.firstProxyToken) >> 1)
             if side == .totem, let knet {
                 knet.receive(node, at: now) { dispatch($0, from: $1, .proxy(node, side: side), body) }
@@ -246,20 +254,35 @@ final class BridgeSockets {
             guard let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) else {
                 return refused(datagram, sender)
             }
-            dispatch(packet, from: sender, proxy.map { .proxy($0, side: .totem, interface: 1) } ?? .group(side: .totem, interface: 1), body)
+            dispatch(
+                packet,
+                from: sender,
+                proxy.map { .proxy($0, side: .totem, interface: 1) } ?? .group(side: .totem, interface: 1),
+                body
+            )
         }
     }
 
     /// Forwards a native member's ring test along the token's path, on the same network, to the next native member
     /// (docs/protocol/totem-redundant-ring.md#faulty-networks).
-    private func passOn(test datagram: UnsafeRawBufferPointer, _ byteOrder: ByteOrder, from first: UInt32, over network: Int) {
+    private func passOn(
+        test datagram: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        from first: UInt32,
+        over network: Int
+    ) {
         // A test that a node started before it got a proxy would circulate forever.
-        guard let test = try? RingTest(reading: datagram, byteOrder: byteOrder), !isHandedOver(to: UInt32(bitPattern: test.activator)),
-            let proxy = sequence(first: first, next: { self.successors[$0] }).prefix(successors.count).prefix(while: isHandedOver(to:))
-                .last,
+        guard let test = try? RingTest(reading: datagram, byteOrder: byteOrder),
+            !isHandedOver(to: UInt32(bitPattern: test.activator)),
+            let proxy = sequence(first: first, next: { self.successors[$0] }).prefix(successors.count).prefix(
+                while: isHandedOver(to:)
+            )
+            .last,
             let native = successors[proxy], !isHandedOver(to: native), let target = endpoints.totem[native]
         else { return }
-        seal(datagram) { if network == 0 { send($0, proxy, .totem, to: target) } else { second?.send($0, proxy, to: native) } }
+        seal(datagram) {
+            if network == 0 { send($0, proxy, .totem, to: target) } else { second?.send($0, proxy, to: native) }
+        }
         flush()
     }
 
@@ -270,7 +293,9 @@ final class BridgeSockets {
         _ arrival: BridgeArrival,
         _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
     ) {
-        if second != nil, case .proxy(let proxy, .totem, let network) = arrival, let (_, byteOrder) = RingTest.identify(datagram) {
+        if second != nil, case .proxy(let proxy, .totem, let network) = arrival,
+            let (_, byteOrder) = RingTest.identify(datagram)
+        {
             passOn(test: datagram, byteOrder, from: proxy, over: network)
         } else if !handOver.isEmpty, isToken(datagram, arrival, isSealed: false) {
             handOver.add(datagram, from: source, to: arrival)
@@ -425,7 +450,9 @@ final class BridgeSockets {
     private func renewMulticasts() {
         var isWhole = legacyGroup.renewMulticasts()
         if let totemGroup { isWhole = totemGroup.renewMulticasts() && isWhole }
-        for side in SideID.allCases { for socket in proxies[side].values { isWhole = socket.renewMulticasts() && isWhole } }
+        for side in SideID.allCases {
+            for socket in proxies[side].values { isWhole = socket.renewMulticasts() && isWhole }
+        }
         if isWhole { knownFailures = outgoing.failed }
     }
 }

@@ -48,7 +48,8 @@ final class HandOver {
     var isEmpty: Bool { position == current.effects.count && waiting.isEmpty }
 
     /// Adds a copy of a datagram that `source` sends.
-    func add(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to arrival: BridgeArrival, isJoin: Bool = false) {
+    func add(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to arrival: BridgeArrival, isJoin: Bool = false)
+    {
         guard waiting.effects.count < Self.capacity else {
             lost += 1
             return
@@ -69,7 +70,8 @@ final class HandOver {
                 if !currentJoins.isEmpty { currentJoins.removeAll(keepingCapacity: true) }
                 swap(&currentJoins, &waitingJoins)
             }
-            guard position < current.effects.count, case .transmit(let range, let passage) = current.effects[position] else { return }
+            guard position < current.effects.count, case .transmit(let range, let passage) = current.effects[position]
+            else { return }
             position += 1
             if passage.isJoin, currentJoins[passage] != position - 1 { continue }
             count += 1

@@ -77,7 +77,15 @@ final class KnetProxies {
     func open(_ node: UInt32, watching token: EventLoop.Token, with registry: EventLoop.Registry) throws {
         guard let endpoint = endpoints[node] else { return }
         let natives = peers(besides: Array(hosts.keys) + [node])
-        let host = try KnetHost(node, at: [endpoint], peers: natives, settings, security, in: buffers, recorder: recorder)
+        let host = try KnetHost(
+            node,
+            at: [endpoint],
+            peers: natives,
+            settings,
+            security,
+            in: buffers,
+            recorder: recorder
+        )
         try host.watch(with: registry) { _ in token }
         hosts[node] = host
         setPeers()
@@ -119,7 +127,9 @@ final class KnetProxies {
         case .compressed: break
         case .refused(let refusal, let source):
             guard let others = refusals.admit(at: now) else { return }
-            logger.warning("knet: the proxy of node \(node) refused a datagram from \(source): \(refusal) (\(others) more suppressed)")
+            logger.warning(
+                "knet: the proxy of node \(node) refused a datagram from \(source): \(refusal) (\(others) more suppressed)"
+            )
         }
     }
 

@@ -81,7 +81,9 @@ final class SecondNetwork {
     }
 
     /// Whether `token` belongs to one of its sockets.
-    func watches(_ token: EventLoop.Token) -> Bool { token == Self.groupToken || token.rawValue >= Self.firstProxyToken }
+    func watches(_ token: EventLoop.Token) -> Bool {
+        token == Self.groupToken || token.rawValue >= Self.firstProxyToken
+    }
 
     /// Calls `body` with each datagram from other hosts at the socket of `token`, its source, and the proxy it is for
     /// (nil for the group).
@@ -116,6 +118,8 @@ final class SecondNetwork {
         outgoing.flush(through: sender)
         guard failed != knownFailures else { return }
         // The interface may have been recreated.
-        if proxies.values.reduce(group?.renewMulticasts() ?? true, { $1.renewMulticasts() && $0 }) { knownFailures = failed }
+        if proxies.values.reduce(group?.renewMulticasts() ?? true, { $1.renewMulticasts() && $0 }) {
+            knownFailures = failed
+        }
     }
 }

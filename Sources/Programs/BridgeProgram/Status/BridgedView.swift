@@ -24,7 +24,12 @@ struct BridgedView {
         let members = nodes.compactMap { node -> ClusterView.Node? in
             guard let side = SideID.allCases.last(where: { natives[$0].contains(node.id) }) else { return nil }
             let address = side == .legacy ? node.legacyAddress : node.totemAddress
-            return ClusterView.Node(id: node.id, name: node.name, address: "\(address)", bootTimestamp: bootTime(node.id, side))
+            return ClusterView.Node(
+                id: node.id,
+                name: node.name,
+                address: "\(address)",
+                bootTimestamp: bootTime(node.id, side)
+            )
         }
         return view.update(to: members).first { $0.clusterNode.nodeID == subject }
     }

@@ -45,7 +45,9 @@ struct MembershipHistory {
         }
     }
 
-    private static func adding(_ now: Instant, to times: [Instant]) -> [Instant] { Array(times.suffix(threshold - 1)) + [now] }
+    private static func adding(_ now: Instant, to times: [Instant]) -> [Instant] {
+        Array(times.suffix(threshold - 1)) + [now]
+    }
 
     private static func isOften(_ times: [Instant], at now: Instant) -> Bool {
         times.count == threshold && now - times[0] <= window

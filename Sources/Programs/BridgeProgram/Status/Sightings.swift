@@ -99,7 +99,12 @@ struct Sightings {
         }
     }
 
-    private mutating func observeLegacy(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
+    private mutating func observeLegacy(
+        _ datagram: UnsafeRawBufferPointer,
+        from address: IPAddress,
+        _ place: Place?,
+        at now: Instant
+    ) {
         if let place, place.side == .legacy { lastOnLegacy = now }
         // Only HELLOs are examined: other messages come from members, whose HELLO carries the same information.
         guard case .hello = CmanPacket(shapeOf: datagram).body, let packet = try? CmanPacket(reading: datagram),
@@ -121,7 +126,12 @@ struct Sightings {
         views[id] = (View(members: Int(hello.members), isQuorate: hello.flags & CmanHello.quorateFlag != 0), now)
     }
 
-    private mutating func observeTotem(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
+    private mutating func observeTotem(
+        _ datagram: UnsafeRawBufferPointer,
+        from address: IPAddress,
+        _ place: Place?,
+        at now: Instant
+    ) {
         guard let kind = generation.identify(datagram)?.kind else {
             if let place, place.side == .totem { note(.speech(DetectedProtocol(datagram)), of: place, at: now) }
             return
@@ -151,7 +161,9 @@ struct Sightings {
 
     /// Examines a datagram on the Totem side that failed authentication.
     mutating func observeUnauthenticated(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
-        if let place = places[source.address], place.side == .totem { note(.speech(DetectedProtocol(datagram)), of: place, at: now) }
+        if let place = places[source.address], place.side == .totem {
+            note(.speech(DetectedProtocol(datagram)), of: place, at: now)
+        }
     }
 
     /// Forgets the JOINs of nodes that are in the ring, or that no proxy could have answered. The packets alone show a
@@ -177,7 +189,9 @@ struct Sightings {
 
     /// The recently observed fault of `node` on `side`, if any.
     func fault(of node: UInt32, on side: SideID, at now: Instant) -> Fault? {
-        guard let found = faults[Place(node: node, side: side)], now - found.seen.last <= Self.memory else { return nil }
+        guard let found = faults[Place(node: node, side: side)], now - found.seen.last <= Self.memory else {
+            return nil
+        }
         return found.fault
     }
 
@@ -193,7 +207,9 @@ struct Sightings {
     }
 
     /// The latest view of each recently heard legacy member, by id.
-    func views(at now: Instant) -> [UInt32: View] { views.filter { now - $0.value.at <= Self.memory }.mapValues(\.view) }
+    func views(at now: Instant) -> [UInt32: View] {
+        views.filter { now - $0.value.at <= Self.memory }.mapValues(\.view)
+    }
 
     /// The time since the last datagram from any legacy node; nil before the first.
     func silenceOnLegacy(at now: Instant) -> Interval? { lastOnLegacy.map { now - $0 } }

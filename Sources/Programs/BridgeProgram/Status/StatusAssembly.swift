@@ -65,10 +65,13 @@ extension StatusDocument {
         isFinished = advice.isFinished
     }
 
-    private static func state(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances) -> NodeState {
+    private static func state(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances)
+        -> NodeState
+    {
         let sides = SideID.allCases.filter { side in status.sides[side].natives.contains { $0.id == node } }
         if let side = sides.first { return sides.count > 1 ? .both : side == .legacy ? .legacy : .totem }
-        // Without a proxy in the ring the bridge sees none of its members (docs/internals/bridge-design.md#what-the-bridge-sees-of-a-side).
+        // Without a proxy in the ring the bridge sees none of its members
+        // (docs/internals/bridge-design.md#what-the-bridge-sees-of-a-side).
         let seesRing = status.sides.totem.proxies.contains { $0.phase == .member }
         guard let lastDeparture = circumstances.departures[node] else { return seesRing ? .unheard : .unseen }
         let leftVisibleLegacySide = lastDeparture.side == .legacy && !status.sides.legacy.natives.isEmpty
@@ -81,7 +84,12 @@ extension StatusDocument.Side {
         let side = status.sides[id]
         let counts = status.counters
         let quorum = side.quorum.map {
-            StatusDocument.Quorum(isQuorate: $0.isQuorate, needed: $0.quorum, votes: $0.totalVotes, expected: $0.expectedVotes)
+            StatusDocument.Quorum(
+                isQuorate: $0.isQuorate,
+                needed: $0.quorum,
+                votes: $0.totalVotes,
+                expected: $0.expectedVotes
+            )
         }
         let natives = side.natives.map {
             StatusDocument.Member(id: $0.id, name: $0.name ?? names[$0.id] ?? "?", votes: $0.votes)

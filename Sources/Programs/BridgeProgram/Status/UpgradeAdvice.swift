@@ -53,7 +53,9 @@ struct UpgradeAdvice {
         }
         problems += status.nodes.compactMap { circumstances.faults[$0.id] }
         problems += circumstances.hostProblems
-        for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] { problems += detectedProblems(of: side, other) }
+        for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] {
+            problems += detectedProblems(of: side, other)
+        }
         if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
             problems.append("the legacy side is not quorate, according to its members: start more legacy nodes")
         }
@@ -69,7 +71,9 @@ struct UpgradeAdvice {
                 problems.append("no HELLO from \(name(id)) for \(silence) s: check that node and its network")
             }
         }
-        if !status.isConverged { problems.append("the two sides have not converged: they do not list the same members yet") }
+        if !status.isConverged {
+            problems.append("the two sides have not converged: they do not list the same members yet")
+        }
         if problems.isEmpty { problems = viewMismatches }
         return problems + [status.legacy, status.totem].flatMap(messageProblems)
     }
@@ -96,7 +100,9 @@ struct UpgradeAdvice {
 
     /// Reports the legacy members whose view of the cluster differs from that of the bridge's proxies.
     private var viewMismatches: [String] {
-        let members = legacy.union(status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id))
+        let members = legacy.union(
+            status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id)
+        )
         return status.legacy.natives.compactMap { native in
             guard let view = circumstances.legacyViews[native.id] else { return nil }
             if view.members != members.count {
@@ -106,7 +112,8 @@ struct UpgradeAdvice {
                     more than a few seconds, check `cman_tool nodes` on that node
                     """
             }
-            return view.isQuorate ? nil : "\(native.name) reports that it is not quorate: check `cman_tool status` on that node"
+            return view.isQuorate
+                ? nil : "\(native.name) reports that it is not quorate: check `cman_tool status` on that node"
         }
     }
 
@@ -119,7 +126,9 @@ struct UpgradeAdvice {
                 problems.append("the \(side.name) address of \(proxy.name) is in use: \(holder)")
             } else if proxy.failures > 0 {
                 let reason = proxy.lastLoss.map { ": \($0)" } ?? ""
-                problems.append("the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)")
+                problems.append(
+                    "the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)"
+                )
             }
         }
         let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
@@ -137,7 +146,9 @@ struct UpgradeAdvice {
     private func isExplained(_ holder: String) -> Bool {
         status.nodes.contains { node in
             circumstances.faults[node.id] != nil
-                && [node.legacyAddress, node.totemAddress].contains { holder.hasPrefix("\($0):") || holder.hasPrefix("[\($0)]:") }
+                && [node.legacyAddress, node.totemAddress].contains {
+                    holder.hasPrefix("\($0):") || holder.hasPrefix("[\($0)]:")
+                }
         }
     }
 
@@ -154,11 +165,18 @@ struct UpgradeAdvice {
             return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
         }
         let inRing = away.filter { circumstances.departures[$0.id]?.side == .totem }
-        if !inRing.isEmpty { return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })] }
+        if !inRing.isEmpty {
+            return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })]
+        }
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
         guard age > 12 else {
-            return [Absence(problem: "no node has been heard yet: the bridge started \(age) s ago", remedy: "wait a few seconds")]
+            return [
+                Absence(
+                    problem: "no node has been heard yet: the bridge started \(age) s ago",
+                    remedy: "wait a few seconds"
+                )
+            ]
         }
         let cause =
             circumstances.departures.isEmpty
@@ -218,7 +236,10 @@ struct UpgradeAdvice {
             case .unobserved?, nil: "it is heard on neither side"
             }
         if status.totem.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
-            return Absence(problem: "\(node.name) is down: \(cause)", remedy: "wait until the proxy of \(node.name) has left the ring")
+            return Absence(
+                problem: "\(node.name) is down: \(cause)",
+                remedy: "wait until the proxy of \(node.name) has left the ring"
+            )
         }
         return Absence(
             problem: "\(node.name) is down: \(cause)",
@@ -246,7 +267,9 @@ struct UpgradeAdvice {
                 """
         }
         let candidates = status.nodes.filter { legacy.contains($0.id) }
-        if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) { return move(node) }
+        if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) {
+            return move(node)
+        }
         let disk = circumstances.quorumDiskVotes
         if status.legacy.quorum == nil, disk > 0,
             let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0, disk: disk) == nil })
@@ -269,8 +292,14 @@ struct UpgradeAdvice {
     /// (docs/protocol/cman-membership.md#quorum), and a quorum disk is assumed to add `disk` votes.
     private func shortage(without node: StatusDocument.Node, disk: UInt32 = 0) -> String? {
         let expected = UInt64(circumstances.legacyExpectedVotes)
-        let counted = QuorumMargin(total: legacyVotes + UInt64(disk), expected: expected, twoNode: circumstances.isLegacyTwoNode)
-        for (side, margin) in [(status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, status.totem.quorum?.margin)] {
+        let counted = QuorumMargin(
+            total: legacyVotes + UInt64(disk),
+            expected: expected,
+            twoNode: circumstances.isLegacyTwoNode
+        )
+        for (side, margin) in [
+            (status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, status.totem.quorum?.margin),
+        ] {
             guard let rest = margin?.without(node.votes), !rest.isQuorate else { continue }
             return "the \(side.name) side would have \(rest.total) of \(rest.needed) votes needed"
         }

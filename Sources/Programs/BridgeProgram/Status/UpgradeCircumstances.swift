@@ -102,7 +102,8 @@ extension UpgradeCircumstances {
             }
         }
         func name(_ id: UInt32) -> String { settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
-        if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) }) {
+        if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) })
+        {
             hostProblems.append(
                 """
                 the legacy members have not admitted the proxies of \(nodes.map(name).joined(separator: ", ")) for \
@@ -122,7 +123,12 @@ extension UpgradeCircumstances {
     }
 
     /// The fault of `node` with its remedy.
-    static func describe(_ fault: Sightings.Fault, of node: BridgeSettings.Node, on side: SideID, _ settings: BridgeSettings) -> String {
+    static func describe(
+        _ fault: Sightings.Fault,
+        of node: BridgeSettings.Node,
+        on side: SideID,
+        _ settings: BridgeSettings
+    ) -> String {
         let address = side == .legacy ? node.legacyAddress : node.totemAddress
         switch (fault, side) {
         case (.id(let id), .legacy):
@@ -161,7 +167,8 @@ extension UpgradeCircumstances {
                 : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and restart corosync"
             return "\(address) (\(node.name)) speaks \(speech), which the bridge does not: \(remedy)"
         case (.unanswering, _):
-            let multicasts = settings.corosyncConf.multicast == nil ? "" : ", and does it receive multicast (IGMP snooping)"
+            let multicasts =
+                settings.corosyncConf.multicast == nil ? "" : ", and does it receive multicast (IGMP snooping)"
             return
                 """
                 \(address) (\(node.name)) asks to join but does not answer: does its firewall allow UDP port \

@@ -54,7 +54,12 @@ extension ProgramMetrics {
             perSide { $0.counters.refusedPackets }
         )
         let sockets = status.sockets
-        metrics.add("ringbridge_bridge_datagrams_received_total", .counter, "Datagrams received.", value: sockets.received)
+        metrics.add(
+            "ringbridge_bridge_datagrams_received_total",
+            .counter,
+            "Datagrams received.",
+            value: sockets.received
+        )
         metrics.add("ringbridge_bridge_datagrams_sent_total", .counter, "Datagrams sent.", value: sockets.sent)
         metrics.add(
             "ringbridge_bridge_datagrams_unsent_total",
@@ -67,12 +72,23 @@ extension ProgramMetrics {
     private static func addMessages(of sides: [StatusDocument.Side], to metrics: inout MetricsText) {
         let counters: [(String, String, (StatusDocument.Counters) -> UInt64)] = [
             ("carried", "Messages of a side's nodes that were ordered on the other side.", { $0.carried }),
-            ("acknowledged_early", "Messages of a side's nodes that were acknowledged before they were ordered.", { $0.acknowledgedEarly }),
-            ("without_recipient", "Messages of a side's nodes without a recipient on the other side.", { $0.withoutRecipient }),
-            ("without_listener", "Messages of a side's nodes to ports without a listener on the other side.", { $0.withoutListener }),
+            (
+                "acknowledged_early", "Messages of a side's nodes that were acknowledged before they were ordered.",
+                { $0.acknowledgedEarly }
+            ),
+            (
+                "without_recipient", "Messages of a side's nodes without a recipient on the other side.",
+                { $0.withoutRecipient }
+            ),
+            (
+                "without_listener", "Messages of a side's nodes to ports without a listener on the other side.",
+                { $0.withoutListener }
+            ),
         ]
         for (name, help, count) in counters {
-            let samples = sides.map { side -> (MetricsText.Labels, UInt64) in (["side": side.name], count(side.counters)) }
+            let samples = sides.map { side -> (MetricsText.Labels, UInt64) in
+                (["side": side.name], count(side.counters))
+            }
             metrics.add("ringbridge_bridge_messages_\(name)_total", .counter, help, samples)
         }
         metrics.add(
@@ -83,7 +99,8 @@ extension ProgramMetrics {
                 // Include the reasons that only a later version knows. Reasons that have not occurred are 0, so that
                 // the first refusal shows as an increase. Nothing is refused as `serviceGroup`, but released monitors
                 // have that series.
-                Set(Refusal.allCases.map(\.rawValue) + ["serviceGroup"]).union(side.counters.refused.keys).sorted().map {
+                Set(Refusal.allCases.map(\.rawValue) + ["serviceGroup"]).union(side.counters.refused.keys).sorted().map
+                {
                     reason -> (MetricsText.Labels, UInt64) in
                     (["side": side.name, "reason": reason], side.counters.refused[reason] ?? 0)
                 }
@@ -93,7 +110,9 @@ extension ProgramMetrics {
             "ringbridge_bridge_messages_waiting",
             .gauge,
             "Messages queued for a side.",
-            sides.map { side -> (MetricsText.Labels, Int) in (["side": side.name], side.queues.reduce(0) { $0 + $1.messages }) }
+            sides.map { side -> (MetricsText.Labels, Int) in
+                (["side": side.name], side.queues.reduce(0) { $0 + $1.messages })
+            }
         )
         metrics.add(
             "ringbridge_bridge_message_wait_seconds",

@@ -16,7 +16,8 @@ extension ProgramMetrics {
             metrics.add("ringbridge_gateway_\(name)", kind, help, samples)
         }
         Self.add(status.rings.compactMap { ring in ring.quorum.map { (side: ring.name, quorum: $0) } }, to: &metrics)
-        let members = status.rings.map { ring -> (MetricsText.Labels, Int) in (["side": ring.name], ring.members.count) }
+        let members = status.rings.map { ring -> (MetricsText.Labels, Int) in (["side": ring.name], ring.members.count)
+        }
         metrics.add("ringbridge_gateway_members", .gauge, "Members of a ring, including the gateway.", members)
         add("connected", .gauge, "Whether the far side is connected.") { $0.far == nil ? 0 : 1 }
         add("round_trip_seconds", .gauge, "The last round trip to the far side.") { $0.roundTrip }

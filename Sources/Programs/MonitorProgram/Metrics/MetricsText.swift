@@ -11,7 +11,12 @@ struct MetricsText {
     private(set) var text = ""
 
     /// Adds a metric with a line for each of `samples`.
-    mutating func add<Number: CustomStringConvertible>(_ name: String, _ kind: Kind, _ help: String, _ samples: [(Labels, Number)]) {
+    mutating func add<Number: CustomStringConvertible>(
+        _ name: String,
+        _ kind: Kind,
+        _ help: String,
+        _ samples: [(Labels, Number)]
+    ) {
         describe(name, kind.rawValue, help)
         for (labels, value) in samples { line(name, labels, value) }
     }

@@ -7,7 +7,11 @@ enum ProgramMetrics {
     /// All metrics for `snapshot`.
     static func text(of snapshot: StatusWatch.Snapshot) -> String {
         var metrics = MetricsText()
-        metrics.add("ringbridge_up", "Whether the bridge or relay responds and is not hung.", snapshot.status?.age.isFresh ?? false)
+        metrics.add(
+            "ringbridge_up",
+            "Whether the bridge or relay responds and is not hung.",
+            snapshot.status?.age.isFresh ?? false
+        )
         guard let status = snapshot.status else { return metrics.text }
         addCommon(status, to: &metrics)
         switch status {
@@ -68,17 +72,29 @@ enum ProgramMetrics {
                 (["node": node.name, "id": "\(node.id)", "status": status], status == node.status ? 1 : 0)
             }
         }
-        metrics.add("ringbridge_nodes", .gauge, "Where each node is in the upgrade: 1 for its status, 0 for the others.", samples)
+        metrics.add(
+            "ringbridge_nodes",
+            .gauge,
+            "Where each node is in the upgrade: 1 for its status, 0 for the others.",
+            samples
+        )
     }
 
     static func add(tokenTimeout milliseconds: Int64?, to metrics: inout MetricsText) {
         guard let milliseconds else { return }
-        metrics.add("ringbridge_token_timeout_seconds", .gauge, "The token timeout of the ring.", value: Double(milliseconds) / 1000)
+        metrics.add(
+            "ringbridge_token_timeout_seconds",
+            .gauge,
+            "The token timeout of the ring.",
+            value: Double(milliseconds) / 1000
+        )
     }
 
     /// Adds the quorum of each side on which it is known.
     static func add(_ sides: [(side: String, quorum: QuorumMargin)], to metrics: inout MetricsText) {
-        let quorate = sides.map { side, quorum -> (MetricsText.Labels, Int) in (["side": side], quorum.isQuorate ? 1 : 0) }
+        let quorate = sides.map { side, quorum -> (MetricsText.Labels, Int) in
+            (["side": side], quorum.isQuorate ? 1 : 0)
+        }
         metrics.add("ringbridge_quorate", .gauge, "Whether the members of a side have quorum.", quorate)
         let samples = sides.flatMap { side, quorum in
             [("total_votes", quorum.total), ("expected_votes", quorum.expected), ("quorum", quorum.needed)].map {
@@ -87,6 +103,11 @@ enum ProgramMetrics {
                 (["side": side, "type": type], count)
             }
         }
-        metrics.add("ringbridge_quorum_votes", .gauge, "Votes that are present, that are expected, and that quorum needs.", samples)
+        metrics.add(
+            "ringbridge_quorum_votes",
+            .gauge,
+            "Votes that are present, that are expected, and that quorum needs.",
+            samples
+        )
     }
 }

@@ -4,7 +4,11 @@ import UpgradeModel
 /// The metrics specific to a relay.
 extension ProgramMetrics {
     static func add(_ status: RelayStatus, to metrics: inout MetricsText) {
-        add(status.nodes.map { ($0.name, $0.id, $0.standing.rawValue) }, of: ["old", "upgraded", "silent"], to: &metrics)
+        add(
+            status.nodes.map { ($0.name, $0.id, $0.standing.rawValue) },
+            of: ["old", "upgraded", "silent"],
+            to: &metrics
+        )
         if let observed = status.observed { add(observed, to: &metrics) }
         add(status.tokenRotation, to: &metrics)
 
@@ -31,18 +35,36 @@ extension ProgramMetrics {
             (["way": "from_old"], packets.upgraded), (["way": "to_old"], packets.downgraded),
             (["way": "between_upgraded"], packets.passedOn),
         ]
-        metrics.add("ringbridge_relay_packets_total", .counter, "Packets that went through the relay, by direction.", ways)
+        metrics.add(
+            "ringbridge_relay_packets_total",
+            .counter,
+            "Packets that went through the relay, by direction.",
+            ways
+        )
         metrics.add(
             "ringbridge_relay_packets_refused_total",
             .counter,
             "Packets that the relay refused, by reason.",
-            packets.refused.sorted { $0.key < $1.key }.map { reason, count -> (MetricsText.Labels, UInt64) in (["reason": reason], count) }
+            packets.refused.sorted { $0.key < $1.key }.map { reason, count -> (MetricsText.Labels, UInt64) in
+                (["reason": reason], count)
+            }
         )
-        metrics.add("ringbridge_relay_packets_unsent_total", .counter, "Packets that the kernel refused to send.", value: packets.unsent)
+        metrics.add(
+            "ringbridge_relay_packets_unsent_total",
+            .counter,
+            "Packets that the kernel refused to send.",
+            value: packets.unsent
+        )
         guard let latency = status.addedLatency else { return }
         let lengths: [(MetricsText.Labels, Double)] = [
-            (["type": "mean"], Double(latency.meanMicroseconds) / 1e6), (["type": "longest"], Double(latency.longestMicroseconds) / 1e6),
+            (["type": "mean"], Double(latency.meanMicroseconds) / 1e6),
+            (["type": "longest"], Double(latency.longestMicroseconds) / 1e6),
         ]
-        metrics.add("ringbridge_relay_added_latency_seconds", .gauge, "How long packets stayed in the relay in the last second.", lengths)
+        metrics.add(
+            "ringbridge_relay_added_latency_seconds",
+            .gauge,
+            "How long packets stayed in the relay in the last second.",
+            lengths
+        )
     }
 }

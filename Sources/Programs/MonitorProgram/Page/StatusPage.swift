@@ -13,7 +13,8 @@ struct StatusPage {
     private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
 
     /// The page may only run its own script and connect to this monitor.
-    static let policy = "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
+    static let policy =
+        "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
 
     var html: String {
         let upgrade = snapshot.status.map { UpgradeView($0) }
@@ -55,7 +56,8 @@ struct StatusPage {
         guard let status = snapshot.status else { return Self.list([(kind, "\(sign) \(title)", snapshot.failure)]) }
         // The first problem is also what the next step names.
         return Self.list(
-            [(kind, "\(sign) \(title): next step", status.summary.nextStep)] + status.problems.map { (kind, "\(sign) problem", $0) }
+            [(kind, "\(sign) \(title): next step", status.summary.nextStep)]
+                + status.problems.map { (kind, "\(sign) problem", $0) }
         )
     }
 
@@ -110,6 +112,8 @@ struct StatusPage {
     private static func clock(_ seconds: Double) -> String {
         // The time comes from another process, and may have any value.
         let second = Int(exactly: seconds.rounded(.down)).map { (($0 % 86_400) + 86_400) % 86_400 } ?? 0
-        return [second / 3600, second / 60 % 60, second % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
+        return [second / 3600, second / 60 % 60, second % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(
+            separator: ":"
+        )
     }
 }

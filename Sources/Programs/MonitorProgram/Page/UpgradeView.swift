@@ -68,15 +68,20 @@ struct UpgradeView {
 
     private init(_ status: RelayStatus) {
         cluster = status.cluster
-        program = "relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), process \(status.processID)"
+        program =
+            "relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), process \(status.processID)"
         let upgraded = status.nodes.count { $0.standing == .upgraded }
         let count =
-            "\(upgraded) of \(status.nodes.count) nodes are upgraded" + (status.progress == .aside ? ", and the relays are bypassed" : "")
+            "\(upgraded) of \(status.nodes.count) nodes are upgraded"
+            + (status.progress == .aside ? ", and the relays are bypassed" : "")
         progress = ([count] + ClusterText.daemons(status.observed)).joined(separator: " · ")
         sides = [RelayState.NodeState.old, .upgraded].map { standing in
             let members = status.nodes.count { $0.standing == standing && $0.isMember == true }
             let isKnown = status.nodes.allSatisfy { $0.isMember != nil }
-            return Side(name: standing.rawValue, votes: (isKnown ? "\(members) in the ring" : "membership unknown", isKnown))
+            return Side(
+                name: standing.rawValue,
+                votes: (isKnown ? "\(members) in the ring" : "membership unknown", isKnown)
+            )
         }
         nodes = status.nodes.map { node in
             let places: [Place] =
@@ -96,7 +101,12 @@ struct UpgradeView {
         let rings = status.rings
         sides = rings.map { Side(name: $0.name, votes: ($0.quorumText, $0.quorum?.isQuorate != false)) }
         nodes = Set(rings.flatMap(\.members)).sorted().map { id in
-            ("node \(id)", rings.map { $0.members.contains(id) ? ($0.node == id ? .standIn("gateway") : .home("member")) : .nothing })
+            (
+                "node \(id)",
+                rings.map {
+                    $0.members.contains(id) ? ($0.node == id ? .standIn("gateway") : .home("member")) : .nothing
+                }
+            )
         }
     }
 

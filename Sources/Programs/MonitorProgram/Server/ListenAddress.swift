@@ -22,7 +22,9 @@ public enum ListenAddress: Sendable, Hashable, CustomStringConvertible {
         }
         let text = text.hasPrefix("localhost:") ? "127.0.0.1" + text.dropFirst(9) : text
         guard let endpoint = Endpoint(text) else {
-            throw Refusal(description: "--listen \(text.visible): use 127.0.0.1:PORT, or the absolute path of a Unix socket")
+            throw Refusal(
+                description: "--listen \(text.visible): use 127.0.0.1:PORT, or the absolute path of a Unix socket"
+            )
         }
         guard endpoint.address.isLoopback else {
             throw Refusal(

@@ -61,7 +61,9 @@ final class RequestHandler: ChannelInboundHandler {
         if request.method != .HEAD {
             context.write(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: response.body)))), promise: nil)
         }
-        context.writeAndFlush(Self.wrapOutboundOut(.end(nil))).assumeIsolated().whenComplete { _ in context.close(promise: nil) }
+        context.writeAndFlush(Self.wrapOutboundOut(.end(nil))).assumeIsolated().whenComplete { _ in
+            context.close(promise: nil)
+        }
     }
 
     // MARK: Events
@@ -70,7 +72,9 @@ final class RequestHandler: ChannelInboundHandler {
         end?.cancel()
         let response = Response(type: "text/event-stream", body: "")
         context.writeAndFlush(
-            Self.wrapOutboundOut(.head(HTTPResponseHead(version: request.version, status: .ok, headers: response.head))),
+            Self.wrapOutboundOut(
+                .head(HTTPResponseHead(version: request.version, status: .ok, headers: response.head))
+            ),
             promise: nil
         )
         continueStream(context)
@@ -80,7 +84,9 @@ final class RequestHandler: ChannelInboundHandler {
         // Close slow clients instead of buffering; they resume with Last-Event-ID.
         guard context.channel.isWritable else { return context.close(promise: nil) }
         let text = stream.unsentText(of: site.watch.snapshot)
-        if !text.isEmpty { context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: text)))), promise: nil) }
+        if !text.isEmpty {
+            context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: text)))), promise: nil)
+        }
         end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.period) { self.continueStream(context) }
     }
 }

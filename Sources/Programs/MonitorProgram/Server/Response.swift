@@ -15,7 +15,8 @@ struct Response {
             [
                 ("Content-Type", type),
                 ("Content-Security-Policy", "\(policy); base-uri 'none'; form-action 'none'; frame-ancestors 'none'"),
-                ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"), ("Cross-Origin-Resource-Policy", "same-origin"),
+                ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
+                ("Cross-Origin-Resource-Policy", "same-origin"),
                 ("Cache-Control", "no-store"), ("Connection", "close"),
             ] + headers
         )

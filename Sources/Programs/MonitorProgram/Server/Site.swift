@@ -18,33 +18,52 @@ struct Site: Sendable {
             return .response(
                 Response(
                     status: .misdirectedRequest,
-                    body: "The Host header must be localhost or a loopback address. Make your reverse proxy send `Host: localhost`.\n"
+                    body:
+                        "The Host header must be localhost or a loopback address. Make your reverse proxy send `Host: localhost`.\n"
                 )
             )
         }
         guard request.method == .GET || request.method == .HEAD else {
             return .response(
-                Response(status: .methodNotAllowed, body: "The monitor is read-only.\n", headers: [("Allow", "GET, HEAD")])
+                Response(
+                    status: .methodNotAllowed,
+                    body: "The monitor is read-only.\n",
+                    headers: [("Allow", "GET, HEAD")]
+                )
             )
         }
         let snapshot = watch.snapshot
         switch request.uri.prefix(while: { $0 != "?" }) {
         case "/":
-            return .response(Response(type: "text/html; charset=utf-8", body: StatusPage(snapshot: snapshot).html, policy: StatusPage.policy))
+            return .response(
+                Response(
+                    type: "text/html; charset=utf-8",
+                    body: StatusPage(snapshot: snapshot).html,
+                    policy: StatusPage.policy
+                )
+            )
         case "/events":
-            guard request.method == .GET, request.headers[canonicalForm: "Accept"].contains(where: { $0.hasPrefix("text/event-stream") })
+            guard request.method == .GET,
+                request.headers[canonicalForm: "Accept"].contains(where: { $0.hasPrefix("text/event-stream") })
             else { return .response(Response(type: "application/json", body: EventStream.list(of: snapshot))) }
             return .stream(EventStream(after: request.headers.first(name: "Last-Event-ID")))
         case "/healthz": return .response(Self.health(snapshot))
         case "/metrics":
-            return .response(Response(type: "text/plain; version=0.0.4; charset=utf-8", body: ProgramMetrics.text(of: snapshot)))
+            return .response(
+                Response(type: "text/plain; version=0.0.4; charset=utf-8", body: ProgramMetrics.text(of: snapshot))
+            )
         case "/status":
             guard let json = try? snapshot.status?.json else {
                 return .response(Response(status: .serviceUnavailable, body: "no answer: \(snapshot.failure)\n"))
             }
             return .response(Response(type: "application/json", body: json))
         default:
-            return .response(Response(status: .notFound, body: "Not found. The paths are /, /events, /healthz, /metrics and /status.\n"))
+            return .response(
+                Response(
+                    status: .notFound,
+                    body: "Not found. The paths are /, /events, /healthz, /metrics and /status.\n"
+                )
+            )
         }
     }
 

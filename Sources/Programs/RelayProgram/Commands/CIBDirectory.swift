@@ -35,7 +35,9 @@ public struct CIBDirectory {
         }
     }
 
-    func setAside(socket: String?, timeout: Int, listGroups: () throws(ClusterTool.Failure) -> PacemakerGroups) throws -> Outcome {
+    func setAside(socket: String?, timeout: Int, listGroups: () throws(ClusterTool.Failure) -> PacemakerGroups) throws
+        -> Outcome
+    {
         let deadline = MonotonicClock.now() + .seconds(Int64(min(timeout, 86_400)))
         while true {
             guard let status = RelayStatus.ask(socket), status.progress == .mixed,
@@ -72,7 +74,9 @@ public struct CIBDirectory {
                 continue
             }
             // Move cib.xml last: if it is missing, Pacemaker falls back to an older copy in the same directory.
-            for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) { try directory.move(file, to: target) }
+            for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) {
+                try directory.move(file, to: target)
+            }
             return "\(trimmed).\(number)"
         }
     }

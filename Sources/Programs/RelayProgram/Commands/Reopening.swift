@@ -21,7 +21,9 @@ public enum Reopening {
 
     /// Records the reopening, and waits up to `timeout` seconds for all relays to record it.
     public static func run(timeout: Int) throws -> Outcome {
-        guard let record = try CompletionRecord.latest(of: nil), record.completion.isBypassed else { return .notCommitted }
+        guard let record = try CompletionRecord.latest(of: nil), record.completion.isBypassed else {
+            return .notCommitted
+        }
         let reopened = CompletionRecord(record.completion.reopened, of: record.upgrade)
         for copy in CompletionRecord.Copy.allCases { try reopened.write(copy) }
         let deadline = MonotonicClock.now() + .seconds(Int64(min(timeout, 86_400)))
@@ -37,6 +39,8 @@ public enum Reopening {
     /// The nodes whose relay has not confirmed the reopening. An old node would force them out of the ring.
     static func unconfirmed(in status: RelayStatus) -> [String] {
         guard let completion = status.completion, completion != .committed else { return status.nodes.map(\.name) }
-        return status.nodes.filter { $0.standing == .silent || status.unrecorded?.contains($0.name) == true }.map(\.name)
+        return status.nodes.filter { $0.standing == .silent || status.unrecorded?.contains($0.name) == true }.map(
+            \.name
+        )
     }
 }

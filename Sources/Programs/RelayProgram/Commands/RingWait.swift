@@ -5,8 +5,8 @@ import LinuxRuntime
 import StatusAPI
 import UpgradeModel
 
-/// Holds back the programs above corosync while a node that has just started is still alone. A DLM lockspace that is joined then never
-/// merges with the cluster's, and stops it.
+/// Holds back the programs above corosync while a node that has just started is still alone. A DLM lockspace that is
+/// joined then never merges with the cluster's, and stops it.
 public enum RingWait {
     /// Whether those programs may start.
     public enum Outcome: Equatable {

@@ -31,7 +31,8 @@ public struct GuardProcess: LoopParticipant {
 
     public private(set) var isFinished = false
 
-    /// Watches the relay of the two files until a signal; returns the exit code. Without `mayReset` it never resets the host.
+    /// Watches the relay of the two files until a signal; returns the exit code. Without `mayReset` it never resets the
+    /// host.
     public static func run(old: String, new: String, mayReset: Bool, isStandIn: Bool) throws -> Int32 {
         ThisProcess.restoreName()
         // Keep a relay's capabilities too, because a stand-in relay inherits them.
@@ -70,11 +71,15 @@ public struct GuardProcess: LoopParticipant {
             isStandIn: isStandIn,
             logger: logger
         )
-        if settings?.usesRealTimePriority ?? true { for problem in RealTimePriority.acquire() { logger.warning("\(problem)") } }
+        if settings?.usesRealTimePriority ?? true {
+            for problem in RealTimePriority.acquire() { logger.warning("\(problem)") }
+        }
         let task = settings.map { GuardTimeouts(token: $0.token, consensus: $0.consensus) }.map {
             "replaces a relay that is silent for \($0.hang), and kills corosync if none is back after \($0.limit)"
         }
-        logger.info("guard of this node: \(task ?? "the files are not a valid relay configuration, so only the heartbeat is used")")
+        logger.info(
+            "guard of this node: \(task ?? "the files are not a valid relay configuration, so only the heartbeat is used")"
+        )
         try loop.run(&process)
     }
 
@@ -85,7 +90,8 @@ public struct GuardProcess: LoopParticipant {
             if let saved = SavedRelay.read() { return saved.settings }
             return try RelaySettings(old: old, new: new, isRehearsal: true)
         } catch {
-            guard Heartbeat.isExpected(at: RelayPaths.heartbeat) || CompletionRecord.isCommitted(old: old, new: new) else { throw error }
+            guard Heartbeat.isExpected(at: RelayPaths.heartbeat) || CompletionRecord.isCommitted(old: old, new: new)
+            else { throw error }
             return nil
         }
     }
@@ -121,15 +127,22 @@ public struct GuardProcess: LoopParticipant {
         lastWatch = now
         if standIn?.exitStatus() != nil { standIn = nil }
         let details = heartbeat.details
-        let sighting = GuardRules.Sighting(relay: heartbeat.process, beat: heartbeat.lastBeat, timeouts: heartbeat.timeouts)
+        let sighting = GuardRules.Sighting(
+            relay: heartbeat.process,
+            beat: heartbeat.lastBeat,
+            timeouts: heartbeat.timeouts
+        )
         let daemon = daemon
         let action = rules.look(sighting, at: now) { Self.runs(daemon) }
         switch action {
         case nil: break
         case .killRelay(let relay):
-            if HostProcesses.kill(relay, startedAt: details?.started) { logger.warning("killed the relay (process \(relay)), which hung") }
+            if HostProcesses.kill(relay, startedAt: details?.started) {
+                logger.warning("killed the relay (process \(relay)), which hung")
+            }
         case .startStandIn: startStandIn()
-        case .failNode(let silence): failure.trigger(because: "no heartbeat from the relay for \(silence.milliseconds) ms")
+        case .failNode(let silence):
+            failure.trigger(because: "no heartbeat from the relay for \(silence.milliseconds) ms")
         case .cleanUp:
             removeRules()
             isFinished = isStandIn

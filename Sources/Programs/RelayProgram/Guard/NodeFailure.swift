@@ -7,8 +7,9 @@ import StatusAPI
 
 /// The guard's last resort: it fails this node the way a corosync crash does.
 ///
-/// With SBD or a DLM lockspace that is not enough. File systems stay mounted, and stopping or starting the stack keeps SBD from resetting
-/// the node while the others count it as fenced. So the guard resets the host itself, as SBD or the fence agent would moments later.
+/// With SBD or a DLM lockspace that is not enough. File systems stay mounted, and stopping or starting the stack keeps
+/// SBD from resetting the node while the others count it as fenced. So the guard resets the host itself, as SBD or the
+/// fence agent would moments later.
 struct NodeFailure {
     private let mayReset: Bool
     private let logger: Logger
@@ -47,10 +48,14 @@ struct NodeFailure {
         // Stopping sbd in the meantime has not made the node safe.
         if let earlier = GuardAction.recorded(), earlier.needsFencing { current = earlier }
         action = current
-        // Lockspaces belong to the kernel, and could be those of a container's host: dlm_controld shows that they are this node's.
+        // Lockspaces belong to the kernel, and could be those of a container's host: dlm_controld shows that they are
+        // this node's.
         let ownsLockspaces = hasLockspaces == true && hasControld
         let resets = mayReset && (hasSBD || ownsLockspaces)
-        let next = resets ? "\(current.active?.joined(separator: " and ") ?? "SBD or DLM") active: resetting this host" : current.advice
+        let next =
+            resets
+            ? "\(current.active?.joined(separator: " and ") ?? "SBD or DLM") active: resetting this host"
+            : current.advice
         // The latch first: systemd may restart the stack at once.
         record(current)
         HostProcesses.kill(daemons)

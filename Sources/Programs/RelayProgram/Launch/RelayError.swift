@@ -23,7 +23,8 @@ enum RelayError: Error, CustomStringConvertible {
             "no address of this host is in the nodelist; run the relay on an upgraded node, with its own address in both files"
         case .notOneNode(let names):
             "this host has the addresses of several nodes (\(names.joined(separator: ", ").visible)); choose one with --node"
-        case .unknownNode(let name): "no node is called \(name.visible); pass a name from the nodelist to --node, or omit the option"
+        case .unknownNode(let name):
+            "no node is called \(name.visible); pass a name from the nodelist to --node, or omit the option"
         case .portInUse(let port, let isOld):
             "UDP port \(port) of this node is in use: \(isOld ? "corosync 2" : "another program"), or another relay, runs here; stop it first"
         case .notPrivileged:
@@ -39,7 +40,8 @@ enum RelayError: Error, CustomStringConvertible {
         case RelayError.notOneNode(let names): names.isEmpty
         case RelayError.portInUse: true
         case let error as ConfigurationError: error.isTransient
-        case let error as SystemCallError: [EADDRINUSE, EADDRNOTAVAIL, ENOMEM, ENOBUFS, ENFILE, EAGAIN, ENOSPC].contains(error.code)
+        case let error as SystemCallError:
+            [EADDRINUSE, EADDRNOTAVAIL, ENOMEM, ENOBUFS, ENFILE, EAGAIN, ENOSPC].contains(error.code)
         default: false
         }
     }

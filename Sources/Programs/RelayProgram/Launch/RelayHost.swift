@@ -30,7 +30,8 @@ extension RelaySettings {
         }
     }
 
-    /// Whether all nodes are on the loopback interface, so that their packets reach the relay without rules and privileges.
+    /// Whether all nodes are on the loopback interface, so that their packets reach the relay without rules and
+    /// privileges.
     var isTrial: Bool { nodes.allSatisfy(\.address.isLoopback) }
 
     func name(of id: UInt32) -> String { nodes.first { $0.id == id }?.name.visible ?? "node \(id)" }
@@ -38,7 +39,9 @@ extension RelaySettings {
 
 extension Heartbeat {
     /// Whether the heartbeat file at `path` shows that a daemon may depend on a relay. A missing file is not created.
-    static func isExpected(at path: String) -> Bool { access(path, F_OK) == 0 && (try? Heartbeat(path: path))?.watchdogTimeout != nil }
+    static func isExpected(at path: String) -> Bool {
+        access(path, F_OK) == 0 && (try? Heartbeat(path: path))?.watchdogTimeout != nil
+    }
 
     /// Nil while no daemon depends on a relay.
     var timeouts: GuardTimeouts? { watchdogTimeout.map { GuardTimeouts(patience: $0, limit: details?.limit ?? $0) } }

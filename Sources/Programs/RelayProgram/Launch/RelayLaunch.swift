@@ -77,7 +77,9 @@ public struct RelayLaunch {
                 throw error
             }
             // corosync's drop-in waits for a relay, and the files of a finished upgrade need not be valid for one.
-            logger.notice("ready: the upgrade is complete, so this relay does nothing; remove the drop-ins and disable it (\(error))")
+            logger.notice(
+                "ready: the upgrade is complete, so this relay does nothing; remove the drop-ins and disable it (\(error))"
+            )
             ServiceReadiness.announce()
             var pause = Pause(until: nil)
             try loop.run(&pause)
@@ -104,7 +106,8 @@ public struct RelayLaunch {
 
     /// The predecessor's settings, if its daemon is still running.
     private func savedSetup() -> RelaySetup? {
-        guard let setup = SavedRelay.read(), isStandIn || (setup.saved.inputs.old.path, setup.saved.inputs.new.path) == (old, new),
+        guard let setup = SavedRelay.read(),
+            isStandIn || (setup.saved.inputs.old.path, setup.saved.inputs.new.path) == (old, new),
             PortWatch(Endpoint(setup.node.address, setup.settings.newPort)).isTaken
         else { return nil }
         return setup
@@ -120,7 +123,9 @@ public struct RelayLaunch {
     }
 
     /// With `isUrgent` the predecessor was not bypassed, so a damaged record must not leave its daemon without a relay.
-    private func recordedCompletion(of upgrade: CompletionRecord.Upgrade, isUrgent: Bool, _ logger: Logger) throws -> RelayCompletion {
+    private func recordedCompletion(of upgrade: CompletionRecord.Upgrade, isUrgent: Bool, _ logger: Logger) throws
+        -> RelayCompletion
+    {
         do throws(CompletionRecord.Damage) {
             return try CompletionRecord.latest(of: upgrade)?.completion ?? RelayCompletion()
         } catch {
@@ -131,7 +136,9 @@ public struct RelayLaunch {
     }
 
     /// Nil for a stand-in that is not needed any more.
-    private func succession(_ setup: RelaySetup, _ heartbeat: Heartbeat, _ completion: RelayCompletion) throws(RelayError) -> Succession? {
+    private func succession(_ setup: RelaySetup, _ heartbeat: Heartbeat, _ completion: RelayCompletion)
+        throws(RelayError) -> Succession?
+    {
         let settings = setup.settings
         let timeouts = heartbeat.timeouts ?? setup.saved.timeouts.forGuard
         let silence = MonotonicClock.now() - heartbeat.lastBeat
@@ -144,7 +151,9 @@ public struct RelayLaunch {
         if isStandIn, !hasDaemon || heartbeat.timeouts == nil { return nil }
         for (network, address) in zip(settings.oldNetworks, setup.node.addresses) where !succession.overlaps {
             let ports = (completion.phase == .committed ? [] : [network.port]) + [settings.relayPort]
-            for port in ports where PortWatch(Endpoint(address, port)).isTaken { throw .portInUse(port, isOld: port == network.port) }
+            for port in ports where PortWatch(Endpoint(address, port)).isTaken {
+                throw .portInUse(port, isOld: port == network.port)
+            }
         }
         guard hasDaemon, !completion.isBypassed else { return succession }
         // A relay of 3a82cd2 leaves no record of its bypass. The other relays will report it.
@@ -153,7 +162,9 @@ public struct RelayLaunch {
             return succession
         }
         // An isolated daemon has formed its own ring, and older Pacemakers on the other members exit when it rejoins.
-        guard heartbeat.timeouts != nil, silence <= max(timeouts.limit, setup.saved.timeouts.forGuard.limit) else { throw .daemonWasCutOff }
+        guard heartbeat.timeouts != nil, silence <= max(timeouts.limit, setup.saved.timeouts.forGuard.limit) else {
+            throw .daemonWasCutOff
+        }
         succession.inheritsDaemon = true
         return succession
     }

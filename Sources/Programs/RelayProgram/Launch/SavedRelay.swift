@@ -8,7 +8,8 @@ import RingRelay
 /// A relay's effective settings, kept in memory-backed `/run` for as long as corosync depends on the relay. A successor
 /// needs nothing else (docs/internals/architecture.md#the-saved-settings).
 struct SavedRelay: Codable, Equatable {
-    /// The timeouts that the running daemon may have. Whether it has reloaded an edited file is not known, so all that were seen count.
+    /// The timeouts that the running daemon may have. Whether it has reloaded an edited file is not known, so all that
+    /// were seen count.
     struct Timeouts: Codable, Equatable {
         // Milliseconds.
         private var shortestToken: Int64
@@ -29,7 +30,9 @@ struct SavedRelay: Codable, Equatable {
             longestToken = max(longestToken, other.longestToken)
         }
 
-        var forGuard: GuardTimeouts { GuardTimeouts(token: .milliseconds(shortestToken), consensus: .milliseconds(shortestConsensus)) }
+        var forGuard: GuardTimeouts {
+            GuardTimeouts(token: .milliseconds(shortestToken), consensus: .milliseconds(shortestConsensus))
+        }
 
         /// After this the daemon has certainly lost its token.
         var token: Interval { .milliseconds(longestToken) }
@@ -59,7 +62,9 @@ struct SavedRelay: Codable, Equatable {
         guard let bytes = try? SmallFile.read(path), var saved = try? JSON.read(SavedRelay.self, from: bytes),
             saved.version == 1, saved.timeouts.isPlausible, let settings = try? RelaySettings(&saved.inputs)
         else { return nil }
-        return settings.nodes.first { $0.id == saved.node }.map { RelaySetup(saved: saved, settings: settings, node: $0) }
+        return settings.nodes.first { $0.id == saved.node }.map {
+            RelaySetup(saved: saved, settings: settings, node: $0)
+        }
     }
 
     func write() throws { try SmallFile.replace(Self.path, with: Array(try JSON.line(self).utf8)) }

@@ -26,11 +26,14 @@ struct RelayFindings {
 
 extension RelayFindings {
     /// `isRefusingKeys` is whether datagrams have recently failed authentication.
-    init(_ setup: RelaySetup, _ host: Host, _ peers: PeerFindings, _ completion: RelayCompletion, isRefusingKeys: Bool) {
+    init(_ setup: RelaySetup, _ host: Host, _ peers: PeerFindings, _ completion: RelayCompletion, isRefusingKeys: Bool)
+    {
         let settings = setup.settings
         func names(_ nodes: [UInt32]) -> String { nodes.map(settings.name).joined(separator: ", ") }
         problems = host.problems
-        if host.hasDaemon, !completion.isBypassed, let problem = Self.problem(of: host.ring, settings, isRefusingKeys: isRefusingKeys) {
+        if host.hasDaemon, !completion.isBypassed,
+            let problem = Self.problem(of: host.ring, settings, isRefusingKeys: isRefusingKeys)
+        {
             problems.append(problem)
         }
         problems += peers.blocked.map { Self.describe($0, settings) }
@@ -81,10 +84,13 @@ extension RelayFindings {
     private static func describe(_ blocked: BlockedPath, _ settings: RelaySettings) -> String {
         let pair = "from \(settings.name(of: blocked.from)) to \(settings.name(of: blocked.to))"
         switch blocked.path {
-        case .oldPort: return "UDP port \(settings.oldNetworks[0].port) is blocked \(pair): open it, the old nodes use it too"
-        case .relayPort: return "UDP port \(settings.relayPort) is blocked \(pair): open it, the relays need it for the bypass"
+        case .oldPort:
+            return "UDP port \(settings.oldNetworks[0].port) is blocked \(pair): open it, the old nodes use it too"
+        case .relayPort:
+            return "UDP port \(settings.relayPort) is blocked \(pair): open it, the relays need it for the bypass"
         case .direct(let link):
-            return "UDP port \(settings.newPorts[link]) is blocked \(pair) on link \(link): open it, corosync 3 needs it after the bypass"
+            return
+                "UDP port \(settings.newPorts[link]) is blocked \(pair) on link \(link): open it, corosync 3 needs it after the bypass"
         }
     }
 }

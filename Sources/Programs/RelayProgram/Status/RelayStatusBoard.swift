@@ -54,7 +54,8 @@ final class RelayStatusBoard {
         return lstat(RelayPaths.statusSocket, &found) == 0 ? found.st_ino : nil
     }
 
-    /// A stand-in that started at the same moment as this relay may have removed or replaced the socket before it gave way.
+    /// A stand-in that started at the same moment as this relay may have removed or replaced the socket before it gave
+    /// way.
     private func restoreSocket() {
         guard socketInode == nil || socketInode != Self.currentSocketInode else { return }
         // Release the old endpoint first, because its `deinit` removes whatever is at the path.
@@ -70,18 +71,28 @@ final class RelayStatusBoard {
         case .standing(let node, let standing):
             report(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
         case .progress(.mixed): report(.notice, .progress, "packets go through the relays")
-        case .progress(.complete): report(.notice, .progress, "every node is upgraded, and the direct paths of this node are verified")
+        case .progress(.complete):
+            report(.notice, .progress, "every node is upgraded, and the direct paths of this node are verified")
         case .progress(.aside):
-            report(.notice, .progress, "every node is upgraded: the relays are bypassed, and corosync communicates directly")
+            report(
+                .notice,
+                .progress,
+                "every node is upgraded: the relays are bypassed, and corosync communicates directly"
+            )
         case .completion(let completion) where completion.phase == .reopened:
             report(.notice, .progress, "the upgrade is reopened: the relay listens to old nodes again")
         case .completion, .intercepts: break
         case .otherConfiguration(let node):
-            let text = "the relay of \(name(of: node)) has different nodes, names or addresses; give both nodes the same corosync.conf"
+            let text =
+                "the relay of \(name(of: node)) has different nodes, names or addresses; give both nodes the same corosync.conf"
             report(.error, .alarm, node: node, text)
         case .startedToken(let sequence):
             let own = setup.node.name
-            report(.info, .ring, "no member would have started ring \(sequence): sent its commit token on behalf of \(own)")
+            report(
+                .info,
+                .ring,
+                "no member would have started ring \(sequence): sent its commit token on behalf of \(own)"
+            )
         case .refused(let node, let error): noteRefusal(error, of: node, at: now)
         }
     }
@@ -95,10 +106,18 @@ final class RelayStatusBoard {
             case .notOld: ("forged or replayed", false)
             }
         if isUnknown, node != nil { unknownNodeRefusal = (error, now) }
-        refused[refused.count < Self.reasonLimit || refused[reason] != nil ? reason : "for other reasons", default: 0] += 1
+        refused[
+            refused.count < Self.reasonLimit || refused[reason] != nil ? reason : "for other reasons",
+            default: 0
+        ] += 1
         guard let others = refusalLog.admit(at: now) else { return }
         recorder.note("refused-packet", at: now)
-        report(.warning, .refused, node: node, "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
+        report(
+            .warning,
+            .refused,
+            node: node,
+            "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))"
+        )
     }
 
     /// Logs `text`, and adds it to the events of `ringbridge status`.
@@ -141,7 +160,10 @@ final class RelayStatusBoard {
         document.notes = findings.notes
         document.unrecorded = findings.unrecorded
         // For clients that read the socket directly. `ringbridge status` queries the daemons, and replaces both fields.
-        let advice = Assessment(relay: document.state, missing: document.nodes.filter { $0.isMember == false }.map(\.name))
+        let advice = Assessment(
+            relay: document.state,
+            missing: document.nodes.filter { $0.isMember == false }.map(\.name)
+        )
         document.problems = advice.problems.map(\.text)
         document.nextStep = advice.nextStep
         restoreSocket()
@@ -150,7 +172,13 @@ final class RelayStatusBoard {
 
     private func findings(_ engine: RelayEngine, _ host: RelayFindings.Host, at now: Instant) -> RelayFindings {
         let isRefusingKeys = lastUnconfirmed.map { now - $0 < Self.memory } ?? false
-        var findings = RelayFindings(setup, host, engine.findings(at: now), engine.completion, isRefusingKeys: isRefusingKeys)
+        var findings = RelayFindings(
+            setup,
+            host,
+            engine.findings(at: now),
+            engine.completion,
+            isRefusingKeys: isRefusingKeys
+        )
         if let unknownNodeRefusal, now - unknownNodeRefusal.at < Self.memory {
             findings.problems.insert(
                 "the relay refuses packets of the ring, because \(unknownNodeRefusal.error): add that node to both files on every upgraded node",
@@ -165,7 +193,12 @@ final class RelayStatusBoard {
         return findings
     }
 
-    private func document(_ engine: RelayEngine, _ sockets: RelaySockets, _ host: RelayFindings.Host, members: [UInt32]?) -> RelayStatus {
+    private func document(
+        _ engine: RelayEngine,
+        _ sockets: RelaySockets,
+        _ host: RelayFindings.Host,
+        members: [UInt32]?
+    ) -> RelayStatus {
         let counters = engine.counters
         let standings = engine.standings
         var reasons = refused
@@ -200,7 +233,10 @@ final class RelayStatusBoard {
             )
         )
         status.addedLatency = latency.map {
-            RelayStatus.Latency(meanMicroseconds: $0.mean.nanoseconds / 1000, longestMicroseconds: $0.longest.nanoseconds / 1000)
+            RelayStatus.Latency(
+                meanMicroseconds: $0.mean.nanoseconds / 1000,
+                longestMicroseconds: $0.longest.nanoseconds / 1000
+            )
         }
         status.events = events.list
         status.tokenRotation = StatusHistogram(engine.tokenRotations)
@@ -219,7 +255,13 @@ final class RelayStatusBoard {
     }
 
     /// Records the changes for which the engine has no event.
-    private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool, _ rings: Int, _ problems: [String], at now: Instant) {
+    private func noteChanges(
+        _ members: [UInt32]?,
+        _ hasDaemon: Bool,
+        _ rings: Int,
+        _ problems: [String],
+        at now: Instant
+    ) {
         if hasDaemon != reported.hasDaemon {
             let text = "corosync \(hasDaemon ? "is running" : "has stopped") on this node"
             events.add(hasDaemon ? .up : .down, node: setup.node.id, text, at: WallClock.now())
@@ -229,7 +271,9 @@ final class RelayStatusBoard {
             events.add(.ring, node: nil, "a ring has formed: \(names.joined(separator: ", "))", at: WallClock.now())
         }
         if rings != reported.rings { recorder.note("new-ring", at: now) }
-        for problem in problems where !reported.problems.contains(problem) { logger.notice("needs attention: \(problem)") }
+        for problem in problems where !reported.problems.contains(problem) {
+            logger.notice("needs attention: \(problem)")
+        }
         reported = (members, hasDaemon, rings, problems)
     }
 }

@@ -17,7 +17,10 @@ struct FixturesAddCommand: ParsableCommand {
 
     @OptionGroup var options: LibraryOptions
 
-    @Argument(help: ArgumentHelp("Capture files of one recording, one for each network.", valueName: "capture"), completion: .file())
+    @Argument(
+        help: ArgumentHelp("Capture files of one recording, one for each network.", valueName: "capture"),
+        completion: .file()
+    )
     var captures: [String]
 
     @Option(help: "Name of the fixture, below the dialect's directory.")
@@ -41,7 +44,10 @@ struct FixturesAddCommand: ParsableCommand {
     @Flag(help: "The packets were constructed by hand from a description, so they do not count as evidence.")
     var constructed = false
 
-    @Option(help: ArgumentHelp("A report of the daemons (.status.txt, .truth.txt).", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("A report of the daemons (.status.txt, .truth.txt).", valueName: "file"),
+        completion: .file()
+    )
     var report: [String] = []
 
     @Option(help: ArgumentHelp("A key file.", valueName: "file"), completion: .file())
@@ -51,7 +57,10 @@ struct FixturesAddCommand: ParsableCommand {
     var cluster: [String] = []
 
     @Option(
-        help: ArgumentHelp("A node's name in the reports: co1=10.77.2.1, or with its id 1:oanode1=10.77.4.1.", valueName: "name=address")
+        help: ArgumentHelp(
+            "A node's name in the reports: co1=10.77.2.1, or with its id 1:oanode1=10.77.4.1.",
+            valueName: "name=address"
+        )
     )
     var node: [String] = []
 
@@ -73,16 +82,28 @@ struct FixturesAddCommand: ParsableCommand {
         proposal.settings.provenance.page = page
         for entry in node { try proposal.rename(entry) }
         let chosen = try answer(name, "name", "Name of the fixture", default: proposal.suggestedName)
-        proposal.settings.shows = try answer(shows, "shows", "What does it show, in one line", default: proposal.suggestedLine)
+        proposal.settings.shows = try answer(
+            shows,
+            "shows",
+            "What does it show, in one line",
+            default: proposal.suggestedLine
+        )
         proposal.settings.provenance.by = try answer(by, "by", "Who recorded it")
-        proposal.settings.provenance.when = try answer(when, "when", "When was it recorded", default: proposal.suggestedTime)
+        proposal.settings.provenance.when = try answer(
+            when,
+            "when",
+            "When was it recorded",
+            default: proposal.suggestedTime
+        )
         proposal.settings.provenance.versions = try answer(versions, "versions", "What ran, with versions")
         let written = try proposal.write(as: chosen, behaviourOnly: behaviour)
         print(written, terminator: "")
     }
 
     /// The option's value, or else the user's answer to a prompt.
-    private func answer(_ given: String?, _ option: String, _ question: String, default suggestion: String? = nil) throws -> String {
+    private func answer(_ given: String?, _ option: String, _ question: String, default suggestion: String? = nil)
+        throws -> String
+    {
         if let given { return given }
         guard isatty(STDIN_FILENO) == 1 else {
             if let suggestion { return suggestion }
@@ -91,7 +112,9 @@ struct FixturesAddCommand: ParsableCommand {
         while true {
             print("\(question)\(suggestion.map { " [\($0)]" } ?? ""): ", terminator: "")
             fflush(nil)
-            guard let line = readLine() else { throw ValidationError("the input ended before --\(option) was answered") }
+            guard let line = readLine() else {
+                throw ValidationError("the input ended before --\(option) was answered")
+            }
             if !line.isEmpty { return line }
             if let suggestion { return suggestion }
         }

@@ -19,7 +19,10 @@ struct FixturesCommand: ParsableCommand {
 }
 
 struct LibraryOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The directory with captures/ and fixtures/.", valueName: "directory"), completion: .directory)
+    @Option(
+        help: ArgumentHelp("The directory with captures/ and fixtures/.", valueName: "directory"),
+        completion: .directory
+    )
     var library = "."
 
     var catalogue: FixtureCatalogue { FixtureCatalogue(directory: library) }

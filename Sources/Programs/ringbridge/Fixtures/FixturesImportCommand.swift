@@ -6,13 +6,17 @@ struct FixturesImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
         abstract: "Add a run of `ringbridge compat` to the library.",
-        discussion: "Copies the capture, the key, the logs and what the daemons reported. The library is created if necessary."
+        discussion:
+            "Copies the capture, the key, the logs and what the daemons reported. The library is created if necessary."
     )
 
     @OptionGroup var options: LibraryOptions
 
     @Argument(
-        help: ArgumentHelp("The directory of one run, such as out/cells/old+new/kill/encrypted/old/run-1.", valueName: "run"),
+        help: ArgumentHelp(
+            "The directory of one run, such as out/cells/old+new/kill/encrypted/old/run-1.",
+            valueName: "run"
+        ),
         completion: .directory
     )
     var directory: String
@@ -22,6 +26,8 @@ struct FixturesImportCommand: ParsableCommand {
 
     func run() throws {
         let fixture = try options.catalogue.importFixture(from: directory, as: name)
-        print("written: \(fixture.directory.visible)\ncheck it with: ringbridge fixtures verify \(fixture.name.visible)")
+        print(
+            "written: \(fixture.directory.visible)\ncheck it with: ringbridge fixtures verify \(fixture.name.visible)"
+        )
     }
 }

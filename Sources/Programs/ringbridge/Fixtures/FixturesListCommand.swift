@@ -16,7 +16,9 @@ struct FixturesListCommand: ParsableCommand {
             for fixture in fixtures { print(FixtureText.json(fixture)) }
             return
         }
-        let rows = fixtures.map { [$0.name, ($0.settings.provenance.kind == .constructed ? "(constructed) " : "") + $0.settings.shows] }
+        let rows = fixtures.map {
+            [$0.name, ($0.settings.provenance.kind == .constructed ? "(constructed) " : "") + $0.settings.shows]
+        }
         for line in TextTable.lines(rows) { print(line) }
     }
 }

@@ -20,7 +20,9 @@ struct FixturesRefreshCommand: ParsableCommand {
     var replay = false
 
     func run() throws {
-        if replay { StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n") }
+        if replay {
+            StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n")
+        }
         let draft = FixtureDraft(options.catalogue)
         for fixture in try options.catalogue.fixtures(matching: names) {
             try draft.refresh(fixture)

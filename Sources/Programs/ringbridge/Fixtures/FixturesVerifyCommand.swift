@@ -13,10 +13,14 @@ struct FixturesVerifyCommand: ParsableCommand {
 
     @OptionGroup var options: LibraryOptions
 
-    @Argument(help: ArgumentHelp("Fixtures, by name or by a part of it; * is a wildcard. By default all.", valueName: "name"))
+    @Argument(
+        help: ArgumentHelp("Fixtures, by name or by a part of it; * is a wildcard. By default all.", valueName: "name")
+    )
     var names: [String] = []
 
-    @Option(help: ArgumentHelp("Check only fixtures whose name contains this, like the argument.", valueName: "pattern"))
+    @Option(
+        help: ArgumentHelp("Check only fixtures whose name contains this, like the argument.", valueName: "pattern")
+    )
     var only: [String] = []
 
     @Option(help: ArgumentHelp("Write the results as JUnit XML.", valueName: "file"), completion: .file())
@@ -35,7 +39,10 @@ struct FixturesVerifyCommand: ParsableCommand {
     var coverage = false
 
     @Option(
-        help: ArgumentHelp("Check this recording against the behaviour of one fixture; repeatable, for each network.", valueName: "file"),
+        help: ArgumentHelp(
+            "Check this recording against the behaviour of one fixture; repeatable, for each network.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var capture: [String] = []
@@ -44,16 +51,22 @@ struct FixturesVerifyCommand: ParsableCommand {
     var key: [String] = []
 
     func validate() throws {
-        guard key.isEmpty || !capture.isEmpty else { throw ValidationError("--key needs --capture; a fixture names its own keys") }
+        guard key.isEmpty || !capture.isEmpty else {
+            throw ValidationError("--key needs --capture; a fixture names its own keys")
+        }
         guard (1...64).contains(jobs) else { throw ValidationError("--jobs needs a number from 1 to 64") }
     }
 
     func run() throws {
-        if replay == true { StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n") }
+        if replay == true {
+            StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n")
+        }
         let catalogue = options.catalogue
         let requirements = try catalogue.requirements()
         var fixtures = try catalogue.fixtures(matching: names + only)
-        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesDirectory) has no fixtures, so nothing was checked") }
+        guard !fixtures.isEmpty else {
+            throw ValidationError("\(catalogue.fixturesDirectory) has no fixtures, so nothing was checked")
+        }
         if !capture.isEmpty {
             // A name can also be a part of other names.
             let exact = fixtures.filter { names.contains($0.name) }

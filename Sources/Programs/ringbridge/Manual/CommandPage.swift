@@ -20,7 +20,8 @@ struct CommandPage {
     private var page = ManualText()
 
     /// The page of `command`, which is below the command `parent`. The exit statuses default to those of `root`.
-    init(_ command: HelpDescription.Command, of parent: String?, root: HelpDescription.Command, heading: ManualHeading) {
+    init(_ command: HelpDescription.Command, of parent: String?, root: HelpDescription.Command, heading: ManualHeading)
+    {
         self.command = command
         name = [parent, command.commandName].compactMap(\.self).joined(separator: "-")
         call = [parent, command.commandName].compactMap(\.self).joined(separator: " ")
@@ -50,7 +51,10 @@ struct CommandPage {
         page.macro("Sh", "NAME")
         page.macro("Nm", name)
         // By convention, this line has no capital letter and no full stop.
-        page.macro("Nd", ManualText.argument(abstract.prefix(1).lowercased() + abstract.dropFirst().trimmingSuffix(".")))
+        page.macro(
+            "Nd",
+            ManualText.argument(abstract.prefix(1).lowercased() + abstract.dropFirst().trimmingSuffix("."))
+        )
         page.macro("Sh", "SYNOPSIS")
         writeSynopsis(of: command, call: call)
         page.macro("Sh", "DESCRIPTION")
@@ -72,7 +76,10 @@ struct CommandPage {
         if isLong { page.macro("Op", "Ar option ...") }
         for argument in arguments where !["help", "version"].contains(argument.names?.last?.name) {
             if isLong, argument.isOptional, argument.kind != .positional { continue }
-            page.macro(argument.isOptional ? "Op" : argument.firstMacro, argument.isOptional ? argument.usage : argument.usageWithoutMacro)
+            page.macro(
+                argument.isOptional ? "Op" : argument.firstMacro,
+                argument.isOptional ? argument.usage : argument.usageWithoutMacro
+            )
         }
         if !command.shownSubcommands.isEmpty { page.macro("Ar", "command") }
     }
@@ -85,7 +92,9 @@ struct CommandPage {
         page.prose([subcommand.abstract ?? "", discussion.text].joined(separator: " "))
         if !discussion.exitStatus.isEmpty {
             page.macro("Pp")
-            page.prose("Exit status: " + discussion.exitStatus.map { "\($0.term) \($0.text)" }.joined(separator: ", ") + ".")
+            page.prose(
+                "Exit status: " + discussion.exitStatus.map { "\($0.term) \($0.text)" }.joined(separator: ", ") + "."
+            )
         }
         if !discussion.examples.isEmpty { page.literal(discussion.examples) }
         writeArguments(of: subcommand, heading: nil)
@@ -142,7 +151,9 @@ struct CommandPage {
             pages += text.matches(of: /\b(bridge|node)\.yaml\b/).map { ("\($0.1).yaml", 5) }
         }
         let sorted = Set(pages.filter { $0.0 != name }.map { "\($0.1) \($0.0)" }).sorted()
-        let documents = Set(everything.flatMap { $0.matches(of: /docs\/[A-Za-z0-9\/\-]+\.md/).map { String($0.output) } }).sorted()
+        let documents = Set(
+            everything.flatMap { $0.matches(of: /docs\/[A-Za-z0-9\/\-]+\.md/).map { String($0.output) } }
+        ).sorted()
         let references =
             sorted.map { entry in "Xr \(entry.dropFirst(2)) \(entry.prefix(1))" }
             + (documents.isEmpty && isRoot ? ["README.md"] : documents).map { "Pa \(Self.documentation)\($0)" }
@@ -179,7 +190,8 @@ extension HelpDescription.Argument {
     fileprivate var description: String {
         let values = allValues.map { "values: \($0.joined(separator: ", "))" }
         let notes = [values, kind == .flag ? nil : defaultValue.map { "default: \($0)" }].compactMap(\.self)
-        return [abstract, discussion, notes.isEmpty ? nil : "(\(notes.joined(separator: "; ")))"].compactMap(\.self).joined(separator: " ")
+        return [abstract, discussion, notes.isEmpty ? nil : "(\(notes.joined(separator: "; ")))"].compactMap(\.self)
+            .joined(separator: " ")
     }
 }
 

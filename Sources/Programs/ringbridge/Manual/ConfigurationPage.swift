@@ -18,7 +18,9 @@ struct ConfigurationPage {
         write(own.dropFirst())
         var shown = [own]
         for link in own.joined(separator: "\n").matches(of: /\]\(#([a-z0-9-]+)\)/) {
-            guard let section = section(String(link.1)), !shown.contains(where: { $0.indices.contains(section.startIndex) }) else {
+            guard let section = section(String(link.1)),
+                !shown.contains(where: { $0.indices.contains(section.startIndex) })
+            else {
                 continue
             }
             shown.append(section)
@@ -36,7 +38,11 @@ struct ConfigurationPage {
         func anchor(_ text: some StringProtocol) -> String {
             text.lowercased().replacing(" ", with: "-").filter { $0.isLetter || $0.isNumber || $0 == "-" }
         }
-        guard let start = lines.firstIndex(where: { Self.rank($0) > 1 && anchor($0.drop { "# ".contains($0) }) == anchor(name) }) else {
+        guard
+            let start = lines.firstIndex(where: {
+                Self.rank($0) > 1 && anchor($0.drop { "# ".contains($0) }) == anchor(name)
+            })
+        else {
             return nil
         }
         let rank = Self.rank(lines[start])
@@ -67,7 +73,11 @@ struct ConfigurationPage {
             } else if line.hasPrefix("    ") {
                 let code = rest.prefix { $0.isEmpty || $0.hasPrefix("    ") }
                 rest = rest.dropFirst(code.count)
-                page.literal(code.prefix(1 + (code.lastIndex { !$0.isEmpty } ?? code.startIndex) - code.startIndex).map { $0.dropFirst(4) })
+                page.literal(
+                    code.prefix(1 + (code.lastIndex { !$0.isEmpty } ?? code.startIndex) - code.startIndex).map {
+                        $0.dropFirst(4)
+                    }
+                )
             } else if line.hasPrefix("|") {
                 let table = rest.prefix { $0.hasPrefix("|") }
                 rest = rest.dropFirst(table.count)
@@ -111,7 +121,9 @@ struct ConfigurationPage {
     }
 
     /// Replaces each link with its text.
-    private static func plain(_ text: Substring) -> String { String(text.replacing(/\[([^\]]+)\]\([^)]+\)/) { $0.output.1 }) }
+    private static func plain(_ text: Substring) -> String {
+        String(text.replacing(/\[([^\]]+)\]\([^)]+\)/) { $0.output.1 })
+    }
 }
 
 extension StringProtocol {

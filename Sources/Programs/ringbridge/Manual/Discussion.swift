@@ -23,7 +23,12 @@ struct Discussion {
             for line in list.1.split(separator: "\n") {
                 let line = line.drop { $0 == " " }
                 guard let gap = line.firstRange(of: "  ") else { continue }
-                files.append(Item(term: String(line[..<gap.lowerBound]), text: String(line[gap.upperBound...].drop { $0 == " " })))
+                files.append(
+                    Item(
+                        term: String(line[..<gap.lowerBound]),
+                        text: String(line[gap.upperBound...].drop { $0 == " " })
+                    )
+                )
             }
             rest.removeSubrange(list.range)
         }

@@ -23,7 +23,10 @@ struct ManualCommand: ParsableCommand {
 
     @Option(
         name: .customLong("configuration"),
-        help: ArgumentHelp("Also write pages for bridge.yaml and node.yaml, from this copy of the manual's configuration.md.", valueName: "file"),
+        help: ArgumentHelp(
+            "Also write pages for bridge.yaml and node.yaml, from this copy of the manual's configuration.md.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var document: String?
@@ -32,7 +35,8 @@ struct ManualCommand: ParsableCommand {
         let heading = ManualHeading(date: Self.date, version: Version.number)
         let root = try HelpDescription(of: RingbridgeCommand.self).command
         let first = CommandPage(root, of: nil, root: root, heading: heading)
-        let pages = [first] + root.shownSubcommands.map { CommandPage($0, of: first.name, root: root, heading: heading) }
+        let pages =
+            [first] + root.shownSubcommands.map { CommandPage($0, of: first.name, root: root, heading: heading) }
         for page in pages { try write(page.text, to: "man/man1/\(page.name).1") }
         if let document {
             let text = try ConfigurationFile.text(of: document)
@@ -64,7 +68,8 @@ struct ManualCommand: ParsableCommand {
         var parts = tm()
         gmtime_r(&seconds, &parts)
         let months = [
-            "January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December",
+            "January", "February", "March", "April", "May", "June", "July", "August", "September", "October",
+            "November", "December",
         ]
         return "\(months[Int(parts.tm_mon)]) \(parts.tm_mday), \(parts.tm_year + 1900)"
     }

@@ -42,8 +42,8 @@ extension ClusterProcessor {
         return answer
     }
 
-    /// A program at `sourcePort`, 0 when it has none, sends `payload` to the program at `port` of `node`, or of every node, this one
-    /// included, when `node` is 0.
+    /// A program at `sourcePort`, 0 when it has none, sends `payload` to the program at `port` of `node`, or of every
+    /// node, this one included, when `node` is 0.
     public mutating func send(
         _ payload: UnsafeRawBufferPointer,
         to node: UInt32,
@@ -62,7 +62,9 @@ extension ClusterProcessor {
     /// Registers barrier `name` for `nodes` nodes, or for all members if that is 0. Returns false if the name is
     /// invalid, or is registered with a different count.
     @discardableResult
-    public mutating func register(barrier name: String, nodes: Int) -> Bool { services.register(barrier: name, nodes: nodes) }
+    public mutating func register(barrier name: String, nodes: Int) -> Bool {
+        services.register(barrier: name, nodes: nodes)
+    }
 
     /// The program waits at barrier `name`; false when it is not registered. Its completion comes as an event.
     @discardableResult
@@ -109,7 +111,11 @@ extension ClusterProcessor {
 
     /// Asks every member to expect `votes`; false when the daemon would refuse.
     @discardableResult
-    public mutating func cmanReconfigure(expectedVotes votes: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
+    public mutating func cmanReconfigure(
+        expectedVotes votes: UInt32,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) -> Bool {
         guard services.cmanReconfigure(expectedVotes: votes) else { return false }
         carryOut(at: now, into: &effects)
         return true

@@ -22,7 +22,9 @@ extension CmanOnTotemService {
     private static let safeFlag: UInt32 = 0x0200_0000
 
     /// Members, those that are about to leave included.
-    private var memberCount: Int { nodes.values.reduce(0) { $1.state == .member || $1.state == .leaving ? $0 + 1 : $0 } }
+    private var memberCount: Int {
+        nodes.values.reduce(0) { $1.state == .member || $1.state == .leaving ? $0 + 1 : $0 }
+    }
 
     mutating func receive(
         _ message: CmanOnTotemBarrier,
@@ -33,7 +35,11 @@ extension CmanOnTotemService {
         let name = (0..<33).prefix { message.name.bytes[$0] != 0 }.map { message.name.bytes[$0] }
         let operation = CmanOnTotemBarrier.Operation(rawValue: message.subcmd)
         if let operation, sender != id {
-            sightings.add(.barrier(String(decoding: name, as: UTF8.self), operation, node: sender), from: sender, into: &effects)
+            sightings.add(
+                .barrier(String(decoding: name, as: UTF8.self), operation, node: sender),
+                from: sender,
+                into: &effects
+            )
         }
         guard nodes[sender] != nil, var barrier = barriers[name] else { return }
         switch operation {
@@ -75,7 +81,8 @@ extension CmanOnTotemService {
     }
 
     /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count.
-    package func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
+    package func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox)
+    {
         sendBarrier(operation, Array(name.utf8), into: &outbox)
     }
 

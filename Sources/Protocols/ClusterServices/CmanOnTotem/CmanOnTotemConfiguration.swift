@@ -24,7 +24,8 @@ public struct CmanOnTotemConfiguration: Sendable, Hashable {
     public var configVersion: UInt32 = 1
     /// When this node joined, in seconds since 1970. Constant while the daemon runs, and different after each restart.
     public var joinTime: UInt64
-    /// Whether nodes that come back with state of their own are disallowed: always in RHEL 5, in RHEL 6 with `cman/@disallowed`.
+    /// Whether nodes that come back with state of their own are disallowed: always in RHEL 5, in RHEL 6 with
+    /// `cman/@disallowed`.
     public var disallows: Bool
     /// Whether this processor is a proxy for a node that runs elsewhere. It then receives messages for all nodes and
     /// ports, and other members' barrier and vote messages (`CmanSighting`). It never disallows a node. Whenever it has

@@ -18,8 +18,8 @@ public enum CmanOnTotemEvent: Sendable {
     case portClosed(node: UInt32, port: UInt8)
     /// A node has reported all its open ports.
     case ports(node: UInt32, [UInt8])
-    /// A message for port `targetPort`, to which this node listens, in total order. `target` is 0 when it is for everyone. `payload` lies in
-    /// the store of the effects.
+    /// A message for port `targetPort`, to which this node listens, in total order. `target` is 0 when it is for
+    /// everyone. `payload` lies in the store of the effects.
     case data(node: UInt32, sourcePort: UInt8, target: UInt32, targetPort: UInt8, payload: ByteRange)
     /// A message for a port to which this node does not listen (`ProcessorConfiguration.reportsUnheardMessages`).
     case unheard(node: UInt32, port: UInt8)

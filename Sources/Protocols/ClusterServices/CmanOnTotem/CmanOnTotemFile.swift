@@ -39,7 +39,10 @@ extension CmanOnTotemService {
         let isNewer = file.version > configuration.configVersion
         if isNewer { apply(file) }
         if isNewer, announcing {
-            sendCommand(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: file.version, node: Int32(clamping: id))), into: &outbox)
+            sendCommand(
+                .reconfigure(CmanOnTotemReconfigure(.configVersion, value: file.version, node: Int32(clamping: id))),
+                into: &outbox
+            )
         }
         switch configuration.release {
         // cman2 always recalculates for a TRANSITION, and never otherwise.

@@ -61,7 +61,9 @@ extension CmanOnTotemService {
         guard let node = nodes[sender] else { return }
         nodes[sender]?.joinTime = transition.joinTime
         nodes[sender]?.expectedVotes = UInt32(clamping: transition.expectedVotes)
-        if transition.hasVotes, configuration.release == .cman3 { nodes[sender]?.votes = UInt32(clamping: transition.votesOrHighNodeID) }
+        if transition.hasVotes, configuration.release == .cman3 {
+            nodes[sender]?.votes = UInt32(clamping: transition.votesOrHighNodeID)
+        }
         let returns = node.state == .dead || configuration.release == .cman3 && node.state == .leaving
         if returns {
             nodes[sender]?.state = .member
@@ -90,7 +92,9 @@ extension CmanOnTotemService {
     }
 
     /// Whether a node that this one saw go down has come back with its earlier state.
-    private func hasOwnState(_ transition: CmanOnTotemTransition, _ flags: CmanOnTotemNodeFlags, _ sender: UInt32) -> Bool {
+    private func hasOwnState(_ transition: CmanOnTotemTransition, _ flags: CmanOnTotemNodeFlags, _ sender: UInt32)
+        -> Bool
+    {
         guard configuration.disallows, !configuration.standsIn, let node = nodes[sender] else { return false }
         let wasDown = node.flags.contains(.beenDown)
         let isFirstOfOther = configuration.release == .cman3 && transition.firstTransition != 0 && sender != id
@@ -109,7 +113,11 @@ extension CmanOnTotemService {
 
     /// Orders node `node` to exit.
     func kill(_ node: UInt32, reason: CmanOnTotemKill.Reason, into outbox: inout Outbox) {
-        sendCommand(.killNode(CmanOnTotemKill(node: Int32(clamping: node), reason: reason, of: generation)), to: node, into: &outbox)
+        sendCommand(
+            .killNode(CmanOnTotemKill(node: Int32(clamping: node), reason: reason, of: generation)),
+            to: node,
+            into: &outbox
+        )
     }
 
     /// Handles a LEAVE from `sender`.
@@ -164,7 +172,11 @@ extension CmanOnTotemService {
 
     /// A restarted node does not know that it was fenced, so the nodes that know inform it
     /// (docs/protocol/cman-on-totem.md#fencestatus).
-    private mutating func exchangeFenceStatus(_ transition: CmanOnTotemTransition, with sender: UInt32, into outbox: inout Outbox) {
+    private mutating func exchangeFenceStatus(
+        _ transition: CmanOnTotemTransition,
+        with sender: UInt32,
+        into outbox: inout Outbox
+    ) {
         guard let node = nodes[sender], !node.fenceAgent.isEmpty else { return }
         if !transition.fenceAgent.isEmpty, transition.fenceAgent != node.fenceAgent {
             nodes[sender]?.fenceAgent = transition.fenceAgent

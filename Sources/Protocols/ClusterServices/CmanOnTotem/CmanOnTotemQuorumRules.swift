@@ -45,7 +45,9 @@ extension CmanOnTotemService {
         let wasQuorate = isQuorate
         isQuorate = quorum <= presentVotes && !isOutdated
         if isQuorate, !wasQuorate {
-            for node in nodes.keys.sorted() where nodes[node]?.state == .disallowed { kill(node, reason: .rejoin, into: &outbox) }
+            for node in nodes.keys.sorted() where nodes[node]?.state == .disallowed {
+                kill(node, reason: .rejoin, into: &outbox)
+            }
         }
         reportQuorum(into: &effects)
     }
@@ -91,18 +93,27 @@ extension CmanOnTotemService {
 
     // MARK: Commands
 
-    /// Asks every member to expect `votes`; false when the daemon would refuse: quorum would be lost, or not be a majority.
+    /// Asks every member to expect `votes`; false when the daemon would refuse: quorum would be lost, or not be a
+    /// majority.
     package mutating func reconfigure(expectedVotes votes: UInt32, into outbox: inout Outbox) -> Bool {
         let needed = calculate(allowDecrease: true, expectedVotes: votes)
         guard !seesDisallowed, needed >= presentVotes / 2, needed <= presentVotes else { return false }
         capExpectedVotes { min($0, votes) }
-        sendCommand(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
+        sendCommand(
+            .reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: id))),
+            into: &outbox
+        )
         return true
     }
 
-    /// Asks every member to count `votes` for `node`; false when the daemon would refuse: the node is unknown, or quorum would be lost.
-    package mutating func reconfigure(votes: UInt32, of node: UInt32, into outbox: inout Outbox, _ effects: inout ProcessorEffects) -> Bool
-    {
+    /// Asks every member to count `votes` for `node`; false when the daemon would refuse: the node is unknown, or
+    /// quorum would be lost.
+    package mutating func reconfigure(
+        votes: UInt32,
+        of node: UInt32,
+        into outbox: inout Outbox,
+        _ effects: inout ProcessorEffects
+    ) -> Bool {
         guard let old = nodes[node]?.votes else { return false }
         nodes[node]?.votes = votes
         let needed = calculate(allowDecrease: true, expectedVotes: 0)
@@ -111,7 +122,10 @@ extension CmanOnTotemService {
             return false
         }
         recalculate(allowDecrease: true, into: &outbox, &effects)
-        sendCommand(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))), into: &outbox)
+        sendCommand(
+            .reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))),
+            into: &outbox
+        )
         return true
     }
 

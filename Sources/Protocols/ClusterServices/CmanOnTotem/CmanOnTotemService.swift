@@ -76,7 +76,8 @@ package struct CmanOnTotemService: Sendable {
         // (docs/protocol/totem-ring.md#entering-operational). A node that had sent LEAVE then stays in the leaving
         // state, and its votes do not count.
         case (.cman2, true): missing = membership.left
-        case (.cman2, false): for node in missing where !membership.members.contains(node) { remove(node, into: &effects, &outbox) }
+        case (.cman2, false):
+            for node in missing where !membership.members.contains(node) { remove(node, into: &effects, &outbox) }
         case (.cman3, false): break
         }
         guard !membership.isTransitional else {
@@ -101,7 +102,9 @@ package struct CmanOnTotemService: Sendable {
         var transition = CmanOnTotemTransition(of: generation)
         transition.firstTransition = isFirst ? 1 : 0
         transition.clusterID = configuration.clusterID
-        transition.votesOrHighNodeID = Int32(clamping: configuration.release == .cman3 ? us.votes : nodes.keys.max() ?? id)
+        transition.votesOrHighNodeID = Int32(
+            clamping: configuration.release == .cman3 ? us.votes : nodes.keys.max() ?? id
+        )
         transition.expectedVotes = Int32(clamping: us.expectedVotes)
         transition.majorVersion = 6
         transition.minorVersion = configuration.release == .cman3 ? 2 : 1
@@ -109,7 +112,9 @@ package struct CmanOnTotemService: Sendable {
         transition.flags = (seesDisallowed ? us.flags.union(.seesDisallowed) : us.flags).rawValue
         transition.fenceTime = us.fenceTime
         transition.joinTime = announcedJoinTime ?? configuration.joinTime
-        for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() { transition.clusterName.bytes[index] = byte }
+        for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() {
+            transition.clusterName.bytes[index] = byte
+        }
         transition.fenceAgent = us.fenceAgent
         return transition
     }
@@ -132,7 +137,9 @@ package struct CmanOnTotemService: Sendable {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))
             return
         }
-        guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id || configuration.standsIn else { return }
+        guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id || configuration.standsIn else {
+            return
+        }
         guard case .data(let range) = message.body else {
             guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id else { return }
             receive(message, from: sender, into: &outbox, &effects)
@@ -146,7 +153,15 @@ package struct CmanOnTotemService: Sendable {
         let payload = effects.keep(UnsafeRawBufferPointer(rebasing: bytes[range.range]))
         let target = UInt32(clamping: message.header.tgtid)
         effects.report(
-            .cman(.data(node: sender, sourcePort: message.header.srcport, target: target, targetPort: port, payload: payload))
+            .cman(
+                .data(
+                    node: sender,
+                    sourcePort: message.header.srcport,
+                    target: target,
+                    targetPort: port,
+                    payload: payload
+                )
+            )
         )
     }
 
@@ -165,7 +180,11 @@ package struct CmanOnTotemService: Sendable {
         case .barrier(let barrier): receive(barrier, from: sender, into: &outbox, &effects)
         case .killNode(let kill):
             guard UInt32(exactly: kill.nodeID) == id else { return }
-            sightings.add(.killed(CmanOnTotemKill.Reason(rawValue: kill.reason), by: sender), from: sender, into: &effects)
+            sightings.add(
+                .killed(CmanOnTotemKill.Reason(rawValue: kill.reason), by: sender),
+                from: sender,
+                into: &effects
+            )
             effects.report(.killed(by: sender))
         case .leave(let leave): receive(leave, from: sender, into: &effects)
         case .reconfigure(let order): receive(order, from: sender, into: &outbox, &effects)
@@ -178,15 +197,26 @@ package struct CmanOnTotemService: Sendable {
     // MARK: Sending
 
     /// Sends a message of port 0 to node `target`, 0 for everyone.
-    func sendCommand(_ body: CmanOnTotemMessage.Body, to target: UInt32 = 0, flags: UInt32 = 0, into outbox: inout Outbox) {
+    func sendCommand(
+        _ body: CmanOnTotemMessage.Body,
+        to target: UInt32 = 0,
+        flags: UInt32 = 0,
+        into outbox: inout Outbox
+    ) {
         var message = CmanOnTotemMessage(.ack, of: generation)
-        message.header = CmanOnTotemHeader(source: Int32(clamping: id), sourcePort: 0, target: Int32(clamping: target), targetPort: 0)
+        message.header = CmanOnTotemHeader(
+            source: Int32(clamping: id),
+            sourcePort: 0,
+            target: Int32(clamping: target),
+            targetPort: 0
+        )
         message.header.flags = flags
         message.body = body
         outbox.add(message, to: .cman)
     }
 
-    /// Sends `payload` of a program at `sourcePort` to port `port`, not 0, of node `target`, 0 for everyone, this node included.
+    /// Sends `payload` of a program at `sourcePort` to port `port`, not 0, of node `target`, 0 for everyone, this node
+    /// included.
     package func send(
         _ payload: UnsafeRawBufferPointer,
         to target: UInt32,

@@ -35,11 +35,13 @@ extension ServiceStack {
 
     /// See `CmanOnTotemService.isListening`.
     package mutating func isListening(_ node: UInt32, port: UInt8) -> CmanOnTotemListening {
-        cman?.isListening(node, port: port, into: &serviceMessages) ?? firstCman?.isListening(node, port: port) ?? .notMember
+        cman?.isListening(node, port: port, into: &serviceMessages) ?? firstCman?.isListening(node, port: port)
+            ?? .notMember
     }
 
     /// See `CmanOnTotemService.send`.
-    package mutating func send(_ payload: UnsafeRawBufferPointer, to node: UInt32, port: UInt8, from sourcePort: UInt8) {
+    package mutating func send(_ payload: UnsafeRawBufferPointer, to node: UInt32, port: UInt8, from sourcePort: UInt8)
+    {
         forProgram { $0?.send(payload, to: node, port: port, from: sourcePort, into: &$1) }
         firstCman?.send(payload, to: node, port: port, from: sourcePort, into: &serviceMessages)
     }
@@ -51,7 +53,8 @@ extension ServiceStack {
 
     /// See `CmanOnTotemService.wait`.
     package mutating func wait(barrier name: String) -> Bool {
-        forProgram { $0?.wait(barrier: name, into: &$1) } ?? firstCman?.wait(barrier: name, into: &serviceMessages) ?? false
+        forProgram { $0?.wait(barrier: name, into: &$1) } ?? firstCman?.wait(barrier: name, into: &serviceMessages)
+            ?? false
     }
 
     /// See `ClusterProcessor.sendBarrier(_:barrier:at:into:)`.
@@ -61,7 +64,9 @@ extension ServiceStack {
     }
 
     /// See `ClusterProcessor.takeSighting`.
-    package mutating func takeCmanSighting() -> CmanSighting? { cman?.sightings.takeFirst() ?? firstCman?.sightings.takeFirst() }
+    package mutating func takeCmanSighting() -> CmanSighting? {
+        cman?.sightings.takeFirst() ?? firstCman?.sightings.takeFirst()
+    }
 
     /// See `ClusterProcessor.cmanJoinTime`.
     package var cmanJoinTime: UInt64 { cman?.configuration.joinTime ?? 0 }
@@ -90,7 +95,8 @@ extension ServiceStack {
     }
 
     /// See `CmanOnTotemService.reconfigure(votes:of:)`.
-    package mutating func cmanReconfigure(votes: UInt32, of node: UInt32, into effects: inout ProcessorEffects) -> Bool {
+    package mutating func cmanReconfigure(votes: UInt32, of node: UInt32, into effects: inout ProcessorEffects) -> Bool
+    {
         cman?.reconfigure(votes: votes, of: node, into: &serviceMessages, &effects)
             ?? firstCman?.reconfigure(votes: votes, of: node, into: &serviceMessages) ?? false
     }
@@ -99,7 +105,9 @@ extension ServiceStack {
     package var cmanWantedVersion: UInt32? { cman.flatMap { $0.isOutdated ? $0.wantedVersion : nil } }
 
     /// See `CmanOnTotemService.reread`.
-    package mutating func reread(_ file: CmanOnTotemFile, announcing: Bool, into effects: inout ProcessorEffects) -> Bool {
+    package mutating func reread(_ file: CmanOnTotemFile, announcing: Bool, into effects: inout ProcessorEffects)
+        -> Bool
+    {
         if let firstCman { return announcing && firstCman.reconfigure(version: file.version, into: &serviceMessages) }
         return cman?.reread(file, announcing: announcing, into: &serviceMessages, &effects) ?? false
     }

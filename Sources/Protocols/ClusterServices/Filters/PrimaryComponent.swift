@@ -1,10 +1,11 @@
 import TotemWire
 import WireFormat
 
-/// The filter `ykd` of openais 0.80: a ring is primary when it has at least half of the last one that was (docs/protocol/totem-sync.md#ykd).
+/// The filter `ykd` of openais 0.80: a ring is primary when it has at least half of the last one that was
+/// (docs/protocol/totem-sync.md#ykd).
 ///
-/// Every member must come to the same decision at the same message, or some would wait for the others for ever. So the rule is the daemons',
-/// with their weaknesses.
+/// Every member must come to the same decision at the same message, or some would wait for the others for ever. So the
+/// rule is the daemons', with their weaknesses.
 struct PrimaryComponent: Sendable {
     private enum Phase: Sendable {
         /// There is no ring, or the decision is made.
@@ -23,7 +24,8 @@ struct PrimaryComponent: Sendable {
     private var lastPrimaries: [UInt32: YKDMessage.Session] = [:]
     private var highestSession: Int32 = 0
     private var state = YKDMessage.State()
-    /// Whether the message of this phase goes out with the next token. Queued earlier, it could slip into the next ring.
+    /// Whether the message of this phase goes out with the next token. Queued earlier, it could slip into the next
+    /// ring.
     private var isDue = false
 
     /// Whether the present ring is primary; nil until that is decided.
@@ -65,7 +67,9 @@ struct PrimaryComponent: Sendable {
     }
 
     /// Handles a message of group `ykd`. Returns true if it makes the ring primary.
-    mutating func receive(_ bytes: UnsafeRawBufferPointer, byteOrder: ByteOrder, from sender: UInt32) throws(WireError) -> Bool {
+    mutating func receive(_ bytes: UnsafeRawBufferPointer, byteOrder: ByteOrder, from sender: UInt32) throws(WireError)
+        -> Bool
+    {
         var message = YKDMessage()
         if bytes.count > MemoryLayout.size(ofValue: message.id) { message.state = YKDMessage.State() }
         var reader = WireReader(bytes, byteOrder: byteOrder)

@@ -54,7 +54,8 @@ public struct QuorumFilter: Sendable {
         self.limit = limit
     }
 
-    /// Hands the events among `effects` to `client`. `isPrimary` is the processor's, after the call that made the effects.
+    /// Hands the events among `effects` to `client`. `isPrimary` is the processor's, after the call that made the
+    /// effects.
     public mutating func pass(_ effects: borrowing ProcessorEffects, isPrimary: Bool?, to client: Client) {
         for case .event(let event) in effects.effects { handle(event, effects, client) }
         // A ring that is not primary never synchronises.
@@ -72,7 +73,8 @@ public struct QuorumFilter: Sendable {
             keepInOrder(event, effects, client)
         case .quorum(let quorum): handle(event, hasVotes: quorum.isQuorate, effects, client)
         case .cman(.quorum(let quorum)): handle(event, hasVotes: quorum.isQuorate, effects, client)
-        case .group, .cman(.memberUp), .cman(.memberDown), .cman(.portClosed), .cman(.barrier): keepInOrder(event, effects, client)
+        case .group, .cman(.memberUp), .cman(.memberDown), .cman(.portClosed), .cman(.barrier):
+            keepInOrder(event, effects, client)
         case .synchronised:
             decide(rule == .ykd || hasVotes, client)
             client(.event(event), effects)
@@ -84,7 +86,12 @@ public struct QuorumFilter: Sendable {
         }
     }
 
-    private mutating func handle(_ message: ProcessorEvent, from node: UInt32, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func handle(
+        _ message: ProcessorEvent,
+        from node: UInt32,
+        _ effects: borrowing ProcessorEffects,
+        _ client: Client
+    ) {
         switch (phase, isOpen) {
         case (.decided, true): client(.event(message), effects)
         case (.decided, false), (.transitional, false): client(.withheld(from: node), effects)
@@ -92,22 +99,31 @@ public struct QuorumFilter: Sendable {
         }
     }
 
-    private mutating func handle(_ quorum: ProcessorEvent, hasVotes: Bool, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func handle(
+        _ quorum: ProcessorEvent,
+        hasVotes: Bool,
+        _ effects: borrowing ProcessorEffects,
+        _ client: Client
+    ) {
         self.hasVotes = hasVotes
         keepInOrder(quorum, effects, client)
         if phase == .decided, rule == .quorum { decide(hasVotes, client) }
     }
 
-    private mutating func keepInOrder(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func keepInOrder(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects, _ client: Client)
+    {
         if held.isEmpty { client(.event(event), effects) } else { hold(event, effects, client) }
     }
 
     private mutating func hold(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects, _ client: Client) {
         var copy = event
         switch event {
-        case .message(let group, let process, let payload): copy = .message(group: group, from: process, payload: keep(payload, effects))
+        case .message(let group, let process, let payload):
+            copy = .message(group: group, from: process, payload: keep(payload, effects))
         case .cman(.data(let node, let source, let target, let port, let payload)):
-            copy = .cman(.data(node: node, sourcePort: source, target: target, targetPort: port, payload: keep(payload, effects)))
+            copy = .cman(
+                .data(node: node, sourcePort: source, target: target, targetPort: port, payload: keep(payload, effects))
+            )
         default: break
         }
         held.report(copy)

@@ -14,7 +14,11 @@ extension FirstCmanService {
         let name = (0..<33).prefix { message.name.bytes[$0] != 0 }.map { message.name.bytes[$0] }
         let operation = CmanOnTotemBarrier.Operation(rawValue: message.subcmd)
         if let operation, source != us.id {
-            sightings.add(.barrier(String(decoding: name, as: UTF8.self), operation, node: source), from: source, into: &effects)
+            sightings.add(
+                .barrier(String(decoding: name, as: UTF8.self), operation, node: source),
+                from: source,
+                into: &effects
+            )
         }
         guard us.state == .member, index(ofID: source) != nil, var barrier = barriers[name] else { return }
         switch operation {

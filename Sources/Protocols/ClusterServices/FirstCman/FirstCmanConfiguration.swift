@@ -6,7 +6,8 @@ public struct FirstCmanConfiguration: Sendable, Hashable {
     public var clusterID: UInt16
     /// Name of this node, 1 to 63 bytes.
     public var nodeName: String
-    /// The node id that this node wants; 0 lets the cluster choose. It is cman's own: Totem knows nodes by their address.
+    /// The node id that this node wants; 0 lets the cluster choose. It is cman's own: Totem knows nodes by their
+    /// address.
     public var nodeID: UInt32
     /// Votes of this node.
     public var votes: UInt32

@@ -2,7 +2,8 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Messages and orders of the first cman on Totem (process_internal_message, docs/protocol/cman-on-totem.md#the-first-cman).
+/// Messages and orders of the first cman on Totem (process_internal_message,
+/// docs/protocol/cman-on-totem.md#the-first-cman).
 extension FirstCmanService {
     /// A message from the node at address `sender`, as a number; `bytes` is all of it. The daemons do not swap bytes.
     package mutating func receive(
@@ -56,7 +57,12 @@ extension FirstCmanService {
         }
     }
 
-    private mutating func receive(_ message: CmanOnTotemPort, isOpen: Bool, of source: UInt32, into effects: inout ProcessorEffects) {
+    private mutating func receive(
+        _ message: CmanOnTotemPort,
+        isOpen: Bool,
+        of source: UInt32,
+        into effects: inout ProcessorEffects
+    ) {
         if let index = index(ofID: source), message.port != 0 {
             if isOpen { nodes[index].ports.insert(message.port) } else { nodes[index].ports.remove(message.port) }
         }
@@ -64,7 +70,8 @@ extension FirstCmanService {
         effects.report(.cman(isOpen ? .portOpened(node: source, port: port) : .portClosed(node: source, port: port)))
     }
 
-    private mutating func receive(_ leave: CmanOnTotemLeave, from source: UInt32, into effects: inout ProcessorEffects) {
+    private mutating func receive(_ leave: CmanOnTotemLeave, from source: UInt32, into effects: inout ProcessorEffects)
+    {
         guard source != us.id else {
             effects.report(.cman(.left))
             return
@@ -90,7 +97,9 @@ extension FirstCmanService {
             nodes[index].votes = order.value
             recalculate(allowDecrease: true, into: &effects)
         case .configVersion:
-            if order.value != configuration.configVersion { effects.report(.cman(.newerConfiguration(order.value, of: nodes[index].id))) }
+            if order.value != configuration.configVersion {
+                effects.report(.cman(.newerConfiguration(order.value, of: nodes[index].id)))
+            }
             configuration.configVersion = order.value
         case .ccs, nil:
             break
@@ -141,21 +150,30 @@ extension FirstCmanService {
 
     /// Asks every member to expect `votes`.
     func reconfigure(expectedVotes votes: UInt32, into outbox: inout Outbox) -> Bool {
-        sendCommand(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: us.id))), into: &outbox)
+        sendCommand(
+            .reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: us.id))),
+            into: &outbox
+        )
         return true
     }
 
     /// Asks every member to count `votes` for node `id`; false when it is unknown.
     func reconfigure(votes: UInt32, of id: UInt32, into outbox: inout Outbox) -> Bool {
         guard index(ofID: id) != nil else { return false }
-        sendCommand(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
+        sendCommand(
+            .reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: id))),
+            into: &outbox
+        )
         return true
     }
 
     /// Asks every member to adopt configuration version `version`. Returns false unless it is higher.
     func reconfigure(version: UInt32, into outbox: inout Outbox) -> Bool {
         guard version > configuration.configVersion else { return false }
-        sendCommand(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))), into: &outbox)
+        sendCommand(
+            .reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))),
+            into: &outbox
+        )
         return true
     }
 }

@@ -114,7 +114,9 @@ package struct FirstCmanService: Sendable {
         request.majorVersion = 6
         request.patchVersion = 1
         request.configVersion = configuration.configVersion
-        for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() { request.clusterName.bytes[index] = byte }
+        for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() {
+            request.clusterName.bytes[index] = byte
+        }
         request.name = us.name
         // The daemon sends the structure's three bytes of alignment too.
         request.filler = [0, 0, 0]
@@ -198,7 +200,8 @@ package struct FirstCmanService: Sendable {
             // The confirmation is for another node. After a split each partition answers, and the nodes of the other
             // partitions count as joining too.
             let joining = nodes.indices.filter { nodes[$0].state == .joining }
-            guard granted != 0, !members.contains(granted), let index = joining.first(where: { nodes[$0].id == granted }) ?? joining.first
+            guard granted != 0, !members.contains(granted),
+                let index = joining.first(where: { nodes[$0].id == granted }) ?? joining.first
             else { return }
             nodes[index].id = granted
             nodes[index].state = .member
@@ -269,7 +272,8 @@ package struct FirstCmanService: Sendable {
         outbox.add(message, to: .cman)
     }
 
-    /// Sends `payload` of a program at `sourcePort` to port `port`, not 0, of node `target`, 0 for everyone, this node included.
+    /// Sends `payload` of a program at `sourcePort` to port `port`, not 0, of node `target`, 0 for everyone, this node
+    /// included.
     func send(
         _ payload: UnsafeRawBufferPointer,
         to target: UInt32,
@@ -296,7 +300,9 @@ extension FirstCmanService.Node {
         entry.expectedVotes = expectedVotes
         entry.votes = votes
         entry.state = state.rawValue
-        for index in 0..<4 { entry.address.bytes[index] = UInt8(truncatingIfNeeded: address >> (24 - 8 * UInt32(index))) }
+        for index in 0..<4 {
+            entry.address.bytes[index] = UInt8(truncatingIfNeeded: address >> (24 - 8 * UInt32(index)))
+        }
         entry.portBits = ports.portBits
         for (index, byte) in name.prefix(63).enumerated() { entry.name.bytes[index] = byte }
         return entry

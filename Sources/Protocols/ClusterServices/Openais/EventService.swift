@@ -73,7 +73,10 @@ struct EventService: Sendable {
     private mutating func sendLastMessages(into outbox: inout Outbox) {
         for node in members {
             if let last = lastMessages[node] {
-                send(EVTChannelCommand(.setID, lastID: .init(nodeID: node, lastID: last), of: generation), into: &outbox)
+                send(
+                    EVTChannelCommand(.setID, lastID: .init(nodeID: node, lastID: last), of: generation),
+                    into: &outbox
+                )
             } else {
                 lastMessages[node] = 0
             }

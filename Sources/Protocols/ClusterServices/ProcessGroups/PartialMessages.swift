@@ -46,7 +46,8 @@ struct PartialMessages: Sendable {
     init(keptBytes: Int? = nil) { self.keptBytes = keptBytes }
 
     /// Adds `bytes`, the fragment that `message` describes.
-    mutating func receive(_ message: CPGPartialMulticast, _ bytes: UnsafeRawBufferPointer, from node: UInt32) -> Outcome {
+    mutating func receive(_ message: CPGPartialMulticast, _ bytes: UnsafeRawBufferPointer, from node: UInt32) -> Outcome
+    {
         let key = Key(group: message.groupName, process: CPGProcess(node: node, pid: message.pid))
         let part = CPGPartialMulticast.Part(rawValue: message.type)
         let started = removeAssembly(key)
@@ -58,7 +59,8 @@ struct PartialMessages: Sendable {
             guard part != nil, let started else { return .broken }
             assembly = started
         }
-        guard min(assembly.total, keptBytes ?? .max) <= Self.largestMessage, assembly.total == Int(message.msglen) else { return .broken }
+        guard min(assembly.total, keptBytes ?? .max) <= Self.largestMessage, assembly.total == Int(message.msglen)
+        else { return .broken }
         assembly.received += bytes.count
         guard assembly.received <= assembly.total else { return .broken }
         assembly.bytes.append(contentsOf: bytes.prefix((keptBytes ?? .max) - assembly.bytes.count))

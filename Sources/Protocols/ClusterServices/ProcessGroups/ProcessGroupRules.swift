@@ -4,7 +4,8 @@ import TotemWire
 struct ProcessGroupRules: Sendable {
     /// Which downlist is applied.
     enum DownLists: Sendable {
-        /// Only the member with the lowest node id fills its list; every list is applied when it arrives (docs/protocol/cpg.md#downlist).
+        /// Only the member with the lowest node id fills its list; every list is applied when it arrives
+        /// (docs/protocol/cpg.md#downlist).
         case ofTheLowest
         /// One of all lists is chosen, and applied when they have arrived (docs/protocol/cpg.md#downlist).
         case chosen
@@ -21,8 +22,8 @@ struct ProcessGroupRules: Sendable {
     var keepsJoinLists: Bool
     /// Whether a message is delivered only when a process of its sender's node is known in the group.
     var deliversFromKnownNodesOnly: Bool
-    /// Longest message of a client in bytes: what fits into one message of Totem with CPG's own bytes, or, since corosync 2, what is sent
-    /// in pieces.
+    /// Longest message of a client in bytes: what fits into one message of Totem with CPG's own bytes, or, since
+    /// corosync 2, what is sent in pieces.
     var largestMessage: Int
 
     /// The rules of `generation`.

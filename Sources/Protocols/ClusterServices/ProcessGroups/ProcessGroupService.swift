@@ -2,8 +2,8 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// CPG, closed process groups, as every member runs it (docs/protocol/cpg.md). What the generations do differently is in
-/// `ProcessGroupRules`.
+/// CPG, closed process groups, as every member runs it (docs/protocol/cpg.md). What the generations do differently is
+/// in `ProcessGroupRules`.
 package struct ProcessGroupService: Sendable {
     /// Longest piece that travels as one message, in bytes (docs/protocol/cpg.md#partial-mcast).
     static let largestPiece = (1 << 20) - 1024
@@ -24,9 +24,14 @@ package struct ProcessGroupService: Sendable {
     private var downLists = DownLists()
     private var joinLists: [(sender: UInt32, entry: CPGJoinList.Entry)] = []
 
-    /// The CPG service of `node` as daemons of `generation` run it; `reportsUnheard` as `ProcessorConfiguration.reportsUnheardMessages`,
-    /// `keptBytes` as `ProcessorConfiguration.keptBytesOfPieces`.
-    package init(node: UInt32, generation: TotemGeneration = .corosync3, reportsUnheard: Bool = false, keptBytes: Int? = nil) {
+    /// The CPG service of `node` as daemons of `generation` run it; `reportsUnheard` as
+    /// `ProcessorConfiguration.reportsUnheardMessages`, `keptBytes` as `ProcessorConfiguration.keptBytesOfPieces`.
+    package init(
+        node: UInt32,
+        generation: TotemGeneration = .corosync3,
+        reportsUnheard: Bool = false,
+        keptBytes: Int? = nil
+    ) {
         self.node = node
         self.reportsUnheard = reportsUnheard
         partialMessages = PartialMessages(keptBytes: keptBytes)
@@ -52,7 +57,8 @@ package struct ProcessGroupService: Sendable {
         case .ofTheLowest: if members.min() == node { gone = oldMembers.filter { !members.contains($0) } }
         case .chosen, .own: gone = oldMembers.filter { !transitional.contains($0) }
         }
-        // The entries behind the used ones stay as they were, as in the daemons' one static list (docs/protocol/cpg.md#downlist).
+        // The entries behind the used ones stay as they were, as in the daemons' one static list
+        // (docs/protocol/cpg.md#downlist).
         for (index, node) in gone.prefix(CPGDownList.capacity).enumerated() { downList.nodeids[index] = node }
         downList.leftNodes = UInt32(min(gone.count, CPGDownList.capacity))
         downList.oldMembers = UInt32(oldMembers.count)
@@ -82,8 +88,9 @@ package struct ProcessGroupService: Sendable {
         joinLists.removeAll(keepingCapacity: true)
     }
 
-    /// Synchronisation ended before CPG became active. A daemon forgets the joinlists only when it had not yet sent its barrier
-    /// (docs/protocol/totem-sync.md#sync-v2), and may then show processes of nodes that are gone; here they are always forgotten.
+    /// Synchronisation ended before CPG became active. A daemon forgets the joinlists only when it had not yet sent its
+    /// barrier (docs/protocol/totem-sync.md#sync-v2), and may then show processes of nodes that are gone; here they are
+    /// always forgotten.
     package mutating func abort() {
         joinLists.removeAll(keepingCapacity: true)
         downLists.end()
@@ -156,14 +163,21 @@ package struct ProcessGroupService: Sendable {
     // MARK: Messages
 
     /// A process of node `sender` joins a group.
-    package mutating func receive(_ message: CPGProcessJoin, from sender: UInt32, into effects: inout ProcessorEffects) {
+    package mutating func receive(_ message: CPGProcessJoin, from sender: UInt32, into effects: inout ProcessorEffects)
+    {
         join(CPGProcess(node: sender, pid: message.change.pid), message.change.groupName, reason: .join, into: &effects)
     }
 
     /// A process of node `sender` leaves a group.
-    package mutating func receive(_ message: CPGProcessLeave, from sender: UInt32, into effects: inout ProcessorEffects) {
+    package mutating func receive(_ message: CPGProcessLeave, from sender: UInt32, into effects: inout ProcessorEffects)
+    {
         let process = CPGProcess(node: sender, pid: message.change.pid)
-        leave(process, message.change.groupName, reason: CPGReason(rawValue: message.change.reason) ?? .leave, into: &effects)
+        leave(
+            process,
+            message.change.groupName,
+            reason: CPGReason(rawValue: message.change.reason) ?? .leave,
+            into: &effects
+        )
     }
 
     /// The nodes that are gone, as node `sender` sees it.
@@ -174,7 +188,8 @@ package struct ProcessGroupService: Sendable {
 
     /// Handles the downlist of the member with the lowest node id; the other members' lists are empty. corosync ignores
     /// this message.
-    package mutating func receive(_ message: CPGDownListOld, from sender: UInt32, into effects: inout ProcessorEffects) {
+    package mutating func receive(_ message: CPGDownListOld, from sender: UInt32, into effects: inout ProcessorEffects)
+    {
         guard case .ofTheLowest = rules.downLists else { return }
         removeProcesses(of: Set(message.nodeids.prefix(Int(message.leftNodes))), into: &effects)
     }
@@ -195,8 +210,8 @@ package struct ProcessGroupService: Sendable {
         for entry in message.entries { joinLists.append((sender, entry)) }
     }
 
-    /// A message of a process of node `sender`, which is delivered when this node has a process in the group. `content` is the
-    /// process's own bytes.
+    /// A message of a process of node `sender`, which is delivered when this node has a process in the group. `content`
+    /// is the process's own bytes.
     @inline(__always)
     package func receive(
         _ message: CPGMulticast,
@@ -237,7 +252,11 @@ package struct ProcessGroupService: Sendable {
                 field: "msglen",
                 offset: 152
             )
-            effects.report(.refused(.malformed(service: ServiceMessageKind.cpgPartialMulticast.name.description, error, from: sender)))
+            effects.report(
+                .refused(
+                    .malformed(service: ServiceMessageKind.cpgPartialMulticast.name.description, error, from: sender)
+                )
+            )
         case .tableFull:
             effects.report(.refused(.tableFull(service: "cpg", from: sender)))
         }
@@ -251,7 +270,9 @@ package struct ProcessGroupService: Sendable {
     ) {
         table.withGroup(name) { group in
             guard group.hasProcess(of: node) else {
-                if reportsUnheard, group.hasProcess(of: process.node) { effects.report(.unheard(group: group.text, from: process)) }
+                if reportsUnheard, group.hasProcess(of: process.node) {
+                    effects.report(.unheard(group: group.text, from: process))
+                }
                 return
             }
             // Any process of the sender's node will do (docs/protocol/cpg.md#mcast).
@@ -273,7 +294,9 @@ package struct ProcessGroupService: Sendable {
     }
 
     /// A client of this node leaves a group; false when it had not joined.
-    package mutating func leave(_ name: CPGName, pid: UInt32, reason: CPGReason = .leave, into outbox: inout Outbox) -> Bool {
+    package mutating func leave(_ name: CPGName, pid: UInt32, reason: CPGReason = .leave, into outbox: inout Outbox)
+        -> Bool
+    {
         guard clients.remove(CPGClient(group: name, pid: pid)) != nil else { return false }
         outbox.add(CPGProcessLeave(groupName: name, pid: pid, reason: reason.rawValue))
         return true
@@ -313,7 +336,12 @@ package struct ProcessGroupService: Sendable {
 
     // MARK: Changes
 
-    private mutating func join(_ process: CPGProcess, _ name: CPGName, reason: CPGReason, into effects: inout ProcessorEffects) {
+    private mutating func join(
+        _ process: CPGProcess,
+        _ name: CPGName,
+        reason: CPGReason,
+        into effects: inout ProcessorEffects
+    ) {
         switch table.insert(process, into: name) {
         case .known: return
         case .refused: effects.report(.refused(.tableFull(service: "cpg", from: process.node)))
@@ -327,7 +355,12 @@ package struct ProcessGroupService: Sendable {
         }
     }
 
-    private mutating func leave(_ process: CPGProcess, _ name: CPGName, reason: CPGReason, into effects: inout ProcessorEffects) {
+    private mutating func leave(
+        _ process: CPGProcess,
+        _ name: CPGName,
+        reason: CPGReason,
+        into effects: inout ProcessorEffects
+    ) {
         guard let group = remove(process, from: name) else { return }
         report(group, members: group.processes, left: [.init(process: process, reason: reason)], into: &effects)
     }

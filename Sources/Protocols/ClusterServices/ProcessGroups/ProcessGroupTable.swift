@@ -2,7 +2,8 @@ import TotemWire
 
 /// The processes of every group, by group.
 ///
-/// A group's name becomes a `String` once, when its first process appears; messages find their group by the bytes of the name.
+/// A group's name becomes a `String` once, when its first process appears; messages find their group by the bytes of
+/// the name.
 struct ProcessGroupTable: Sendable {
     /// A group that has processes.
     struct Group: Sendable {

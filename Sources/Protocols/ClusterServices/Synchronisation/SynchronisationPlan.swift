@@ -1,8 +1,8 @@
 import TotemWire
 
-/// How the services of a generation are synchronised on a new ring (docs/protocol/totem-sync.md). openais 0.80 has barriers without the
-/// services' numbers, corosync 1 the same and, behind it, a second synchronisation whose members name their services, corosync 2 and 3 the
-/// second one alone.
+/// How the services of a generation are synchronised on a new ring (docs/protocol/totem-sync.md). openais 0.80 has
+/// barriers without the services' numbers, corosync 1 the same and, behind it, a second synchronisation whose members
+/// name their services, corosync 2 and 3 the second one alone.
 struct SynchronisationPlan: Sendable {
     /// The services that barriers without numbers lead through, in order; nil where there are no such barriers.
     var rounds: [ClusterService]?

@@ -84,7 +84,8 @@ struct Corosync1VoteQuorum: Sendable {
         }
         let node = Node(state: .member, votes: message.votes, expectedVotes: message.expectedVotes)
         nodes[sender] = node
-        let changed = known?.votes != node.votes || known?.expectedVotes != node.expectedVotes || known?.state != node.state
+        let changed =
+            known?.votes != node.votes || known?.expectedVotes != node.expectedVotes || known?.state != node.state
         if changed || message.firstTransition != 0 { recalculate(allowDecrease: false, byCurrentNodes: false) }
         reportChange(into: &effects)
     }
@@ -119,7 +120,8 @@ struct Corosync1VoteQuorum: Sendable {
 
     // MARK: Commands
 
-    /// Asks every member to expect `votes`; false when a daemon would refuse: quorum would be lost, or not be a majority.
+    /// Asks every member to expect `votes`; false when a daemon would refuse: quorum would be lost, or not be a
+    /// majority.
     mutating func reconfigure(expectedVotes votes: UInt32, into outbox: inout Outbox) -> Bool {
         let needed = calculate(allowDecrease: true, expectedVotes: votes)
         guard needed >= presentVotes / 2, needed <= presentVotes else { return false }
@@ -127,7 +129,8 @@ struct Corosync1VoteQuorum: Sendable {
         return true
     }
 
-    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum would be lost.
+    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum
+    /// would be lost.
     mutating func reconfigure(votes: UInt32, of node: UInt32, into outbox: inout Outbox) -> Bool {
         guard let old = nodes[node]?.votes else { return false }
         nodes[node]?.votes = votes
@@ -152,7 +155,12 @@ struct Corosync1VoteQuorum: Sendable {
 
     private var ownRecord: Corosync1NodeInfo {
         var record = Corosync1NodeInfo(of: .corosync1)
-        record.header = ServiceHeader(.votequorum, function: VoteQuorumFunction.nodeinfo.rawValue, size: 48, of: .corosync1)
+        record.header = ServiceHeader(
+            .votequorum,
+            function: VoteQuorumFunction.nodeinfo.rawValue,
+            size: 48,
+            of: .corosync1
+        )
         record.firstTransition = isFirst ? 1 : 0
         record.votes = us.votes
         record.expectedVotes = us.expectedVotes

@@ -25,8 +25,8 @@ public struct VoteQuorumOptions: Sendable, Hashable {
     public var lastManStandingWindow = Interval.milliseconds(10_000)
     /// `auto_tie_breaker`, with its node; nil when it is off.
     public var tieBreaker: TieBreaker?
-    /// `expected_votes_tracking`: expected votes never fall below the highest that were ever seen, which are kept over restarts
-    /// (`ProcessorEvent.storeExpectedVotes`).
+    /// `expected_votes_tracking`: expected votes never fall below the highest that were ever seen, which are kept over
+    /// restarts (`ProcessorEvent.storeExpectedVotes`).
     public var tracksExpectedVotes = false
 
     /// Everything is off.

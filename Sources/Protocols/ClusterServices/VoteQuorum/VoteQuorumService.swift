@@ -136,7 +136,11 @@ package struct VoteQuorumService: Sendable {
     // MARK: Messages
 
     /// Records the votes of a node or of the quorum device.
-    package mutating func receive(_ message: VoteQuorumNodeInfo, from sender: UInt32, into effects: inout ProcessorEffects) {
+    package mutating func receive(
+        _ message: VoteQuorumNodeInfo,
+        from sender: UInt32,
+        into effects: inout ProcessorEffects
+    ) {
         if message.nodeid == 0 {
             receiveDeviceRecord(message, from: sender, into: &effects)
         } else {
@@ -196,7 +200,9 @@ package struct VoteQuorumService: Sendable {
         if changed || message.nodeid == id || node.flags.contains(.first) {
             recalculate(allowDecrease: allowDecrease, byCurrentNodes: node.state == .leaving)
         }
-        if waitsForAll, !node.flags.contains(.waitForAllStatus), node.flags.contains(.quorate) { setWaitingForAll(false) }
+        if waitsForAll, !node.flags.contains(.waitForAllStatus), node.flags.contains(.quorate) {
+            setWaitingForAll(false)
+        }
     }
 
     /// Applies an administrator's change of votes on any node.
@@ -237,7 +243,8 @@ package struct VoteQuorumService: Sendable {
 
     // MARK: Commands
 
-    /// Asks every member to expect `votes`; false when a daemon would refuse: fewer than are present, or quorum would be lost.
+    /// Asks every member to expect `votes`; false when a daemon would refuse: fewer than are present, or quorum would
+    /// be lost.
     package mutating func reconfigure(expectedVotes votes: UInt32, into outbox: inout Outbox) -> Bool {
         let present = countedVotes.votes
         let needed = quorum(allowDecrease: true, expectedVotes: votes, usesBarrier: false)
@@ -247,7 +254,8 @@ package struct VoteQuorumService: Sendable {
         return true
     }
 
-    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum would be lost.
+    /// Asks every member to count `votes` for `node`; false when a daemon would refuse: the node is unknown, or quorum
+    /// would be lost.
     package mutating func reconfigure(votes: UInt32, of node: UInt32, into outbox: inout Outbox) -> Bool {
         guard let old = nodes[node]?.votes else { return false }
         nodes[node]?.votes = votes

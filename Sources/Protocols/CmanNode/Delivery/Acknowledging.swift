@@ -57,7 +57,9 @@ extension CmanNode {
         ack.remotePort = port
         ack.status = status
         packet.body = .ack(ack)
-        if let bytes = keep(&packet, in: &effects) { effects.transmit(bytes, to: .endpoint(source, interface: interface)) }
+        if let bytes = keep(&packet, in: &effects) {
+            effects.transmit(bytes, to: .endpoint(source, interface: interface))
+        }
     }
 
     /// The status of an ACK, which reports whether the port has a listener.
@@ -69,7 +71,9 @@ extension CmanNode {
     /// ignored.
     public mutating func acknowledge(_ tag: CmanTag, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
-        for index in table.records.indices where table[index].held?.tag == tag { sendHeldAcknowledgement(to: index, into: &effects) }
+        for index in table.records.indices where table[index].held?.tag == tag {
+            sendHeldAcknowledgement(to: index, into: &effects)
+        }
     }
 
     /// Sends all held acknowledgements and holds no further ones. This node is about to leave, so senders need not wait

@@ -78,7 +78,9 @@ struct DatagramSlots: Sendable {
     }
 
     func withBytes<Result>(_ slot: Int, count: Int, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        bytes.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[slot * Self.size..<slot * Self.size + count])) }
+        bytes.withUnsafeBytes {
+            body(UnsafeRawBufferPointer(rebasing: $0[slot * Self.size..<slot * Self.size + count]))
+        }
     }
 
     mutating func withMutableBytes<Result>(_ slot: Int, _ body: (UnsafeMutableRawBufferPointer) -> Result) -> Result {

@@ -43,7 +43,11 @@ extension CmanNode {
         }
         if packet.body.kind != nil, datagram.count > DatagramSlots.size {
             // Stored parts of a message must fit into this node's own messages.
-            failure = WireError(.outOfBounds(value: datagram.count, limit: DatagramSlots.size), field: "cmd", offset: CmanHeader.size)
+            failure = WireError(
+                .outOfBounds(value: datagram.count, limit: DatagramSlots.size),
+                field: "cmd",
+                offset: CmanHeader.size
+            )
         }
         // The flags of an ACK are in its sender's byte order (docs/protocol/cman.md#byte-order). Unswapped, an ACK from
         // a big-endian node looks like a reliable message with sequence number 0.
@@ -66,7 +70,9 @@ extension CmanNode {
         }
         let index = senderIndex(of: header, source)
         if let index, table[index].isSelf {
-            if !configuration.addresses.contains(source) { handleDuplicateID(in: packet.body, from: source, into: &effects) }
+            if !configuration.addresses.contains(source) {
+                handleDuplicateID(in: packet.body, from: source, into: &effects)
+            }
             return
         }
         if index == nil, configuration.addresses.contains(source) { return }
@@ -88,7 +94,9 @@ extension CmanNode {
                 effects.report(.refused(.wrongAddress(id: table[index].id, from: source)))
                 return
             }
-            if header.acknowledgement != 0 { receiveAcknowledgement(header.acknowledgement, from: index, into: &effects) }
+            if header.acknowledgement != 0 {
+                receiveAcknowledgement(header.acknowledgement, from: index, into: &effects)
+            }
             if hasAddress, header.sourceID != 0 { table[index].lastHeard = now }
             if isCopy(header, from: index) {
                 acknowledgeDuplicate(header, from: index, sender, into: &effects)
@@ -97,7 +105,9 @@ extension CmanNode {
             if rules.refusesLateCopies, isLateCopy(header, from: index) {
                 // The sender has moved on, so the message was acknowledged. Another acknowledgement would count for a
                 // later message.
-                effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "late copy", from: source)))
+                effects.report(
+                    .refused(.unexpected(message: packet.body.name.description, detail: "late copy", from: source))
+                )
                 return
             }
             guard hasAddress else {
@@ -143,7 +153,8 @@ extension CmanNode {
     /// the cluster continues with the other node.
     private mutating func handleDuplicateID(in body: CmanBody, from source: Endpoint, into effects: inout CmanEffects) {
         effects.report(.refused(.wrongAddress(id: id, from: source)))
-        guard rules.givesWayToDouble, case .hello(let hello) = body, hello.flags & CmanHello.quorateFlag != 0, case .member = role,
+        guard rules.givesWayToDouble, case .hello(let hello) = body, hello.flags & CmanHello.quorateFlag != 0,
+            case .member = role,
             !quorumNow.isQuorate
         else { return }
         become(.left, reason: .inconsistent, into: &effects)
@@ -151,7 +162,8 @@ extension CmanNode {
 
     /// The record of a datagram's sender: by id, or by address when it gives none. Dead nodes count as unknown.
     private func senderIndex(of header: CmanHeader, _ source: Endpoint) -> Int? {
-        let index = header.sourceID == 0 ? table.index(of: source) : table.index(ofID: UInt32(bitPattern: header.sourceID))
+        let index =
+            header.sourceID == 0 ? table.index(of: source) : table.index(ofID: UInt32(bitPattern: header.sourceID))
         guard let index, table[index].state != .dead else { return nil }
         return index
     }
@@ -164,7 +176,12 @@ extension CmanNode {
     }
 
     /// A message that was received before is acknowledged again, unless its acknowledgement is being held.
-    private mutating func acknowledgeDuplicate(_ header: CmanHeader, from index: Int, _ sender: Sender, into effects: inout CmanEffects) {
+    private mutating func acknowledgeDuplicate(
+        _ header: CmanHeader,
+        from index: Int,
+        _ sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         if let held = table[index].held, held.sequence == header.sequence { return }
         acknowledge(
             header.sequence,
@@ -183,9 +200,12 @@ extension CmanNode {
     /// retransmission. This cannot be a restarted sender: it must join first, which takes longer than a copy can be
     /// delayed.
     private func isLateCopy(_ header: CmanHeader, from index: Int) -> Bool {
-        guard !header.flags.contains(.noAck), table[index].lastReceived != 0, !table[index].isRestored else { return false }
+        guard !header.flags.contains(.noAck), table[index].lastReceived != 0, !table[index].isRestored else {
+            return false
+        }
         let lifetime = configuration.timers.acknowledgementTimeout
-        return table[index].lastReceived &- header.sequence <= Self.lateCopyWindow && now - table[index].lastReceivedAt < lifetime
+        return table[index].lastReceived &- header.sequence <= Self.lateCopyWindow
+            && now - table[index].lastReceivedAt < lifetime
     }
 
     /// Notes a reliable message as received, so that its copies are recognised.
@@ -200,13 +220,23 @@ extension CmanNode {
         }
     }
 
-    private mutating func acceptUnread(_ header: CmanHeader, _ index: Int?, _ sender: Sender, into effects: inout CmanEffects) {
+    private mutating func acceptUnread(
+        _ header: CmanHeader,
+        _ index: Int?,
+        _ sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         guard !header.flags.contains(.noAck) else { return }
         remember(header, index: index)
         acknowledge(header, delivered: false, to: sender, into: &effects)
     }
 
-    private mutating func acknowledge(_ header: CmanHeader, delivered: Bool, to sender: Sender, into effects: inout CmanEffects) {
+    private mutating func acknowledge(
+        _ header: CmanHeader,
+        delivered: Bool,
+        to sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         if let node = sender.node, let index = table.index(ofID: node) { table[index].lastAnswered = header.sequence }
         acknowledge(
             header.sequence,
@@ -233,7 +263,15 @@ extension CmanNode {
         case CmanPort.membership:
             guard canAcceptMembershipMessage(packet.body) else {
                 // The message is neither recorded nor acknowledged, so the sender retransmits it.
-                effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "too many wait", from: sender.endpoint)))
+                effects.report(
+                    .refused(
+                        .unexpected(
+                            message: packet.body.name.description,
+                            detail: "too many wait",
+                            from: sender.endpoint
+                        )
+                    )
+                )
                 return
             }
             remember(header, index: index)
@@ -249,7 +287,12 @@ extension CmanNode {
     }
 
     /// Acknowledges a message to a port above 0 unless a reply will do so.
-    private mutating func acknowledgeOnArrival(_ header: CmanHeader, isHeard: Bool, from sender: Sender, into effects: inout CmanEffects) {
+    private mutating func acknowledgeOnArrival(
+        _ header: CmanHeader,
+        isHeard: Bool,
+        from sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         guard !header.flags.contains(.noAck) else { return }
         if header.flags.contains(.replyExpected) {
             let answersItself = header.targetPort <= CmanPort.serviceManager && rules.acknowledgesBeforeReply
@@ -258,14 +301,24 @@ extension CmanNode {
         acknowledge(header, delivered: isHeard, to: sender, into: &effects)
     }
 
-    private mutating func receiveProtocolMessage(_ packet: CmanPacket, from sender: Sender, into effects: inout CmanEffects) {
+    private mutating func receiveProtocolMessage(
+        _ packet: CmanPacket,
+        from sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         let isReliable = !packet.header.flags.contains(.noAck)
         switch packet.body {
         case .ack:
             return
         case .unknown:
-            if isReliable, rules.acknowledgesUnknownCommands { acknowledge(packet.header, delivered: true, to: sender, into: &effects) }
-            effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "unknown command", from: sender.endpoint)))
+            if isReliable, rules.acknowledgesUnknownCommands {
+                acknowledge(packet.header, delivered: true, to: sender, into: &effects)
+            }
+            effects.report(
+                .refused(
+                    .unexpected(message: packet.body.name.description, detail: "unknown command", from: sender.endpoint)
+                )
+            )
             return
         default: break
         }
@@ -311,14 +364,18 @@ extension CmanNode {
         remember(header, index: index, isHeld: tag != nil)
         if tag == nil { acknowledgeOnArrival(header, isHeard: isHeard, from: sender, into: &effects) }
         guard isHeard else {
-            effects.report(.unheard(source: sender.id, target: UInt32(bitPattern: header.targetID), port: header.targetPort))
+            effects.report(
+                .unheard(source: sender.id, target: UInt32(bitPattern: header.targetID), port: header.targetPort)
+            )
             return
         }
         // All original receivers read at most 1500 bytes, and acknowledge the truncated message.
         var payload = packet.payload
         if payload.count > CmanNode.maximumPayload {
             payload.count = CmanNode.maximumPayload
-            effects.report(.refused(.unexpected(message: "data", detail: "cut to \(payload.count) bytes", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "data", detail: "cut to \(payload.count) bytes", from: sender.endpoint))
+            )
         }
         let bytes = UnsafeRawBufferPointer(rebasing: datagram[payload.range])
         let isOverrun = rules.overrunsOnReceive && Self.unsafePayloads.contains(bytes.count)

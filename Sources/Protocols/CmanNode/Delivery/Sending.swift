@@ -69,7 +69,9 @@ extension CmanNode {
             let isBarrier = slots.withBytes(message.slot, count: message.length) {
                 message.targetPort == CmanPort.protocol && $0[CmanHeader.size] == CmanMessageKind.barrier.command
             }
-            if message.targetPort == CmanPort.protocol, isBarrier ? rules.marksImmediateBarriers : rules.marksImmediateMessages {
+            if message.targetPort == CmanPort.protocol,
+                isBarrier ? rules.marksImmediateBarriers : rules.marksImmediateMessages
+            {
                 message.flags.insert(.dontWait)
             }
             launch(message, into: &effects)
@@ -77,7 +79,11 @@ extension CmanNode {
         }
         guard queues.append(message) else {
             slots.release(message.slot)
-            effects.report(.refused(.unexpected(message: "queue", detail: "full, a message is dropped", from: configuration.ownEndpoint)))
+            effects.report(
+                .refused(
+                    .unexpected(message: "queue", detail: "full, a message is dropped", from: configuration.ownEndpoint)
+                )
+            )
             return false
         }
         return true
@@ -141,7 +147,9 @@ extension CmanNode {
         packet.header.sourceID = Int32(bitPattern: id)
         packet.body = .listenResp(CmanListenQuery())
         if let bytes = keep(&packet, in: &effects) {
-            for interface in configuration.addresses.indices { effects.transmit(bytes, to: .group(interface: interface)) }
+            for interface in configuration.addresses.indices {
+                effects.transmit(bytes, to: .group(interface: interface))
+            }
         }
         return sequence
     }
@@ -190,9 +198,13 @@ extension CmanNode {
         let bytes = slots.withBytes(message.slot, count: message.length) { effects.keep($0) }
         switch message.target {
         case .address(let endpoint):
-            for interface in configuration.addresses.indices { effects.transmit(bytes, to: .endpoint(endpoint, interface: interface)) }
+            for interface in configuration.addresses.indices {
+                effects.transmit(bytes, to: .endpoint(endpoint, interface: interface))
+            }
         case .everyone where message.flags.contains(.allInterfaces):
-            for interface in configuration.addresses.indices { effects.transmit(bytes, to: .group(interface: interface)) }
+            for interface in configuration.addresses.indices {
+                effects.transmit(bytes, to: .group(interface: interface))
+            }
         case .everyone, .node:
             effects.transmit(bytes, to: .group(interface: currentInterface))
         }

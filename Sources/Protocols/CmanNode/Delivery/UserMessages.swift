@@ -63,7 +63,9 @@ extension CmanNode {
         }
         let slot = slots.allocate()
         slots.withMutableBytes(slot) {
-            UnsafeMutableRawBufferPointer(rebasing: $0[CmanHeader.size..<CmanHeader.size + payload.count]).copyMemory(from: payload)
+            UnsafeMutableRawBufferPointer(rebasing: $0[CmanHeader.size..<CmanHeader.size + payload.count]).copyMemory(
+                from: payload
+            )
         }
         let message = OutgoingMessage(
             slot: slot,

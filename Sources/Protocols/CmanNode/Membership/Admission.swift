@@ -16,7 +16,9 @@ extension CmanNode {
         case .member: break
         default: return
         }
-        if rules.answerToIDZero == .address, let node = sender.node, table.index(ofID: node) == table.index(ofName: request.nodeName) {
+        if rules.answerToIDZero == .address, let node = sender.node,
+            table.index(ofID: node) == table.index(ofName: request.nodeName)
+        {
             // A member that restarted before its death was noticed asks again at every HELLO, and NAK would end that
             // (docs/protocol/cman-membership.md#refusals).
             effects.report(.refused(.unexpected(message: "joinreq", detail: "from a member", from: sender.endpoint)))
@@ -28,7 +30,11 @@ extension CmanNode {
             return
         }
         // A node asks once per interface and per HELLO.
-        if let lastAdmission, lastAdmission.name == request.nodeName, now - lastAdmission.at < configuration.timers.duplicateJoin { return }
+        if let lastAdmission, lastAdmission.name == request.nodeName,
+            now - lastAdmission.at < configuration.timers.duplicateJoin
+        {
+            return
+        }
         guard
             let joiner = addJoiner(
                 name: request.nodeName,
@@ -65,12 +71,16 @@ extension CmanNode {
         }
         if table.memberCount >= configuration.timers.maxNodes { return "too many members" }
         if configuration.twoNode, table.memberCount >= 2 { return "a third node in two-node mode" }
-        if request.configVersion != configVersion { return "config version \(request.configVersion), here it is \(configVersion)" }
+        if request.configVersion != configVersion {
+            return "config version \(request.configVersion), here it is \(configVersion)"
+        }
         let named = table.index(ofName: request.nodeName)
         let wanted = request.wantedNodeID
         if wanted > NodeTable.highestWantedID { return "node id \(wanted)" }
         if wanted != 0 {
-            if let holder = table.index(ofID: wanted), table[holder].name != request.nodeName || table[holder].state != .dead {
+            if let holder = table.index(ofID: wanted),
+                table[holder].name != request.nodeName || table[holder].state != .dead
+            {
                 return "node id \(wanted) belongs to \(String(decoding: table[holder].name, as: UTF8.self))"
             }
             if let named, table[named].id != wanted { return "this name has the node id \(table[named].id)" }
@@ -79,7 +89,9 @@ extension CmanNode {
             return "address length \(request.addressLength)"
         }
         if let named, table[named].state == .member { return "a member has this name" }
-        if let index = table.index(of: sender.endpoint), table[index].state == .member { return "a member has this address" }
+        if let index = table.index(of: sender.endpoint), table[index].state == .member {
+            return "a member has this address"
+        }
         if rules.refusesNewAddress, !request.addresses.contains(where: { $0.endpoint == sender.endpoint }) {
             return "its source is none of its addresses, at which all members look for it"
         }
@@ -91,7 +103,13 @@ extension CmanNode {
 
     /// Adds the joiner described by JOINREQ, STARTTRANS or NOMINATE to the table, and returns its id; nil if it is
     /// already joining or its id is in use.
-    mutating func addJoiner(name: [UInt8], votes: UInt8, expectedVotes: UInt32, id: UInt32, addresses: [CmanSocketAddress]) -> UInt32? {
+    mutating func addJoiner(
+        name: [UInt8],
+        votes: UInt8,
+        expectedVotes: UInt32,
+        id: UInt32,
+        addresses: [CmanSocketAddress]
+    ) -> UInt32? {
         // Excess addresses would not fit into this node's own views.
         let addresses = Array(addresses.prefix(CmanJoinRequest.maximumAddresses))
         if let index = table.index(ofName: name) {
@@ -141,7 +159,9 @@ extension CmanNode {
             transition.joinerEndpoint = nil
         }
         // A node that was already reported as a member is not a joiner, regardless of STARTTRANS.
-        guard let joiner = transition.joiner, joiner != id, let index = table.index(ofID: joiner), !table[index].isReported else { return }
+        guard let joiner = transition.joiner, joiner != id, let index = table.index(ofID: joiner),
+            !table[index].isReported
+        else { return }
         if rules.endTransSettlesJoiners, table[index].isSettled { return }
         if sendingWait, let endpoint = transition.joinerEndpoint { sendWait(endpoint, into: &effects) }
         if table[index].incarnation == 0 {
@@ -153,7 +173,8 @@ extension CmanNode {
 
     /// Makes the joiner a member.
     mutating func confirmJoiner() {
-        guard let joiner = transition.joiner, let index = table.index(ofID: joiner), table[index].state == .joining else { return }
+        guard let joiner = transition.joiner, let index = table.index(ofID: joiner), table[index].state == .joining
+        else { return }
         table[index].state = .member
         table[index].isSettled = true
     }

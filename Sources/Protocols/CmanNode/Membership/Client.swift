@@ -5,7 +5,11 @@ import WireFormat
 /// Following another master's transition, and electing the master (docs/protocol/cman-membership.md#election and
 /// #master-failure).
 extension CmanNode {
-    mutating func receiveStartTrans(_ message: CmanTransitionStart, from sender: Sender, into effects: inout CmanEffects) {
+    mutating func receiveStartTrans(
+        _ message: CmanTransitionStart,
+        from sender: Sender,
+        into effects: inout CmanEffects
+    ) {
         guard let index = table.index(ofID: sender.id), sender.id != 0, table[index].state == .member else {
             effects.report(.refused(.stranger(message: "starttrans", from: sender.endpoint)))
             return
@@ -15,11 +19,15 @@ extension CmanNode {
         default: return
         }
         guard message.generation >= currentGeneration, !(message.generation == .max && currentGeneration == 0) else {
-            if rules.remembersOtherJoiners, message.reason == CmanTransitionReason.newNode.rawValue { transition.overheard = message }
+            if rules.remembersOtherJoiners, message.reason == CmanTransitionReason.newNode.rawValue {
+                transition.overheard = message
+            }
             return
         }
         guard let reason = CmanTransitionReason(rawValue: message.reason) else {
-            effects.report(.refused(.unexpected(message: "starttrans", detail: "reason \(message.reason)", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "starttrans", detail: "reason \(message.reason)", from: sender.endpoint))
+            )
             return
         }
         currentGeneration = message.generation
@@ -71,7 +79,12 @@ extension CmanNode {
         enterTransition(.client(master: master, view: ViewComparison()), into: &effects)
         var answer = CmanStartAck()
         answer.generation = currentGeneration
-        send(.startAck(answer), to: .node(master), flags: rules.startAckExpectsReply ? .replyExpected : [], into: &effects)
+        send(
+            .startAck(answer),
+            to: .node(master),
+            flags: rules.startAckExpectsReply ? .replyExpected : [],
+            into: &effects
+        )
         timers[.transition] = now + configuration.timers.transition
     }
 
@@ -100,7 +113,8 @@ extension CmanNode {
         transition.joinerEndpoint = message.addresses.first?.endpoint
     }
 
-    mutating func receiveNominate(_ message: CmanTransitionStart, from sender: Sender, into effects: inout CmanEffects) {
+    mutating func receiveNominate(_ message: CmanTransitionStart, from sender: Sender, into effects: inout CmanEffects)
+    {
         switch role {
         case .master: return
         case .member, .client: break
@@ -111,7 +125,9 @@ extension CmanNode {
         }
         guard accepts("nominate", from: sender, into: &effects) else { return }
         guard let reason = CmanTransitionReason(rawValue: message.reason) else {
-            effects.report(.refused(.unexpected(message: "nominate", detail: "reason \(message.reason)", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "nominate", detail: "reason \(message.reason)", from: sender.endpoint))
+            )
             return
         }
         removeJoiner(sendingWait: true, into: &effects)
@@ -124,7 +140,9 @@ extension CmanNode {
     }
 
     mutating func receiveMasterView(_ list: CmanNodeList, from sender: Sender, into effects: inout CmanEffects) {
-        guard case .client(let master, var view) = role, accepts("masterview", from: sender, into: &effects) else { return }
+        guard case .client(let master, var view) = role, accepts("masterview", from: sender, into: &effects) else {
+            return
+        }
         // A newly admitted node is not asked to vote, so this is a late copy. Leaving because of it would hang the
         // master.
         if sharedLink != nil, master == nil { return }
@@ -170,7 +188,9 @@ extension CmanNode {
     mutating func receiveEndTrans(_ message: CmanEndTrans, from sender: Sender, into effects: inout CmanEffects) {
         guard case .client(let master, _) = role, accepts("endtrans", from: sender, into: &effects) else { return }
         if let master, master != sender.id {
-            effects.report(.refused(.unexpected(message: "endtrans", detail: "not from the master", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "endtrans", detail: "not from the master", from: sender.endpoint))
+            )
             return
         }
         timers[.transition] = nil
@@ -181,7 +201,11 @@ extension CmanNode {
         }
         if message.newNodeID != 0, id == 0 {
             guard message.newNodeID <= NodeTable.highestID, table.index(ofID: message.newNodeID) == nil else {
-                effects.report(.refused(.unexpected(message: "endtrans", detail: "node id \(message.newNodeID)", from: sender.endpoint)))
+                effects.report(
+                    .refused(
+                        .unexpected(message: "endtrans", detail: "node id \(message.newNodeID)", from: sender.endpoint)
+                    )
+                )
                 become(.left, reason: .inconsistent, into: &effects)
                 return
             }
@@ -223,7 +247,11 @@ extension CmanNode {
     private mutating func clientTimeout(master: UInt32?, into effects: inout CmanEffects) {
         guard let master else {
             // The master died between JOINCONF and ENDTRANS, so no member knows this node.
-            if rules.joinsPersistently { joinAgain(into: &effects) } else { become(.left, reason: .down, into: &effects) }
+            if rules.joinsPersistently {
+                joinAgain(into: &effects)
+            } else {
+                become(.left, reason: .down, into: &effects)
+            }
             return
         }
         timers[.transition] = now + configuration.timers.transition
@@ -252,7 +280,9 @@ extension CmanNode {
 
     /// Another member probes this node as its master, although this node is waiting for a master itself.
     mutating func receiveMasterHello(from sender: Sender, into effects: inout CmanEffects) {
-        guard rules.resolvesStuckTransitions, case .client = role, sender.id != 0, table.lowestMember() == id else { return }
+        guard rules.resolvesStuckTransitions, case .client = role, sender.id != 0, table.lowestMember() == id else {
+            return
+        }
         takeOver(into: &effects)
     }
 

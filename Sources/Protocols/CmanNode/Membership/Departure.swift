@@ -46,7 +46,12 @@ extension CmanNode {
     }
 
     /// Ends the membership, or the attempt to get one.
-    mutating func become(_ final: MembershipRole, reason: CmanLeaveReason, sendingLeave: Bool = true, into effects: inout CmanEffects) {
+    mutating func become(
+        _ final: MembershipRole,
+        reason: CmanLeaveReason,
+        sendingLeave: Bool = true,
+        into effects: inout CmanEffects
+    ) {
         switch role {
         case .idle, .left, .rejected: return
         default: break
@@ -91,13 +96,16 @@ extension CmanNode {
     // MARK: Departures of other nodes
 
     mutating func receiveLeave(_ message: CmanLeave, from sender: Sender, into effects: inout CmanEffects) {
-        guard role.takesPart, accepts("leave", from: sender, into: &effects), let index = table.index(ofID: sender.id), sender.id != 0
+        guard role.takesPart, accepts("leave", from: sender, into: &effects), let index = table.index(ofID: sender.id),
+            sender.id != 0
         else {
             return
         }
         // Like a lost LEAVE, this becomes a death by silence.
         guard !isStale(sender) else {
-            effects.report(.refused(.unexpected(message: "leave", detail: "it may be out of date", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "leave", detail: "it may be out of date", from: sender.endpoint))
+            )
             return
         }
         guard sharedLink == nil else { return callRoll(for: index, .leave(reason: message.reason), into: &effects) }
@@ -108,14 +116,21 @@ extension CmanNode {
     mutating func announceLeave(of index: Int, reason: UInt8, into effects: inout CmanEffects) {
         table[index].leaveReason = reason
         transition.allowsDecrease =
-            reason == CmanLeaveReason.removed.rawValue && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
-        if rules.blocksOnSend { announceDeath(index, into: &effects) } else { nodeDied(table[index].id, into: &effects) }
+            reason == CmanLeaveReason.removed.rawValue
+            && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
+        if rules.blocksOnSend {
+            announceDeath(index, into: &effects)
+        } else {
+            nodeDied(table[index].id, into: &effects)
+        }
     }
 
     /// Sends KILL to `node`, and announces its death to the other members.
     public mutating func kill(node: UInt32, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
-        guard role.takesPart, node != id, let index = table.index(ofID: node), table[index].state == .member else { return }
+        guard role.takesPart, node != id, let index = table.index(ofID: node), table[index].state == .member else {
+            return
+        }
         if sharedLink == nil { expel(index, into: &effects) } else { callRoll(for: index, .kill, into: &effects) }
         settle(into: &effects)
     }
@@ -152,7 +167,9 @@ extension CmanNode {
         table[index].leaveReason = message.reason
         markDead(index, into: &effects)
         // The original waits until its watchdog expires.
-        if rules.actsOnNodeDown, case .client(let master?, _) = role, master == message.nodeID, table.lowestMember() == id {
+        if rules.actsOnNodeDown, case .client(let master?, _) = role, master == message.nodeID,
+            table.lowestMember() == id
+        {
             masterIsDead(master, into: &effects)
         }
     }
@@ -205,13 +222,17 @@ extension CmanNode {
     }
 
     private mutating func markDead(_ index: Int, into effects: inout CmanEffects) {
-        if rules.guardsDecrease, table[index].leaveReason & 0x0F != CmanLeaveReason.removed.rawValue { transition.allowsDecrease = false }
+        if rules.guardsDecrease, table[index].leaveReason & 0x0F != CmanLeaveReason.removed.rawValue {
+            transition.allowsDecrease = false
+        }
         table[index].state = .dead
         table[index].held = nil
         noteOrphaning()
         if table[index].isReported {
             table[index].isReported = false
-            effects.report(.memberDown(table[index].member, CmanLeaveReason(rawValue: table[index].leaveReason & 0x0F) ?? .dead))
+            effects.report(
+                .memberDown(table[index].member, CmanLeaveReason(rawValue: table[index].leaveReason & 0x0F) ?? .dead)
+            )
         }
         stopAwaitingAcknowledgement(of: index, into: &effects)
         forgetProbes(of: table[index].id, into: &effects)

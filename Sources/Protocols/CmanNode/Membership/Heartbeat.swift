@@ -73,9 +73,16 @@ extension CmanNode {
         let probeThreshold = timers.deadNode - timers.retransmit * Int64(2 * (timers.maxRetries + 1))
         for index in table.records.indices {
             let record = table[index]
-            guard record.state == .member, !record.isSelf, !record.awaitsProbeReply, hasPassed(probeThreshold, since: record.lastHello) else { continue }
+            guard record.state == .member, !record.isSelf, !record.awaitsProbeReply,
+                hasPassed(probeThreshold, since: record.lastHello)
+            else { continue }
             // If the queue is full, the probe is retried with this node's next HELLO.
-            table[index].awaitsProbeReply = send(.hello(hello(flags: 0)), to: .node(record.id), isLivenessProbe: true, into: &effects)
+            table[index].awaitsProbeReply = send(
+                .hello(hello(flags: 0)),
+                to: .node(record.id),
+                isLivenessProbe: true,
+                into: &effects
+            )
         }
     }
 
@@ -88,7 +95,8 @@ extension CmanNode {
 
     private func hasTimedOut(_ index: Int) -> Bool {
         let record = table[index]
-        return !record.isSelf && record.state != .dead && hasPassed(configuration.timers.deadNode, since: record.lastHello)
+        return !record.isSelf && record.state != .dead
+            && hasPassed(configuration.timers.deadNode, since: record.lastHello)
     }
 
     mutating func receiveHello(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
@@ -120,7 +128,9 @@ extension CmanNode {
             startTransition(.check, subject: sender.id, into: &effects)
             return
         }
-        if hello.members != UInt16(truncatingIfNeeded: table.memberCount), !(rules.excusesStaleHellos && isRecent && isStale) {
+        if hello.members != UInt16(truncatingIfNeeded: table.memberCount),
+            !(rules.excusesStaleHellos && isRecent && isStale)
+        {
             startTransition(.check, subject: sender.id, into: &effects)
             return
         }

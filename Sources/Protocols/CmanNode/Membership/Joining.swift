@@ -153,7 +153,9 @@ extension CmanNode {
     /// Reports a HELLO received before this node is a member, and asks its sender for admission.
     mutating func helloBeforeMembership(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
         reportHeard(hello, id: sender.claimedID, from: sender.endpoint, into: &effects)
-        if case .joining(let askedAt) = role, rules.joinsPersistently, now - askedAt < configuration.timers.hello / 5 { return }
+        if case .joining(let askedAt) = role, rules.joinsPersistently, now - askedAt < configuration.timers.hello / 5 {
+            return
+        }
         sendJoinRequest(to: sender, into: &effects)
         timers[.announcement] = nil
         timers[.membership] = now + configuration.timers.join
@@ -191,7 +193,8 @@ extension CmanNode {
     mutating func receiveJoinAck(_ message: CmanJoinAck, from sender: Sender, into effects: inout CmanEffects) {
         switch role {
         case .joining, .joinWait: break
-        case .joinAck(let from) where rules.joinsPersistently && from == sender.endpoint && message.type == CmanJoinAnswer.wait.rawValue:
+        case .joinAck(let from)
+        where rules.joinsPersistently && from == sender.endpoint && message.type == CmanJoinAnswer.wait.rawValue:
             break
         default: return
         }
@@ -209,7 +212,9 @@ extension CmanNode {
             // node.
             waitForHello(into: &effects)
         case nil:
-            effects.report(.refused(.unexpected(message: "joinack", detail: "type \(message.type)", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "joinack", detail: "type \(message.type)", from: sender.endpoint))
+            )
         }
     }
 
@@ -225,7 +230,8 @@ extension CmanNode {
         case .joining where rules.joinsPersistently:
             if earlyConfirmations.count < JoinList.maximumParts { earlyConfirmations.append((list, sender)) }
             return
-        case .client(let master, _) where rules.joinsPersistently && id == 0 && (master == nil || master == sender.node):
+        case .client(let master, _)
+        where rules.joinsPersistently && id == 0 && (master == nil || master == sender.node):
             // The confirmation was lost.
             if list.sequenceFlags & CmanNodeList.lastFlag != 0 { confirm(to: sender, into: &effects) }
             return
@@ -242,8 +248,14 @@ extension CmanNode {
         }
         for entry in entries {
             guard addKnownNode(entry) else {
-                effects.report(.refused(.unexpected(message: "joinconf", detail: "a node is listed twice", from: sender.endpoint)))
-                if rules.joinsPersistently { joinAgain(into: &effects) } else { become(.left, reason: .panic, into: &effects) }
+                effects.report(
+                    .refused(.unexpected(message: "joinconf", detail: "a node is listed twice", from: sender.endpoint))
+                )
+                if rules.joinsPersistently {
+                    joinAgain(into: &effects)
+                } else {
+                    become(.left, reason: .panic, into: &effects)
+                }
                 return
             }
         }

@@ -5,7 +5,11 @@ import WireFormat
 /// The master of a transition (docs/protocol/cman-membership.md#transitions).
 extension CmanNode {
     /// Becomes master and starts or restarts a transition.
-    mutating func startTransition(_ requested: CmanTransitionReason, subject requestedSubject: UInt32, into effects: inout CmanEffects) {
+    mutating func startTransition(
+        _ requested: CmanTransitionReason,
+        subject requestedSubject: UInt32,
+        into effects: inout CmanEffects
+    ) {
         if let deputy {
             transition.reason = requested
             enterTransition(.client(master: deputy, view: ViewComparison()), into: &effects)
@@ -17,7 +21,8 @@ extension CmanNode {
         var subject = requestedSubject
         if reason == .restart || reason == .newMaster {
             if transition.reason == .newNode, let joiner = transition.joiner { subject = joiner }
-            if reason == .newMaster, let original = transition.reason, original != .newNode || transition.joiner != nil {
+            if reason == .newMaster, let original = transition.reason, original != .newNode || transition.joiner != nil
+            {
                 reason = original
             }
         }
@@ -88,9 +93,18 @@ extension CmanNode {
         return message
     }
 
-    private mutating func sendStartTrans(_ reason: CmanTransitionReason, subject: UInt32, into effects: inout CmanEffects) {
+    private mutating func sendStartTrans(
+        _ reason: CmanTransitionReason,
+        subject: UInt32,
+        into effects: inout CmanEffects
+    ) {
         let message = startTrans(reason, subject: subject)
-        send(.startTrans(message), to: .everyone, flags: rules.startTransExpectsReply ? .replyExpected : [], into: &effects)
+        send(
+            .startTrans(message),
+            to: .everyone,
+            flags: rules.startTransExpectsReply ? .replyExpected : [],
+            into: &effects
+        )
     }
 
     mutating func receiveStartAck(_ message: CmanStartAck, from sender: Sender, into effects: inout CmanEffects) {
@@ -128,7 +142,8 @@ extension CmanNode {
     }
 
     mutating func receiveViewAck(_ message: CmanViewAck, from sender: Sender, into effects: inout CmanEffects) {
-        guard case .master(.collect) = role, let index = table.index(ofID: sender.id), rules.countsAnswers || !table[index].hasAnswered
+        guard case .master(.collect) = role, let index = table.index(ofID: sender.id),
+            rules.countsAnswers || !table[index].hasAnswered
         else { return }
         transition.missingAnswers -= 1
         table[index].hasAnswered = true
@@ -138,18 +153,23 @@ extension CmanNode {
 
     private mutating func countOpinions(into effects: inout CmanEffects) {
         timers[.transition] = nil
-        let members = table.records.filter { !$0.isSelf && (rules.countsAnswers ? $0.hasAnswered : $0.state == .member) }
+        let members = table.records.filter {
+            !$0.isSelf && (rules.countsAnswers ? $0.hasAnswered : $0.state == .member)
+        }
         let dissenters = members.filter { !$0.agrees }
         // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own
         // disagrees.
-        let isUpheld = sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
+        let isUpheld =
+            sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
         guard isUpheld else {
             // This node is in the minority, so it leaves the decision to the other members.
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
         for dissenter in dissenters {
-            if let index = table.index(ofID: dissenter.id) { table[index].leaveReason = CmanLeaveReason.inconsistent.rawValue }
+            if let index = table.index(ofID: dissenter.id) {
+                table[index].leaveReason = CmanLeaveReason.inconsistent.rawValue
+            }
             send(.kill, to: .node(dissenter.id), into: &effects)
         }
         if transition.reason == .newNode, let joiner = transition.joiner, let index = table.index(ofID: joiner),

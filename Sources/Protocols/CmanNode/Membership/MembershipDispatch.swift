@@ -60,7 +60,9 @@ extension CmanNode {
         case .leave where rules.blocksOnSend, .viewAck where rules.blocksOnSend: break
         default:
             // Its sender may have died since.
-            sender.node = sender.node.flatMap { node in table.index(ofID: node).flatMap { table[$0].state == .dead ? nil : node } }
+            sender.node = sender.node.flatMap { node in
+                table.index(ofID: node).flatMap { table[$0].state == .dead ? nil : node }
+            }
             if sender.node == nil { sender.id = 0 }
         }
         handle(message.body, from: sender, into: &effects)
@@ -86,7 +88,9 @@ extension CmanNode {
         case .kill: receiveKill(from: sender, into: &effects)
         case .reconfig(let message): receiveReconfig(message, from: sender, into: &effects)
         default:
-            effects.report(.refused(.unexpected(message: body.name.description, detail: "unknown command", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: body.name.description, detail: "unknown command", from: sender.endpoint))
+            )
         }
         if rules.sleepsWhileJoining { wakeFromJoining(into: &effects) }
     }

@@ -47,7 +47,9 @@ extension CmanNode {
                 actOnDeath(of: node, into: &effects)
             } else if role.takesPart, !pendingDeaths.isEmpty {
                 let node = pendingDeaths.removeFirst()
-                if let index = table.index(ofID: node), table[index].state == .member { announceDeath(index, into: &effects) }
+                if let index = table.index(ofID: node), table[index].state == .member {
+                    announceDeath(index, into: &effects)
+                }
             } else if !handleDeferredMessage(into: &effects) {
                 return
             }

@@ -73,7 +73,12 @@ extension CmanNode {
     /// Changes expected votes, this node's votes or the config version on all members. Returns false if this node is
     /// not a member, or if quorum would exceed the total votes or fall below half of them.
     @discardableResult
-    public mutating func reconfigure(_ parameter: CmanParameter, value: UInt32, at now: Instant, into effects: inout CmanEffects) -> Bool {
+    public mutating func reconfigure(
+        _ parameter: CmanParameter,
+        value: UInt32,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) -> Bool {
         self.now = now
         guard role.takesPart, id != 0 else { return false }
         switch parameter {
@@ -99,26 +104,39 @@ extension CmanNode {
 
     /// Whether a reconfiguration is allowed: it must neither lose quorum nor allow a split brain
     /// (cnxman.c:1412-1415, 1622-1625@cman-kernel).
-    private func isAcceptable(_ trial: CmanQuorum) -> Bool { trial.quorum >= trial.totalVotes / 2 && trial.quorum <= trial.totalVotes }
+    private func isAcceptable(_ trial: CmanQuorum) -> Bool {
+        trial.quorum >= trial.totalVotes / 2 && trial.quorum <= trial.totalVotes
+    }
 
     mutating func receiveReconfig(_ message: CmanReconfig, from sender: Sender, into effects: inout CmanEffects) {
         guard role.takesPart, accepts("reconfig", from: sender, isOpen: true, into: &effects) else { return }
         guard let parameter = CmanParameter(rawValue: message.parameter),
             parameter != .nodeVotes || message.value <= UInt8.max && sender.id != 0
         else {
-            effects.report(.refused(.unexpected(message: "reconfig", detail: "parameter \(message.parameter)", from: sender.endpoint)))
+            effects.report(
+                .refused(
+                    .unexpected(message: "reconfig", detail: "parameter \(message.parameter)", from: sender.endpoint)
+                )
+            )
             return
         }
         apply(parameter, message.value, of: sender.id, into: &effects)
         effects.report(.reconfigured(node: sender.id, parameter: message.parameter, value: message.value))
     }
 
-    private mutating func apply(_ parameter: CmanParameter, _ value: UInt32, of node: UInt32, into effects: inout CmanEffects) {
+    private mutating func apply(
+        _ parameter: CmanParameter,
+        _ value: UInt32,
+        of node: UInt32,
+        into effects: inout CmanEffects
+    ) {
         switch parameter {
         case .expectedVotes:
             if value > 0 {
                 table.forEach { record in
-                    if record.state == .member || record.isSelf { record.expectedVotes = min(record.expectedVotes, value) }
+                    if record.state == .member || record.isSelf {
+                        record.expectedVotes = min(record.expectedVotes, value)
+                    }
                 }
             }
             recalculateQuorum(allowDecrease: true, into: &effects)

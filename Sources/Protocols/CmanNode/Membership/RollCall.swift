@@ -27,7 +27,9 @@ extension CmanNode {
     mutating func callRoll(for index: Int, _ cause: RollCall.Cause, into effects: inout CmanEffects) {
         let node = table[index].id
         guard !isDeparting(node) else { return }
-        sharedLink?.rollCalls.append(RollCall(node: node, cause: cause, deadline: now + configuration.timers.retransmit))
+        sharedLink?.rollCalls.append(
+            RollCall(node: node, cause: cause, deadline: now + configuration.timers.retransmit)
+        )
         stopAwaitingAcknowledgement(of: index, into: &effects)
         send(.listenResp(CmanListenQuery()), to: .everyone, expiry: .withRollCall(node), into: &effects)
         queues.prioritiseProtectedPorts()
@@ -45,11 +47,15 @@ extension CmanNode {
         guard let position = sharedLink?.rollCalls.firstIndex(where: { $0.isAnswered || $0.deadline <= now }),
             let call = sharedLink?.rollCalls.remove(at: position)
         else { return false }
-        guard role.takesPart, let index = table.index(ofID: call.node), table[index].state == .member else { return true }
+        guard role.takesPart, let index = table.index(ofID: call.node), table[index].state == .member else {
+            return true
+        }
         guard now < call.deadline else {
             let detail = "not passed on, because a member did not answer in time"
             let source = table[index].endpoints.first ?? configuration.ownEndpoint
-            effects.report(.refused(.unexpected(message: call.cause == .kill ? "kill" : "leave", detail: detail, from: source)))
+            effects.report(
+                .refused(.unexpected(message: call.cause == .kill ? "kill" : "leave", detail: detail, from: source))
+            )
             // After a stall of this process, the node may have rejoined.
             guard now - call.deadline <= configuration.timers.retransmit else { return true }
             if call.cause == .kill { send(.kill, to: .node(call.node), into: &effects) }

@@ -49,7 +49,11 @@ extension CmanTimers {
 extension CmanNode {
     /// Declares that the members `companions` share this node's host and link.
     package mutating func shareLink(with companions: Set<UInt32>) {
-        if sharedLink == nil { sharedLink = SharedLink(companions: companions) } else { sharedLink?.companions = companions }
+        if sharedLink == nil {
+            sharedLink = SharedLink(companions: companions)
+        } else {
+            sharedLink?.companions = companions
+        }
     }
 
     /// Turns a node on a shared link into a kernel with the same view, for the simulator's control runs.
@@ -71,8 +75,13 @@ extension CmanNode {
         var best: (id: UInt32, heard: Instant)?
         for record in table.records where record.state == .member && !record.isSelf && hasOwnLink(record.id) {
             guard record.id != suspect, !isDeparting(record.id) else { continue }
-            guard let heard = record.lastHeard, !isQuiet(record), best.map({ heard > $0.heard }) ?? true else { continue }
-            if let outstanding, record.lastSent == outstanding.sequence, record.lastAcknowledged != outstanding.sequence { continue }
+            guard let heard = record.lastHeard, !isQuiet(record), best.map({ heard > $0.heard }) ?? true else {
+                continue
+            }
+            if let outstanding, record.lastSent == outstanding.sequence, record.lastAcknowledged != outstanding.sequence
+            {
+                continue
+            }
             best = (record.id, heard)
         }
         return best?.id
@@ -137,7 +146,9 @@ extension CmanNode {
             become(.left, reason: .inconsistent, into: &effects)
             return false
         }
-        if age >= timers.acknowledgementTimeout, case .master = role, let master = witness() { handOver(to: master, into: &effects) }
+        if age >= timers.acknowledgementTimeout, case .master = role, let master = witness() {
+            handOver(to: master, into: &effects)
+        }
         // A kernel that has dropped this node answers every copy of a LISTENREQ, waits for each answer to be
         // acknowledged, and meanwhile cannot take part in a transition (docs/protocol/cman-membership.md#b12).
         if case .withProbe = current.message.expiry, age >= timers.retransmit { forgetProbes(into: &effects) }
@@ -173,8 +184,10 @@ extension CmanNode {
 
     /// A member that asks to join has restarted, unless the request is a late copy.
     mutating func noteRestart(of sender: Sender, into effects: inout CmanEffects) {
-        guard sharedLink != nil, let node = sender.node, hasOwnLink(node), !isStale(sender), let index = table.index(ofID: node),
-            table[index].state == .member, table[index].lastHeard.map({ now - $0 > configuration.timers.retransmit }) ?? true
+        guard sharedLink != nil, let node = sender.node, hasOwnLink(node), !isStale(sender),
+            let index = table.index(ofID: node),
+            table[index].state == .member,
+            table[index].lastHeard.map({ now - $0 > configuration.timers.retransmit }) ?? true
         else { return }
         requestCheck(of: node, into: &effects)
     }
@@ -192,13 +205,20 @@ extension CmanNode {
     /// kernel would count it as a member that the others do not know, and wait for it forever. It drops a joining node
     /// that NODEDOWN names (membership.c:1730-1733@cman-kernel).
     /// - Parameter isInherited: whether the members were admitting an earlier process of this node.
-    package mutating func withdrawJoin(from endpoint: Endpoint, isInherited: Bool, at now: Instant, into effects: inout CmanEffects) {
+    package mutating func withdrawJoin(
+        from endpoint: Endpoint,
+        isInherited: Bool,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         guard isAdmitted || isInherited, id == 0 else { return }
         self.now = now
         var message = CmanNodeDown()
         message.nodeID = configuration.wantedNodeID
         // Acknowledgements of a non-member's message cannot be distinguished, so send several copies instead.
-        for _ in 0...configuration.timers.maxRetries { send(.nodeDown(message), to: .address(endpoint), flags: .noAck, into: &effects) }
+        for _ in 0...configuration.timers.maxRetries {
+            send(.nodeDown(message), to: .address(endpoint), flags: .noAck, into: &effects)
+        }
         joinAgain(into: &effects)
     }
 
@@ -209,12 +229,16 @@ extension CmanNode {
     /// A member that has given up the nodes on the shared link rejects a view that still has them, and their votes
     /// would get it killed. Without them the master restarts the transition, and by then it knows of their deaths.
     private func pendingVoters(of master: UInt32) -> [NodeRecord] {
-        table.records.filter { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
+        table.records.filter {
+            $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered
+        }
     }
 
     /// The master for which the held vote is due, because the other members have voted.
     private var dueVote: UInt32? {
-        guard let master = transition.heldVote, case .client(master, _) = role, pendingVoters(of: master).isEmpty else { return nil }
+        guard let master = transition.heldVote, case .client(master, _) = role, pendingVoters(of: master).isEmpty else {
+            return nil
+        }
         return master
     }
 
@@ -233,7 +257,11 @@ extension CmanNode {
     package mutating func finishLinkTest(hasPassed: Bool, at now: Instant, into effects: inout CmanEffects) {
         guard let master = dueVote else { return }
         self.now = now
-        if hasPassed { vote(true, to: master, into: &effects) } else { become(.left, reason: .inconsistent, into: &effects) }
+        if hasPassed {
+            vote(true, to: master, into: &effects)
+        } else {
+            become(.left, reason: .inconsistent, into: &effects)
+        }
     }
 
     /// Notes the votes of other members, which go to the group address.
@@ -260,17 +288,21 @@ extension CmanNode {
     /// Leaves after three identical HELLOs in which a member with a link of its own describes a different view.
     /// Inquorate members do not notify a node that they have dropped (docs/protocol/cman-membership.md#hello-checks).
     mutating func compareView(with hello: CmanHello, of sender: Sender, into effects: inout CmanEffects) {
-        guard sharedLink != nil, role.takesPart, id != 0, sender.id != 0, hasOwnLink(sender.id), let index = table.index(ofID: sender.id)
+        guard sharedLink != nil, role.takesPart, id != 0, sender.id != 0, hasOwnLink(sender.id),
+            let index = table.index(ofID: sender.id)
         else { return }
         guard Int(hello.members) != table.memberCount || hello.generation != currentGeneration else {
             table[index].foreignView = nil
             return
         }
-        guard let view = table[index].foreignView, view.members == hello.members, view.generation == hello.generation else {
+        guard let view = table[index].foreignView, view.members == hello.members, view.generation == hello.generation
+        else {
             table[index].foreignView = ForeignView(members: hello.members, generation: hello.generation, since: now)
             return
         }
-        if now - view.since > configuration.timers.hello * 3 / 2 { become(.left, reason: .inconsistent, into: &effects) }
+        if now - view.since > configuration.timers.hello * 3 / 2 {
+            become(.left, reason: .inconsistent, into: &effects)
+        }
     }
 
     // MARK: Quorum devices
@@ -286,6 +318,8 @@ extension CmanNode {
     /// The member that masters transitions instead of this node, whose vote count would omit the quorum device.
     var deputy: UInt32? {
         guard case .member = role, let sharedLink, sharedLink.deviceVotes > 0 else { return nil }
-        return table.records.lazy.filter { $0.state == .member && !$0.isSelf && $0.id != 0 && hasOwnLink($0.id) }.map(\.id).min()
+        return table.records.lazy.filter { $0.state == .member && !$0.isSelf && $0.id != 0 && hasOwnLink($0.id) }.map(
+            \.id
+        ).min()
     }
 }

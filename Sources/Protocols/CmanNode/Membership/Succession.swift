@@ -5,7 +5,12 @@ extension CmanNode {
     /// Replaces an earlier process of this node that was killed before it answered the ENDTRANS of `master`, which may
     /// otherwise wait forever (docs/protocol/cman-membership.md#b6). `members` is the membership after the transition,
     /// including this node. Call it instead of `join` when a copy of ENDTRANS arrives, and then pass in that datagram.
-    package mutating func succeed(among members: [CmanMember], master: UInt32, at now: Instant, into effects: inout CmanEffects) {
+    package mutating func succeed(
+        among members: [CmanMember],
+        master: UInt32,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         self.now = now
         guard case .idle = role else { return }
         // The members know the predecessor's last sequence number, and would drop a message that reuses it as a

@@ -25,7 +25,8 @@ extension CmanNode {
     /// Otherwise the node may miss earlier WAITs, and completes only on another node's COMPLETE.
     public mutating func registerBarrier(name: String, count: Int) {
         let bytes = Array(name.utf8)
-        guard !bytes.isEmpty, bytes.count <= CmanBarrierMessage.maximumNameLength, barriers.count < Self.maximumBarriers,
+        guard !bytes.isEmpty, bytes.count <= CmanBarrierMessage.maximumNameLength,
+            barriers.count < Self.maximumBarriers,
             !barriers.contains(where: { $0.name == bytes })
         else { return }
         barriers.append(Barrier(name: bytes, expected: count, isCompletion: false))
@@ -33,10 +34,17 @@ extension CmanNode {
 
     /// Waits at a barrier for `count` nodes, or for all members if it is 0. `CmanEvent.barrier` reports the result. A
     /// name has at most 32 bytes, and all nodes must pass the same count.
-    public mutating func enterBarrier(name: String, count: Int, timeout: Interval?, at now: Instant, into effects: inout CmanEffects) {
+    public mutating func enterBarrier(
+        name: String,
+        count: Int,
+        timeout: Interval?,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         self.now = now
         let bytes = Array(name.utf8)
-        guard role.takesPart, !bytes.isEmpty, bytes.count <= CmanBarrierMessage.maximumNameLength, barriers.count < Self.maximumBarriers,
+        guard role.takesPart, !bytes.isEmpty, bytes.count <= CmanBarrierMessage.maximumNameLength,
+            barriers.count < Self.maximumBarriers,
             !barriers.contains(where: { $0.name == bytes && $0.isEntered })
         else {
             effects.report(.barrier(name: name, .aborted))
@@ -49,14 +57,22 @@ extension CmanNode {
     package mutating func passBarrier(name: String, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         let bytes = Array(name.utf8)
-        guard let barrier = barriers.first(where: { $0.name == bytes && $0.isEntered && !$0.isCompletion }) else { return }
+        guard let barrier = barriers.first(where: { $0.name == bytes && $0.isEntered && !$0.isCompletion }) else {
+            return
+        }
         if !barrier.isComplete { sendBarrier(.complete, bytes, into: &effects) }
         removeBarrier(bytes)
     }
 
     private static var maximumBarriers: Int { 256 }
 
-    mutating func startBarrier(_ name: [UInt8], expected: Int, timeout: Interval?, isCompletion: Bool, into effects: inout CmanEffects) {
+    mutating func startBarrier(
+        _ name: [UInt8],
+        expected: Int,
+        timeout: Interval?,
+        isCompletion: Bool,
+        into effects: inout CmanEffects
+    ) {
         if isCompletion { removeBarrier(name) }
         let known = barriers.firstIndex { $0.name == name }
         let index = known ?? barriers.count
@@ -88,10 +104,13 @@ extension CmanNode {
             barriers[index].completed += 1
             // The sender of COMPLETE has seen all WAITs, so all nodes have arrived even if this node missed some.
             if !barriers[index].isComplete, barriers[index].waiting > 0 {
-                barriers[index].waiting = rules.resetsOpenBarrier ? barriers[index].expected : expectedNodes(barriers[index])
+                barriers[index].waiting =
+                    rules.resetsOpenBarrier ? barriers[index].expected : expectedNodes(barriers[index])
             }
         case nil:
-            effects.report(.refused(.unexpected(message: "barrier", detail: "phase \(message.phase)", from: sender.endpoint)))
+            effects.report(
+                .refused(.unexpected(message: "barrier", detail: "phase \(message.phase)", from: sender.endpoint))
+            )
             return
         }
         passBarrierIfPossible(index, into: &effects)
@@ -108,7 +127,9 @@ extension CmanNode {
             barriers[index].completed += 1
             sendBarrier(.complete, barriers[index].name, into: &effects)
         }
-        if barriers[index].isComplete, barriers[index].completed >= expected { endBarrier(index, .completed, into: &effects) }
+        if barriers[index].isComplete, barriers[index].completed >= expected {
+            endBarrier(index, .completed, into: &effects)
+        }
     }
 
     private mutating func endBarrier(_ index: Int, _ result: CmanBarrierResult, into effects: inout CmanEffects) {

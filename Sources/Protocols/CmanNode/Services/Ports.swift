@@ -44,13 +44,20 @@ extension CmanNode {
     }
 
     /// The variant with an explicit tag, for replaying captures.
-    package mutating func probeListener(node: UInt32, port: UInt8, tag: UInt16?, at now: Instant, into effects: inout CmanEffects) {
+    package mutating func probeListener(
+        node: UInt32,
+        port: UInt8,
+        tag: UInt16?,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         self.now = now
         if node == id, id != 0 {
             effects.report(.listener(node: node, port: port, isListening: isListening(port)))
             return
         }
-        guard role.takesPart, probes.count < Self.maximumProbes, let index = table.index(ofID: node), table[index].state == .member,
+        guard role.takesPart, probes.count < Self.maximumProbes, let index = table.index(ofID: node),
+            table[index].state == .member,
             sharedLink == nil || !isQuiet(table[index])
         else {
             effects.report(.listener(node: node, port: port, isListening: nil))
@@ -94,14 +101,17 @@ extension CmanNode {
         send(.listenResp(answer), to: target, into: &effects)
     }
 
-    mutating func receiveListenerAnswer(_ answer: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {
+    mutating func receiveListenerAnswer(_ answer: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects)
+    {
         guard let index = probes.firstIndex(where: { $0.tag == answer.tag && $0.node == sender.id }) else { return }
         let probe = probes.remove(at: index)
         effects.report(.listener(node: probe.node, port: probe.port, isListening: answer.listening != 0))
     }
 
     mutating func forgetProbes(of node: UInt32, into effects: inout CmanEffects) {
-        for probe in probes where probe.node == node { effects.report(.listener(node: node, port: probe.port, isListening: nil)) }
+        for probe in probes where probe.node == node {
+            effects.report(.listener(node: node, port: probe.port, isListening: nil))
+        }
         probes.removeAll { $0.node == node }
     }
 

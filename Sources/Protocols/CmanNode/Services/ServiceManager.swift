@@ -30,7 +30,11 @@ extension CmanNode {
         case .joinReply:
             break
         default:
-            effects.report(.refused(.unexpected(message: body.name.description, detail: "in no service group", from: sender.endpoint)))
+            effects.report(
+                .refused(
+                    .unexpected(message: body.name.description, detail: "in no service group", from: sender.endpoint)
+                )
+            )
         }
     }
 }

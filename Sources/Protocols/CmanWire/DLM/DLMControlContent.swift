@@ -190,7 +190,9 @@ extension DLMControlMessage {
     /// The result of fencing a node, or the notice that a joining node need not do startup fencing.
     public struct Fence: WireStructure {
         /// Names of the flags.
-        public static let flagLabels = [FlagLabel(1, "FIPU"), FlagLabel(2, "CLEAR_STARTUP"), FlagLabel(4, "CLEAR_FIPU")]
+        public static let flagLabels = [
+            FlagLabel(1, "FIPU"), FlagLabel(2, "CLEAR_STARTUP"), FlagLabel(4, "CLEAR_FIPU"),
+        ]
 
         @usableFromInline var version: UInt32 = 0
         /// `flagLabels`.

@@ -80,8 +80,8 @@ extension DLMGeneration {
         guard let version else { return true }
         // In the third generation, the lowest byte is the minor version.
         let first = self == .third ? 1 : 0
-        for index in first..<max(first, min(4, bytes.count)) where bytes[index] != UInt8(truncatingIfNeeded: version >> (8 * UInt32(index)))
-        {
+        for index in first..<max(first, min(4, bytes.count))
+        where bytes[index] != UInt8(truncatingIfNeeded: version >> (8 * UInt32(index))) {
             return false
         }
         return true
@@ -95,14 +95,18 @@ extension DLMHeader {
         if generation == .third { return fitsThird(bytes, content) }
         if generation == .second {
             guard command == Self.messageCommand || command == Self.recoveryCommand else { return false }
-            guard content >= (command == Self.messageCommand ? DLMMessage.size : DLMRecoveryMessage.size) else { return false }
+            guard content >= (command == Self.messageCommand ? DLMMessage.size : DLMRecoveryMessage.size) else {
+                return false
+            }
             guard bytes.count >= generation.headerSize + 4 else { return true }
             let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: generation.headerSize, as: UInt32.self))
             return DLMMessageKind(command: command, type: type) != nil
         }
         // A node that does not have the lockspace yet answers without setting the flags
         // (reccomms.c:372-394@dlm-kernel).
-        guard let kind = DLMMessageKind(rawValue: UInt16(command)), flags <= 1 || kind == .recoverReply else { return false }
+        guard let kind = DLMMessageKind(rawValue: UInt16(command)), flags <= 1 || kind == .recoverReply else {
+            return false
+        }
         switch kind {
         case .lockReply: return content == DLMReply.size
         case .query: return content == DLMQuery.size
@@ -111,7 +115,8 @@ extension DLMHeader {
             guard content >= DLMRecovery.size else { return false }
             let offset = generation.headerSize + DLMRecovery.dataLengthOffset
             guard bytes.count >= offset + 2 else { return true }
-            return content == DLMRecovery.size + Int(UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self)))
+            return content == DLMRecovery.size
+                + Int(UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self)))
         default: return (DLMRequest.size...DLMRequest.size + DLMRequest.longestName).contains(content)
         }
     }
@@ -122,11 +127,16 @@ extension DLMHeader {
     private func fitsThird(_ bytes: UnsafeRawBufferPointer, _ content: Int) -> Bool {
         switch command {
         case Self.messageCommand, Self.recoveryCommand:
-            guard content >= (command == Self.messageCommand ? DLMMessage.sizeWithoutRanges : DLMRecoveryMessage.sizeOfThird) else {
+            guard
+                content
+                    >= (command == Self.messageCommand ? DLMMessage.sizeWithoutRanges : DLMRecoveryMessage.sizeOfThird)
+            else {
                 return false
             }
             guard bytes.count >= DLMFraming.longestHeader + 4 else { return true }
-            let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: DLMFraming.longestHeader, as: UInt32.self))
+            let type = UInt32(
+                littleEndian: bytes.loadUnaligned(fromByteOffset: DLMFraming.longestHeader, as: UInt32.self)
+            )
             return DLMMessageKind(command: command, type: type) != nil
         // The header of another record follows, after the options.
         case Self.optionsCommand: return content >= DLMOptions.size

@@ -45,7 +45,12 @@ public struct DLMHeader: Hashable, Sendable {
         guard generation < .second else { return try visitSecond(&visitor) }
         try visitor.field("cmd", &command, .labelled(DLMMessageKind.commandLabel))
         let kind = DLMMessageKind(rawValue: UInt16(command))
-        try visitor.field("flags", &flags, .flags([FlagLabel(1, "ENDQUERY")]), isSet: kind != .recoverMessage && kind != .recoverReply)
+        try visitor.field(
+            "flags",
+            &flags,
+            .flags([FlagLabel(1, "ENDQUERY")]),
+            isSet: kind != .recoverMessage && kind != .recoverReply
+        )
         try visitor.field("length", &length, order: .little, .decimal)
         let hasLock = hasLockID
         try visitor.field("lkid", &lockID, .hexadecimal, isSet: hasLock)
@@ -57,7 +62,9 @@ public struct DLMHeader: Hashable, Sendable {
         let isAcknowledgement = command == Self.acknowledgeCommand
         let hasLockspace = command != Self.finishCommand
         if visitor.includes(isAcknowledgement) { try visitor.field("seq", &sequence, order: .little, .decimal) }
-        if visitor.includes(!isAcknowledgement) { try visitor.field("lockspace", &lockspace, .hexadecimal, isSet: hasLockspace) }
+        if visitor.includes(!isAcknowledgement) {
+            try visitor.field("lockspace", &lockspace, .hexadecimal, isSet: hasLockspace)
+        }
         try visitor.field("nodeid", &nodeID, order: .little, .decimal)
         try visitor.field("length", &length, order: .little, .decimal)
         try visitor.field("cmd", &command, .labelled(Self.commandLabel))

@@ -3,16 +3,21 @@ import WireFormat
 /// Labels for the values in lock messages (docs/protocol/cman-services.md#requests and #next-generation).
 public enum DLMLabels {
     @usableFromInline static let lockFlags = [
-        FlagLabel(0x1, "NOQUEUE"), FlagLabel(0x2, "CANCEL"), FlagLabel(0x4, "CONVERT"), FlagLabel(0x8, "VALBLK"), FlagLabel(0x10, "QUECVT"),
-        FlagLabel(0x20, "IVVALBLK"), FlagLabel(0x40, "CONVDEADLK"), FlagLabel(0x80, "PERSISTENT"), FlagLabel(0x100, "NODLCKWT"),
-        FlagLabel(0x200, "NODLCKBLK"), FlagLabel(0x400, "EXPEDITE"), FlagLabel(0x800, "NOQUEUEBAST"), FlagLabel(0x1000, "HEADQUE"),
-        FlagLabel(0x2000, "NOORDER"), FlagLabel(0x4000, "ORPHAN"), FlagLabel(0x8000, "ALTPR"), FlagLabel(0x1_0000, "ALTCW"),
+        FlagLabel(0x1, "NOQUEUE"), FlagLabel(0x2, "CANCEL"), FlagLabel(0x4, "CONVERT"), FlagLabel(0x8, "VALBLK"),
+        FlagLabel(0x10, "QUECVT"),
+        FlagLabel(0x20, "IVVALBLK"), FlagLabel(0x40, "CONVDEADLK"), FlagLabel(0x80, "PERSISTENT"),
+        FlagLabel(0x100, "NODLCKWT"),
+        FlagLabel(0x200, "NODLCKBLK"), FlagLabel(0x400, "EXPEDITE"), FlagLabel(0x800, "NOQUEUEBAST"),
+        FlagLabel(0x1000, "HEADQUE"),
+        FlagLabel(0x2000, "NOORDER"), FlagLabel(0x4000, "ORPHAN"), FlagLabel(0x8000, "ALTPR"),
+        FlagLabel(0x1_0000, "ALTCW"),
         FlagLabel(0x2_0000, "FORCEUNLOCK"), FlagLabel(0x4_0000, "TIMEOUT"),
     ]
 
     /// The stages of recovery that a node has completed, from dlm-2 on.
     package static let recoveryStages = [
-        FlagLabel(0x1, "NODES"), FlagLabel(0x2, "NODES_ALL"), FlagLabel(0x4, "DIR"), FlagLabel(0x8, "DIR_ALL"), FlagLabel(0x10, "LOCKS"),
+        FlagLabel(0x1, "NODES"), FlagLabel(0x2, "NODES_ALL"), FlagLabel(0x4, "DIR"), FlagLabel(0x8, "DIR_ALL"),
+        FlagLabel(0x10, "LOCKS"),
         FlagLabel(0x20, "LOCKS_ALL"), FlagLabel(0x40, "DONE"), FlagLabel(0x80, "DONE_ALL"),
     ]
 
@@ -91,14 +96,17 @@ package enum DLMError {
 extension WireVisitor {
     /// A little-endian number that has a meaning only if `isSet`.
     @inlinable
-    mutating func field<T: WireInteger>(_ name: StaticString, _ value: inout T, _ format: FieldFormat, isSet: Bool) throws(WireError) {
+    mutating func field<T: WireInteger>(_ name: StaticString, _ value: inout T, _ format: FieldFormat, isSet: Bool)
+        throws(WireError)
+    {
         let shown: FieldFormat = includes(isSet) ? format : T.isSigned ? DLMLabels.unset : .padding
         try field(name, &value, order: .little, shown)
     }
 
     /// A lock value block that has a meaning only if `isSet`.
     @inlinable
-    mutating func valueBlock(_ name: StaticString, _ value: inout InlineArray<32, UInt8>, isSet: Bool) throws(WireError) {
+    mutating func valueBlock(_ name: StaticString, _ value: inout InlineArray<32, UInt8>, isSet: Bool) throws(WireError)
+    {
         let shown: FieldFormat = includes(isSet) ? .hexadecimal : DLMLabels.unset
         try field(name, &value, shown)
     }

@@ -55,7 +55,12 @@ public struct DLMRequest: WireStructure {
         try visitor.status(&status, isSet: isNotice)
         try visitor.field("pid", &pid, .decimal, isSet: isRequest)
         try visitor.field("lvbseq", &valueBlockSequence, .decimal, isSet: isGrant)
-        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode), isSet: isRequest || kind == .sendBlockingAST)
+        try visitor.field(
+            "rqmode",
+            &requestedMode,
+            .labelled(DLMLabels.mode),
+            isSet: isRequest || kind == .sendBlockingAST
+        )
         try visitor.field("asts", &notices, .decimal, isSet: isRequest)
         try visitor.valueBlock("lvb", &valueBlock, isSet: isRequest || (isGrant && flags & Self.valueBlockFlag != 0))
         let isPadPresent = V.purpose == .read ? visitor.remaining == 1 : V.purpose == .describe || pad != nil

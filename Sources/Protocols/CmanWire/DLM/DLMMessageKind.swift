@@ -103,7 +103,9 @@ public enum DLMMessageKind: UInt16, CaseIterable, Hashable, Sendable {
     }
 
     @inlinable
-    static func commandLabel(_ value: UInt64) -> StaticString? { value < 0x0100 ? DLMMessageKind(rawValue: UInt16(value))?.name : nil }
+    static func commandLabel(_ value: UInt64) -> StaticString? {
+        value < 0x0100 ? DLMMessageKind(rawValue: UInt16(value))?.name : nil
+    }
 
     @inlinable
     static func messageTypeLabel(_ value: UInt64) -> StaticString? {

@@ -76,7 +76,11 @@ public struct DLMQueryReply: WireStructure {
         } else {
             try visitor.list("locks", &locks, count: expected)
             guard locks.last?.isWhole == false else { return }
-            throw WireError(.truncated(needed: locks.reduce(0) { $0 + $1.size }, available: available), field: "locks", offset: offset)
+            throw WireError(
+                .truncated(needed: locks.reduce(0) { $0 + $1.size }, available: available),
+                field: "locks",
+                offset: offset
+            )
         }
     }
 }

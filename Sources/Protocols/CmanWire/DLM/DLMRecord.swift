@@ -80,7 +80,9 @@ public struct DLMRecord: Sendable {
         case .unversioned: return DLMMessageKind(rawValue: UInt16(bytes[0]))
         case .first: return DLMMessageKind(rawValue: UInt16(bytes[4]))
         case .second, .third:
-            if generation == .third, bytes[14] > DLMHeader.optionsCommand { return DLMMessageKind(rawValue: UInt16(bytes[14]) << 8) }
+            if generation == .third, bytes[14] > DLMHeader.optionsCommand {
+                return DLMMessageKind(rawValue: UInt16(bytes[14]) << 8)
+            }
             guard bytes.count >= generation.headerSize + 4 else { return nil }
             let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: generation.headerSize, as: UInt32.self))
             return DLMMessageKind(command: bytes[14], type: type)
@@ -89,7 +91,8 @@ public struct DLMRecord: Sendable {
 
     private static func body(_ kind: DLMMessageKind, _ generation: DLMGeneration) -> Body {
         switch kind {
-        case .lookup, .lockRequest, .unlockRequest, .convertRequest, .lockGrant, .sendBlockingAST, .sendCompletionAST, .removeResourceData:
+        case .lookup, .lockRequest, .unlockRequest, .convertRequest, .lockGrant, .sendBlockingAST, .sendCompletionAST,
+            .removeResourceData:
             var request = DLMRequest()
             request.kind = kind
             return .request(request)
@@ -100,8 +103,10 @@ public struct DLMRecord: Sendable {
             return .recovery(recovery)
         case .query: return .query(DLMQuery())
         case .queryReply: return .queryReply(DLMQueryReply())
-        case .messageRequest, .messageConvert, .messageUnlock, .messageCancel, .messageRequestReply, .messageConvertReply,
-            .messageUnlockReply, .messageCancelReply, .messageGrant, .messageBlockingAST, .messageLookup, .messageRemove,
+        case .messageRequest, .messageConvert, .messageUnlock, .messageCancel, .messageRequestReply,
+            .messageConvertReply,
+            .messageUnlockReply, .messageCancelReply, .messageGrant, .messageBlockingAST, .messageLookup,
+            .messageRemove,
             .messageLookupReply, .messagePurge:
             var message = DLMMessage()
             message.hasRanges = generation == .second
@@ -154,8 +159,10 @@ public struct DLMRecord: Sendable {
     /// The resource that it names; empty when it names none.
     public var resourceName: [UInt8] {
         switch body {
-        case .request(let request) where kind == .lookup || kind == .lockRequest || kind == .removeResourceData: request.name
-        case .message(let message) where kind == .messageRequest || kind == .messageLookup || kind == .messageRemove: message.extra
+        case .request(let request) where kind == .lookup || kind == .lockRequest || kind == .removeResourceData:
+            request.name
+        case .message(let message) where kind == .messageRequest || kind == .messageLookup || kind == .messageRemove:
+            message.extra
         case .recovery(let recovery)
         where kind == .recoverMessage && (recovery.command == .getMaster || recovery.command == .removeResourceData):
             recovery.data

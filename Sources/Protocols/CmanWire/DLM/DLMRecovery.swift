@@ -32,7 +32,8 @@ public struct DLMRecovery: WireStructure {
     static let dataLengthOffset = 4
 
     @usableFromInline static let statusLabels = [
-        FlagLabel(1, "RESDIR_VALID"), FlagLabel(2, "RESDIR_ALL_VALID"), FlagLabel(4, "NODES_VALID"), FlagLabel(8, "NODES_ALL_VALID"),
+        FlagLabel(1, "RESDIR_VALID"), FlagLabel(2, "RESDIR_ALL_VALID"), FlagLabel(4, "NODES_VALID"),
+        FlagLabel(8, "NODES_ALL_VALID"),
     ]
 
     /// Set from the header.
@@ -179,7 +180,12 @@ public struct DLMRecoveryMessage: WireStructure {
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, order: .little, .labelled(DLMMessageKind.recoveryTypeLabel))
         let kind = DLMMessageKind(command: DLMHeader.recoveryCommand, type: type)
-        try visitor.field("result", &result, .decimal, isSet: kind == .recoveryStatusReply || kind == .recoveryLookupReply)
+        try visitor.field(
+            "result",
+            &result,
+            .decimal,
+            isSet: kind == .recoveryStatusReply || kind == .recoveryLookupReply
+        )
         try visitor.field("id", &messageID, order: .little, .hexadecimal)
         if isOfThirdGeneration {
             let isReply = type >= DLMMessageKind.recoveryStatusReply.type

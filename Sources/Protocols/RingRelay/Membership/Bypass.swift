@@ -42,7 +42,11 @@ struct Bypass: Sendable {
             theirs = RelayCompletion(round: completion.round, phase: .committed)
         }
         guard let theirs, theirs > completion else { return }
-        if theirs.isBypassed, !completion.isBypassed, !mayBypass { completion.round = theirs.round } else { completion = theirs }
+        if theirs.isBypassed, !completion.isBypassed, !mayBypass {
+            completion.round = theirs.round
+        } else {
+            completion = theirs
+        }
     }
 
     /// A relay of 3a82cd2 cannot prove anything, and does not wait for proof either.

@@ -99,7 +99,9 @@ struct Election: Sendable {
             guard !isOld(node), sender != node, age < Self.withholdingTimeout else { return .passOn }
             return .withholdConsensus
         }
-        guard !isOld(node), age >= Self.consensusSettleTime, lastStart.map({ now - $0 >= Self.retry }) ?? true else { return .passOn }
+        guard !isOld(node), age >= Self.consensusSettleTime, lastStart.map({ now - $0 >= Self.retry }) ?? true else {
+            return .passOn
+        }
         lastStart = now
         return .start(token(for: members, from: byID), from: byID)
     }

@@ -46,8 +46,9 @@ struct Greeter: Sendable {
         effects.transmit(range, to: .relay(node, path))
     }
 
-    /// A probe also reaches corosync, which logs every datagram over udpu that is not Totem. It ignores a hold cancel of another ring, and
-    /// whatever follows it (corosync v3.1.9, exec/totemsrp.c:3824 and 4944). knet drops a datagram of another version silently.
+    /// A probe also reaches corosync, which logs every datagram over udpu that is not Totem. It ignores a hold cancel
+    /// of another ring, and whatever follows it (corosync v3.1.9, exec/totemsrp.c:3824 and 4944). knet drops a datagram
+    /// of another version silently.
     private var harmlessPacket: HoldCancel<Corosync3> {
         var packet = HoldCancel<Corosync3>()
         packet.header.type = TotemMessageKind.holdCancel.rawValue

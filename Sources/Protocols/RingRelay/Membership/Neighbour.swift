@@ -33,7 +33,9 @@ struct Neighbour: Sendable {
         /// The paths on which it was heard at `time` or later.
         func heard(since time: Instant) -> UInt16 {
             var paths: UInt16 = 0
-            for path in arrivals.indices where arrivals[path].at.map({ $0 >= time }) ?? false { paths |= 1 << UInt16(path) }
+            for path in arrivals.indices where arrivals[path].at.map({ $0 >= time }) ?? false {
+                paths |= 1 << UInt16(path)
+            }
             return paths
         }
     }
@@ -58,9 +60,10 @@ struct Neighbour: Sendable {
 
     /// How packets of the ring get to its relay; nil if they must go in the old nodes' format.
     ///
-    /// The old port has to be open anyway while the cluster is mixed. Preferring it means that no firewall rule can stall the ring that
-    /// would not also stall it without relays. The relays' port replaces a closed old port only without `hasOldNodes`: a node that heard
-    /// the upgraded members but not the old ones would join the ring and stall it.
+    /// The old port has to be open anyway while the cluster is mixed. Preferring it means that no firewall rule can
+    /// stall the ring that would not also stall it without relays. The relays' port replaces a closed old port only
+    /// without `hasOldNodes`: a node that heard the upgraded members but not the old ones would join the ring and stall
+    /// it.
     func route(hasOldNodes: Bool) -> RelayPath? {
         guard state == .upgraded else { return nil }
         guard let confirmed = session?.confirmed else { return .relayPort }

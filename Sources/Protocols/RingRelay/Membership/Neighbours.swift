@@ -103,7 +103,9 @@ struct Neighbours: Sendable {
     mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
         // Leave overdue work to `advance`, which runs after the sockets are drained, so that no peer is mistaken for
         // silent.
-        guard now >= fastGreetingEnds, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
+        guard now >= fastGreetingEnds, let nextGreeting, now < nextGreeting,
+            nextGreeting <= min(limit, now + Self.period / 2)
+        else { return }
         self.nextGreeting = now
         advance(to: now, into: &effects)
     }
@@ -129,7 +131,8 @@ struct Neighbours: Sendable {
         review(at: now, into: &effects)
     }
 
-    /// A packet for the old port has come from the relays' port of `node`. If no greeting follows, the relays' port is closed.
+    /// A packet for the old port has come from the relays' port of `node`. If no greeting follows, the relays' port is
+    /// closed.
     mutating func noteRelay(of node: UInt32, at now: Instant) {
         guard let index = index(of: node), routes[index].state != .upgraded else { return }
         all[index].hinted = now
@@ -202,7 +205,9 @@ struct Neighbours: Sendable {
         return isNewProcess || isNewPath
     }
 
-    private func heard(_ index: Int, at now: Instant) -> UInt16 { all[index].session?.heard(since: now - Self.pathTimeout) ?? 0 }
+    private func heard(_ index: Int, at now: Instant) -> UInt16 {
+        all[index].session?.heard(since: now - Self.pathTimeout) ?? 0
+    }
 
     private mutating func set(_ state: RelayStanding, _ index: Int, into effects: inout RelayEffects) {
         if all[index].state != state { effects.report(.standing(node: all[index].node, state)) }
@@ -215,7 +220,9 @@ struct Neighbours: Sendable {
     /// Notifies the other relays that this one is stopping, so that they accept an old corosync on this node at once.
     mutating func leave(at now: Instant, into effects: inout RelayEffects) {
         for index in all.indices where all[index].isVerified {
-            for path in [RelayPath.relayPort, .oldPort] { greet(index, on: path, isLeaving: true, at: now, into: &effects) }
+            for path in [RelayPath.relayPort, .oldPort] {
+                greet(index, on: path, isLeaving: true, at: now, into: &effects)
+            }
         }
     }
 
@@ -267,12 +274,21 @@ struct Neighbours: Sendable {
     // MARK: Completion
 
     /// The node's record has `completion`.
-    mutating func noteRecord(_ completion: RelayCompletion, isOnDisk: Bool, at now: Instant, into effects: inout RelayEffects) {
+    mutating func noteRecord(
+        _ completion: RelayCompletion,
+        isOnDisk: Bool,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         recorded = isOnDisk ? completion : nil
         if completion > bypass.completion { review(adopting: completion, at: now, into: &effects) }
     }
 
-    private mutating func review(adopting adopted: RelayCompletion? = nil, at now: Instant, into effects: inout RelayEffects) {
+    private mutating func review(
+        adopting adopted: RelayCompletion? = nil,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
         let before = bypass
         if let adopted { bypass.adopt(adopted) }
         bypass.review(all, at: now)
@@ -285,7 +301,8 @@ struct Neighbours: Sendable {
             discoveryDeadline = nil
             effects.report(.intercepts(!bypass.completion.isBypassed))
         }
-        let isNearEnd = bypass.allUpgradedSince != nil && before.allUpgradedSince == nil && !bypass.completion.isBypassed
+        let isNearEnd =
+            bypass.allUpgradedSince != nil && before.allUpgradedSince == nil && !bypass.completion.isBypassed
         guard isNearEnd || bypass.progress != before.progress || bypass.completion != before.completion else { return }
         // The other relays are waiting for this.
         fastGreetingEnds = now + Self.fastGreeting.span

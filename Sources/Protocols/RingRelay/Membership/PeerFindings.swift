@@ -31,8 +31,11 @@ extension Neighbours {
             if neighbour.session == nil { findings.earlierRelays.append(neighbour.node) }
             guard neighbour.greeted - neighbour.expectedSince > Self.pathTimeout else { continue }
             if !completion.isBypassed { findings.blocked += blockedPaths(neighbour) }
-            let hasWaited = completion.isBypassed || bypass.allUpgradedSince.map { now - $0 > Self.pathTimeout } ?? false
-            if hasWaited, neighbour.progress.rawValue < bypass.progress.rawValue { findings.holdouts.append(neighbour.node) }
+            let hasWaited =
+                completion.isBypassed || bypass.allUpgradedSince.map { now - $0 > Self.pathTimeout } ?? false
+            if hasWaited, neighbour.progress.rawValue < bypass.progress.rawValue {
+                findings.holdouts.append(neighbour.node)
+            }
         }
         return findings
     }

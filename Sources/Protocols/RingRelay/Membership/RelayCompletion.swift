@@ -1,4 +1,5 @@
-/// Whether the upgrade has been committed. It only ever grows, so relays agree by taking the greatest value that any of them has.
+/// Whether the upgrade has been committed. It only ever grows, so relays agree by taking the greatest value that any of
+/// them has.
 public struct RelayCompletion: Sendable, Hashable, Comparable {
     /// The states of one round, in the order in which they follow each other.
     public enum Phase: UInt8, Sendable, Hashable, CaseIterable {
@@ -24,7 +25,9 @@ public struct RelayCompletion: Sendable, Hashable, Comparable {
     public var isBypassed: Bool { phase != .open }
 
     /// The value after `ringbridge reopen`.
-    public var reopened: RelayCompletion { phase == .committed ? RelayCompletion(round: round &+ 1, phase: .reopened) : self }
+    public var reopened: RelayCompletion {
+        phase == .committed ? RelayCompletion(round: round &+ 1, phase: .reopened) : self
+    }
 
     public static func < (left: RelayCompletion, right: RelayCompletion) -> Bool {
         (left.round, left.phase.rawValue) < (right.round, right.phase.rawValue)

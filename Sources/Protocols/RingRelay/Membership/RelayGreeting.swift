@@ -30,7 +30,9 @@ struct RelayGreeting: WireStructure, Hashable {
         try visitor.field("magic", &magic, order: .little, .hexadecimal)
         guard magic == Self.magic else { throw WireError(.invalidValue(UInt64(magic)), field: "magic", offset: 0) }
         try visitor.field("version", &version)
-        guard version == Self.version else { throw WireError(.invalidValue(UInt64(version)), field: "version", offset: 2) }
+        guard version == Self.version else {
+            throw WireError(.invalidValue(UInt64(version)), field: "version", offset: 2)
+        }
         try visitor.field("progress", &progress)
         guard let known = RelayProgress(rawValue: progress) else {
             throw WireError(.invalidValue(UInt64(progress)), field: "progress", offset: 3)

@@ -25,7 +25,9 @@ struct CutMessages: Sendable {
     private var parts: [Part] = []
 
     /// The fragment `bytes` in the other format, if it was translated before.
-    func counterpart(of bytes: UnsafeRawBufferPointer, _ form: RingForm, sender: UInt32, number: Int32, isRest: Bool) -> [UInt8]? {
+    func counterpart(of bytes: UnsafeRawBufferPointer, _ form: RingForm, sender: UInt32, number: Int32, isRest: Bool)
+        -> [UInt8]?
+    {
         let place = Place(sender: sender, number: number, isRest: isRest)
         return parts.last { $0.place == place && $0.bytes[form].elementsEqual(bytes) }?.bytes[form.other]
     }
@@ -37,7 +39,13 @@ struct CutMessages: Sendable {
     }
 
     /// Remembers a part and the message up to its end.
-    mutating func remember(_ bytes: BothForms<[UInt8]>, text: BothForms<[UInt8]>, sender: UInt32, number: Int32, isRest: Bool) {
+    mutating func remember(
+        _ bytes: BothForms<[UInt8]>,
+        text: BothForms<[UInt8]>,
+        sender: UInt32,
+        number: Int32,
+        isRest: Bool
+    ) {
         let place = Place(sender: sender, number: number, isRest: isRest)
         parts.removeAll { $0.place == place }
         if parts.count == Self.limit { parts.removeFirst() }

@@ -18,8 +18,8 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
     private var commitToken = (source: CommitToken<Mapping.Source>(), target: CommitToken<Mapping.Target>())
     private var holdCancel = (source: HoldCancel<Mapping.Source>(), target: HoldCancel<Mapping.Target>())
 
-    /// Puts `datagram`, without a security envelope, into the store of `effects` in the other form; nil when it has to wait until the
-    /// sender's previous one has come. Throws `WireError` or `TranslationError`.
+    /// Puts `datagram`, without a security envelope, into the store of `effects` in the other form; nil when it has to
+    /// wait until the sender's previous one has come. Throws `WireError` or `TranslationError`.
     mutating func translate<Destination, Event>(
         _ datagram: UnsafeRawBufferPointer,
         _ memory: inout TranslationMemory,
@@ -88,7 +88,8 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
     ) throws -> ByteRange? {
         switch try memory.packets.translate(packet, from: Mapping.form, byteOrder, of: origin, &memory.names) {
         case .same: try effects.keep(&header, byteOrder: byteOrder, payload: packet)
-        case .changed(let bytes): try bytes.withUnsafeBytes { try effects.keep(&header, byteOrder: byteOrder, payload: $0) }
+        case .changed(let bytes):
+            try bytes.withUnsafeBytes { try effects.keep(&header, byteOrder: byteOrder, payload: $0) }
         case .withheld: nil
         }
     }

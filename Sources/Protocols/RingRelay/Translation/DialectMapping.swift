@@ -23,7 +23,9 @@ enum Upgrading: DialectMapping {
 
     static var form: RingForm { .addressed }
 
-    static func address(_ address: Corosync2.Address, _ names: inout NameTable) throws(TranslationError) -> Corosync3.Address {
+    static func address(_ address: Corosync2.Address, _ names: inout NameTable) throws(TranslationError)
+        -> Corosync3.Address
+    {
         // By address: a LEAVE has node id 0 in its place.
         guard let node = names.node(at: address.first) else { throw .unknownAddress(address.first.address) }
         return Corosync3.Address(node)
@@ -44,7 +46,9 @@ enum Downgrading: DialectMapping {
 
     static var form: RingForm { .numbered }
 
-    static func address(_ address: Corosync3.Address, _ names: inout NameTable) throws(TranslationError) -> Corosync2.Address {
+    static func address(_ address: Corosync3.Address, _ names: inout NameTable) throws(TranslationError)
+        -> Corosync2.Address
+    {
         guard let known = names.address(of: address.nodeID) else { throw .unknownNode(address.nodeID) }
         return known
     }

@@ -68,13 +68,22 @@ struct GroupPackets: Sendable {
             }
             text[form] += piece
             // Its first bytes may only have looked like those of a message of group `sync`.
-            guard text[form].count <= SyncText.sizeLimit, text[form].withUnsafeBytes({ SyncText.canBegin($0, isCut: true, byteOrder) })
+            guard text[form].count <= SyncText.sizeLimit,
+                text[form].withUnsafeBytes({ SyncText.canBegin($0, isCut: true, byteOrder) })
             else { continue }
             let bytes: [UInt8]
-            if let known = cuts.counterpart(of: piece, form, sender: origin.sender, number: origin.number, isRest: isRest) {
+            if let known = cuts.counterpart(
+                of: piece,
+                form,
+                sender: origin.sender,
+                number: origin.number,
+                isRest: isRest
+            ) {
                 bytes = known
             } else {
-                bytes = Array(try SyncText.translate(text[form], from: form, byteOrder, &names).dropFirst(text[form.other].count))
+                bytes = Array(
+                    try SyncText.translate(text[form], from: form, byteOrder, &names).dropFirst(text[form.other].count)
+                )
             }
             text[form.other] += bytes
             if isRest || isCut {
@@ -85,7 +94,12 @@ struct GroupPackets: Sendable {
             if isCut { end = .cut(number: origin.number) }
             changes.append((index, bytes))
         }
-        traces[origin.sender, default: SenderTrace()].note(origin.number, ring: origin.ring, fragment: header.fragmented, end)
+        traces[origin.sender, default: SenderTrace()].note(
+            origin.number,
+            ring: origin.ring,
+            fragment: header.fragmented,
+            end
+        )
         return changes.isEmpty ? .same : .changed(try assemble(packet, changes, byteOrder))
     }
 

@@ -22,9 +22,11 @@ struct NameTable: Sendable {
     /// Rings as old nodes write them, the latest last.
     private var rings: [AddressedRingID] = []
     /// The last lookup in each direction, since nearly every packet belongs to the same ring.
-    private var latest: (numbered: (of: AddressedRingID, ring: RingID)?, addressed: (of: RingID, ring: AddressedRingID)?)
+    private var latest:
+        (numbered: (of: AddressedRingID, ring: RingID)?, addressed: (of: RingID, ring: AddressedRingID)?)
 
-    /// Rings that are remembered. A commit token names one for each member, and rings of that many partitions don't merge at once.
+    /// Rings that are remembered. A commit token names one for each member, and rings of that many partitions don't
+    /// merge at once.
     private static let ringLimit = 64
 
     init(_ nodes: [RelayNode]) {
@@ -57,7 +59,9 @@ struct NameTable: Sendable {
     mutating func addressed(_ ring: RingID) -> AddressedRingID? {
         if let latest = latest.addressed, latest.of == ring { return latest.ring }
         let known = rings.last { $0.sequence == ring.sequence && node(at: $0.representative) == ring.representative }
-        let made = address(of: ring.representative).map { AddressedRingID(representative: $0.first, sequence: ring.sequence) }
+        let made = address(of: ring.representative).map {
+            AddressedRingID(representative: $0.first, sequence: ring.sequence)
+        }
         guard let addressed = known ?? made else { return nil }
         latest.addressed = (ring, addressed)
         return addressed
@@ -67,7 +71,8 @@ struct NameTable: Sendable {
     private mutating func learn(_ ring: AddressedRingID, of node: UInt32) {
         guard rings.last != ring, !rings.contains(ring) else { return }
         // Keep the first of two encodings, because the old nodes have stored it.
-        guard !rings.contains(where: { $0.sequence == ring.sequence && self.node(at: $0.representative) == node }) else { return }
+        guard !rings.contains(where: { $0.sequence == ring.sequence && self.node(at: $0.representative) == node })
+        else { return }
         if rings.count == Self.ringLimit { rings.removeFirst() }
         rings.append(ring)
         latest = (nil, nil)
@@ -76,7 +81,9 @@ struct NameTable: Sendable {
     /// Records the `address` that an old node uses for itself.
     mutating func learn(_ address: Corosync2.Address) {
         // The node id is 0 in a LEAVE.
-        guard let index = nodes.firstIndex(where: { $0.identity == address.identity }), nodes[index].id == address.nodeID else { return }
+        guard let index = nodes.firstIndex(where: { $0.identity == address.identity }),
+            nodes[index].id == address.nodeID
+        else { return }
         nodes[index].address = address
         latest.addressed = nil
     }

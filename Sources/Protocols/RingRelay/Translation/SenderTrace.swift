@@ -72,7 +72,9 @@ struct SenderTrace: Sendable {
         let ring = UInt32(truncatingIfNeeded: ring)
         let earlier = packets[place(number)]
         // The same packet is always of the same ring.
-        if earlier.number == number, earlier.state == .ordinary || earlier.state == .cut, earlier.ring != ring { self = SenderTrace() }
+        if earlier.number == number, earlier.state == .ordinary || earlier.state == .cut, earlier.ring != ring {
+            self = SenderTrace()
+        }
         if first == nil { first = number }
         var packet = Packet(number: number, ring: ring, fragment: fragment, state: .ordinary)
         if case .cut(let cut) = end {

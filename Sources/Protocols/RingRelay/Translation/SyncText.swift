@@ -45,8 +45,13 @@ enum SyncText {
         let change = ringSize(form.other) - own
         result.withUnsafeMutableBytes { bytes in
             let size = bytes.loadUnaligned(fromByteOffset: sizeOffset, as: UInt32.self)
-            let changed = (byteOrder == .little ? size.littleEndian : size.bigEndian) &+ UInt32(truncatingIfNeeded: change)
-            bytes.storeBytes(of: byteOrder == .little ? changed.littleEndian : changed.bigEndian, toByteOffset: sizeOffset, as: UInt32.self)
+            let changed =
+                (byteOrder == .little ? size.littleEndian : size.bigEndian) &+ UInt32(truncatingIfNeeded: change)
+            bytes.storeBytes(
+                of: byteOrder == .little ? changed.littleEndian : changed.bigEndian,
+                toByteOffset: sizeOffset,
+                as: UInt32.self
+            )
         }
         guard text.count >= ringOffset + own else { return result }
         switch form {
@@ -58,6 +63,8 @@ enum SyncText {
     }
 
     private static func ring<Ring: TotemRing>(in text: [UInt8], _ byteOrder: ByteOrder) throws -> Ring {
-        try text.withUnsafeBytes { try Ring(reading: UnsafeRawBufferPointer(rebasing: $0[ringOffset...]), byteOrder: byteOrder) }
+        try text.withUnsafeBytes {
+            try Ring(reading: UnsafeRawBufferPointer(rebasing: $0[ringOffset...]), byteOrder: byteOrder)
+        }
     }
 }

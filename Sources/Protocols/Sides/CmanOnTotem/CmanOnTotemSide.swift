@@ -40,7 +40,9 @@ struct CmanOnTotemSide: RingSide {
         file = cman.file
     }
 
-    private var cman: BridgeEngineConfiguration.Cman { ring.configuration.totem.cman ?? BridgeEngineConfiguration.Cman(file: file) }
+    private var cman: BridgeEngineConfiguration.Cman {
+        ring.configuration.totem.cman ?? BridgeEngineConfiguration.Cman(file: file)
+    }
 
     var generation: TotemGeneration { ring.configuration.totem.generation }
 
@@ -48,7 +50,8 @@ struct CmanOnTotemSide: RingSide {
         let timers = ring.configuration.totem.timers
         return SideTraits(
             proxiesFormAlone: true,
-            // A node that was killed must have left the ring before it comes back (docs/protocol/cman-on-totem.md#disallowed-nodes).
+            // A node that was killed must have left the ring before it comes back
+            // (docs/protocol/cman-on-totem.md#disallowed-nodes).
             readmission: timers.token + timers.consensus + .seconds(1),
             sendWindow: 64,
             largestPayload: BridgeEngine.largestPayload,
@@ -56,7 +59,8 @@ struct CmanOnTotemSide: RingSide {
         )
     }
 
-    /// openais has no LEAVE of Totem, and its cman never counts a node that has left and is back before the token was lost.
+    /// openais has no LEAVE of Totem, and its cman never counts a node that has left and is back before the token was
+    /// lost.
     var lingering: Interval? { generation == .openais080 ? traits.readmission : nil }
 
     mutating func addressLost(_ node: UInt32) {
@@ -86,7 +90,10 @@ struct CmanOnTotemSide: RingSide {
             generation == .openais080 ? .cman2 : .cman3,
             clusterName: ring.configuration.clusterName,
             votes: file.votes.merging([identity.id: identity.votes]) { $1 },
-            joinTime: max(cman.timeOrigin + UInt64(max(0, now.nanoseconds) / 1_000_000_000), joinTimes[identity.id] ?? 0)
+            joinTime: max(
+                cman.timeOrigin + UInt64(max(0, now.nanoseconds) / 1_000_000_000),
+                joinTimes[identity.id] ?? 0
+            )
         )
         settings.clusterID = cman.clusterID ?? settings.clusterID
         settings.expectedVotes = expectedVotes
@@ -126,7 +133,9 @@ struct CmanOnTotemSide: RingSide {
             askForPorts(authority, at: now, into: &effects)
             countQuorumDisk(authority, at: now, into: &effects)
         }
-        while let next = waiting.firstIndex(where: { mayJoin($0.id) }) { admit(waiting.remove(at: next), at: now, into: &effects) }
+        while let next = waiting.firstIndex(where: { mayJoin($0.id) }) {
+            admit(waiting.remove(at: next), at: now, into: &effects)
+        }
         let proxies = Set(ring.all.map(\.id))
         for index in ring.all.indices { call(index) { processor, _ in processor.setCmanProxies(proxies) } }
     }

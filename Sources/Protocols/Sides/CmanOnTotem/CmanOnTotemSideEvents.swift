@@ -41,11 +41,18 @@ extension CmanOnTotemSide {
             guard ring.reportsRefusals else { return }
             refusedPackets += 1
             effects.report(.refusedPacket(side: .totem, proxy: proxy, reason: "\(refusal)"))
-        case .synchronised, .quorum, .group, .message, .unheard, .outdatedConfiguration, .configuration, .storeExpectedVotes: break
+        case .synchronised, .quorum, .group, .message, .unheard, .outdatedConfiguration, .configuration,
+            .storeExpectedVotes:
+            break
         }
     }
 
-    private mutating func handle(_ event: CmanOnTotemEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func handle(
+        _ event: CmanOnTotemEvent,
+        of index: Int,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         switch event {
         case .data(let node, let sourcePort, let target, let port, let payload):
             handle(payload, port: port, from: (node, sourcePort), to: target, of: index, at: now)
@@ -60,7 +67,9 @@ extension CmanOnTotemSide {
             reports.append(.configurationVersion(version, by: node))
             effects.report(.reloadOrdered(by: node))
         case .unheard(_, port: 0): takeSighting(of: index)
-        case .memberUp, .memberDown, .disallowed, .quorum, .portOpened, .portClosed, .ports, .unheard, .barrier, .left, .fenced: break
+        case .memberUp, .memberDown, .disallowed, .quorum, .portOpened, .portClosed, .ports, .unheard, .barrier, .left,
+            .fenced:
+            break
         }
     }
 

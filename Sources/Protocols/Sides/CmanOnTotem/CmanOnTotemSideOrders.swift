@@ -36,12 +36,16 @@ extension CmanOnTotemSide {
             guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil else { return }
             run(index, at: now, into: &effects) { $0.close(port: port, at: now, into: &$1) }
         case .kill(let node, let killer):
-            guard let index = ring.all.firstIndex(where: { $0.id == killer && isReady($0) }) ?? authority else { return }
+            guard let index = ring.all.firstIndex(where: { $0.id == killer && isReady($0) }) ?? authority else {
+                return
+            }
             // A killed daemon exits without sending LEAVE.
             if ring.natives[node] != nil { ring.farewells[node] = .killed }
             run(index, at: now, into: &effects) { $0.cmanKill(node, at: now, into: &$1) }
         case .setVotes(let votes, let proxy):
-            reconfigure(proxy, at: now, into: &effects) { $0.cmanReconfigure(votes: votes, of: proxy, at: now, into: &$1) }
+            reconfigure(proxy, at: now, into: &effects) {
+                $0.cmanReconfigure(votes: votes, of: proxy, at: now, into: &$1)
+            }
         case .setExpectedVotes(let votes, let proxy):
             reconfigure(proxy, at: now, into: &effects) { $0.cmanReconfigure(expectedVotes: votes, at: now, into: &$1) }
         case .setConfigurationVersion(let version, let proxy):
@@ -66,7 +70,11 @@ extension CmanOnTotemSide {
         if !isAccepted { reports.append(.refused(.reconfiguration, node: proxy)) }
     }
 
-    mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func reconfigure(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         if let new = settings.cman?.file {
             // Members may have a newer file than this host.
             let version = max(file.version, new.version)
@@ -88,7 +96,9 @@ extension CmanOnTotemSide {
     mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {
         while let message = ring.all[index].pending.first?.message {
             let isTaken = message.payload.withUnsafeBytes { payload in
-                sendNext(index, count: payload.count, at: now, into: &effects) { processor, effects throws(TotemSendError) in
+                sendNext(index, count: payload.count, at: now, into: &effects) {
+                    processor,
+                    effects throws(TotemSendError) in
                     try processor.send(
                         payload,
                         to: message.target,

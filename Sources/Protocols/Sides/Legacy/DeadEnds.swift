@@ -69,9 +69,10 @@ extension LegacySide {
         guard deadEnds.contradictedSince == nil else { return }
         deadEnds.contradictedSince = now
         let present = authority
-        deadEnds.leader = (present.map { proxies[$0].node.quorum.isQuorate } == true ? present : leading(of: settled)).map {
-            proxies[$0].id
-        }
+        deadEnds.leader = (present.map { proxies[$0].node.quorum.isQuorate } == true ? present : leading(of: settled))
+            .map {
+                proxies[$0].id
+            }
     }
 
     /// Withdraws proxies that have been outside the leading cluster for too long. The bridge then readmits them.
@@ -96,7 +97,9 @@ extension LegacySide {
     /// Handles a HELLO from a native host outside the proxies' cluster. If its cluster is quorate and the proxies' is
     /// not, the proxies are in a dead end.
     mutating func handleOutsider(_ hello: CmanHello, at now: Instant, into effects: inout BridgeEffects) {
-        guard let authority, hello.flags & CmanHello.quorateFlag != 0, !proxies[authority].node.quorum.isQuorate else { return }
+        guard let authority, hello.flags & CmanHello.quorateFlag != 0, !proxies[authority].node.quorum.isQuorate else {
+            return
+        }
         let isContinued = deadEnds.outsider.map { now - $0.last <= configuration.legacy.timers.hello * 2 } ?? false
         let first = isContinued ? deadEnds.outsider?.first ?? now : now
         deadEnds.outsider = (first, now)
@@ -108,7 +111,8 @@ extension LegacySide {
     /// Whether a datagram is a HELLO that a joining proxy must ignore.
     mutating func leadsIntoDeadEnd(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
         guard proxies.contains(where: { !$0.isMember }), case .hello = CmanPacket(shapeOf: datagram).body,
-            let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber, case .hello(let hello) = packet.body,
+            let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
+            case .hello(let hello) = packet.body,
             let sender = UInt32(exactly: packet.header.sourceID)
         else { return false }
         let isQuorate = hello.flags & CmanHello.quorateFlag != 0
@@ -116,6 +120,7 @@ extension LegacySide {
             return !view(authority).contains(sender) && (!isQuorate || proxies[authority].node.quorum.isQuorate)
         }
         if isQuorate { deadEnds.lastQuorateHello = now }
-        return !isQuorate && (deadEnds.lastQuorateHello.map { now - $0 <= configuration.legacy.timers.hello * 2 } ?? false)
+        return !isQuorate
+            && (deadEnds.lastQuorateHello.map { now - $0 <= configuration.legacy.timers.hello * 2 } ?? false)
     }
 }

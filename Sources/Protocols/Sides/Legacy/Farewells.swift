@@ -17,13 +17,16 @@ struct Farewells: Sendable {
 
     /// How much earlier than LEAVE the last acknowledgements go out.
     static let acknowledgementLead = Interval.milliseconds(20)
-    /// Time after a transition for members to send what it held up. A broadcast that crosses a NODEDOWN costs its sender a timeout.
+    /// Time after a transition for members to send what it held up. A broadcast that crosses a NODEDOWN costs its
+    /// sender a timeout.
     static let settleTime = Interval.milliseconds(100)
 }
 
 extension LegacySide {
     /// Members retransmit an unacknowledged message once in this time.
-    private var repetition: Interval { configuration.legacy.timers.retransmit + configuration.legacy.timers.retransmit / 4 }
+    private var repetition: Interval {
+        configuration.legacy.timers.retransmit + configuration.legacy.timers.retransmit / 4
+    }
 
     /// The next deadline for sending a LEAVE or removing an ended proxy.
     var farewellDeadline: Instant? {
@@ -75,7 +78,8 @@ extension LegacySide {
 
     /// Keeps withdrawn proxies for a moment after they have left.
     mutating func lingerWhereLeft(at now: Instant) {
-        for index in proxies.indices where proxies[index].end != nil && proxies[index].isMember && proxies[index].isLeaving {
+        for index in proxies.indices
+        where proxies[index].end != nil && proxies[index].isMember && proxies[index].isLeaving {
             proxies[index].isMember = false
             proxies[index].lingersUntil = proxies[index].hasLostAddress ? now : now + repetition
             farewells.latest = (proxies[index].id, now, proxies[index].node.generation)

@@ -29,12 +29,20 @@ struct Invitation: Sendable {
         return source != member && now - heard <= lifetime
     }
 
-    mutating func noteRequest(to member: Endpoint) { asked = (member, (asked?.member == member ? asked?.times ?? 0 : 0) + 1) }
+    mutating func noteRequest(to member: Endpoint) {
+        asked = (member, (asked?.member == member ? asked?.times ?? 0 : 0) + 1)
+    }
 
     mutating func noteAdmission() { asked = nil }
 
     /// Keeps a HELLO; the memory is reused.
-    mutating func keep(_ hello: UnsafeRawBufferPointer, members: Int, from source: Endpoint, interface: Int, at now: Instant) {
+    mutating func keep(
+        _ hello: UnsafeRawBufferPointer,
+        members: Int,
+        from source: Endpoint,
+        interface: Int,
+        at now: Instant
+    ) {
         datagram.removeAll(keepingCapacity: true)
         datagram.append(contentsOf: hello)
         self.source = source
@@ -67,14 +75,22 @@ extension LegacySide {
         invitation.isOpen = false
         guard !isJoinUnderWay(at: now), authority.map({ proxies[$0].node.isInTransition }) != true,
             let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: invitationLifetime),
-            let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: { proxies[$0].invited < proxies[$1].invited }),
+            let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: {
+                proxies[$0].invited < proxies[$1].invited
+            }),
             isLinkGood(for: index, members: invitation.members, at: now)
         else { return }
         proxies[index].invited = now
         let count = effects.effects.count
         datagram.withUnsafeBytes { bytes in
             run(index, at: now, into: &effects) {
-                $0.receive(bytes, from: source, arrival: Arrival(interface: interface, viaGroup: true), at: now, into: &$1)
+                $0.receive(
+                    bytes,
+                    from: source,
+                    arrival: Arrival(interface: interface, viaGroup: true),
+                    at: now,
+                    into: &$1
+                )
             }
         }
         // A proxy that has only just asked ignores the HELLO.

@@ -57,8 +57,8 @@ struct LegacyProxy: Sendable {
     /// Whether it has asked to join, and has not confirmed the member list yet.
     var isAsking: Bool { [.joining, .joinWait, .joinAck].contains(node.state) }
 
-    /// Whether a master is admitting it. If it left now, that master would hold up the cluster for 15 s, and its death in that time would hang the
-    /// next one (docs/protocol/cman-membership.md#b6).
+    /// Whether a master is admitting it. If it left now, that master would hold up the cluster for 15 s, and its death
+    /// in that time would hang the next one (docs/protocol/cman-membership.md#b6).
     var isBeingAdmitted: Bool { !isMember && !hasLostAddress && (node.state == .joinAck || node.isInTransition) }
 
     /// Calls `body` with the engine, in place.

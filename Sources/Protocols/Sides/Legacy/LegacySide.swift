@@ -25,7 +25,8 @@ struct LegacySide: EngineSide {
     var natives: [UInt32: NativeMember] = [:]
     /// Former proxies that members still list, because they have not heard that they left.
     private var former: Set<UInt32> = []
-    /// When each node's last proxy ended. Its final datagrams still come back over the group address, whatever the members know.
+    /// When each node's last proxy ended. Its final datagrams still come back over the group address, whatever the
+    /// members know.
     private var proxyEnds: [UInt32: Instant] = [:]
     var deadEnds = DeadEnds()
     var deadlock = ElectionDeadlock()
@@ -36,7 +37,8 @@ struct LegacySide: EngineSide {
     /// The last join of a proxy, until all proxies have answered its ENDTRANS.
     var join: UnfinishedJoin?
     var succession: Succession?
-    /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that join.
+    /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that
+    /// join.
     var joiner: UInt32?
     /// Departures that the proxies' engines have seen, until they are reported.
     var departures: [UInt32: Departure] = [:]
@@ -64,7 +66,10 @@ struct LegacySide: EngineSide {
         self.seed = seed
         clusterNumber = cmanClusterNumber(configuration.clusterName.utf8)
         observer = LegacyObserver(
-            addresses: Dictionary(configuration.nodes.map { ($0.id, $0.legacyAddresses) }, uniquingKeysWith: { first, _ in first }),
+            addresses: Dictionary(
+                configuration.nodes.map { ($0.id, $0.legacyAddresses) },
+                uniquingKeysWith: { first, _ in first }
+            ),
             timers: configuration.legacy.timers
         )
         configVersion = configuration.legacy.configVersion
@@ -74,7 +79,9 @@ struct LegacySide: EngineSide {
 
     /// The authoritative proxy: the lowest member, in the leading cluster if the proxies are in several.
     var authority: Int? {
-        if let leader = deadEnds.leader, let index = proxies.firstIndex(where: { $0.id == leader && $0.isMember }) { return index }
+        if let leader = deadEnds.leader, let index = proxies.firstIndex(where: { $0.id == leader && $0.isMember }) {
+            return index
+        }
         return proxies.firstIndex { $0.isMember && !$0.isHeir }
     }
 
@@ -94,7 +101,9 @@ struct LegacySide: EngineSide {
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
         if let proxy {
             guard let index = index(of: proxy) else { return }
-            if case .joinConf = CmanPacket(shapeOf: datagram).body, proxies[index].answersHello, isConfigured(source) { joiner = proxy }
+            if case .joinConf = CmanPacket(shapeOf: datagram).body, proxies[index].answersHello, isConfigured(source) {
+                joiner = proxy
+            }
             if !consumeForLinkTest(datagram, from: source, arrival, for: index, at: now) {
                 deliver(datagram, from: source, arrival, to: index, at: now, into: &effects)
             }
@@ -190,7 +199,9 @@ struct LegacySide: EngineSide {
                 }
             }
             if natives[sender] == nil { handleOutsider(hello, at: now, into: &effects) }
-            if hello.flags & CmanHello.masterFlag != 0 { handleWaitingClient(hello, packet.header, at: now, into: &effects) }
+            if hello.flags & CmanHello.masterFlag != 0 {
+                handleWaitingClient(hello, packet.header, at: now, into: &effects)
+            }
         }
     }
 
@@ -209,7 +220,9 @@ struct LegacySide: EngineSide {
         case .deadMaster:
             for index in proxies.indices where proxies[index].end == nil && !proxies[index].hasLostAddress {
                 let isInherited = proxies[index].id == joiner
-                run(index, at: now, into: &effects) { $0.withdrawJoin(from: source, isInherited: isInherited, at: now, into: &$1) }
+                run(index, at: now, into: &effects) {
+                    $0.withdrawJoin(from: source, isInherited: isInherited, at: now, into: &$1)
+                }
             }
         default: break
         }
@@ -255,7 +268,9 @@ struct LegacySide: EngineSide {
         if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
-        if let succession, succession.isWaiting { earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline }
+        if let succession, succession.isWaiting {
+            earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline
+        }
         if authority != nil, let probe = prober.nextDeadline { earliest = earliest.map { min($0, probe) } ?? probe }
         for index in proxies.indices {
             guard let deadline = proxies[index].nextDeadline else { continue }
@@ -275,7 +290,8 @@ struct LegacySide: EngineSide {
 
     /// Creates an idle proxy. Returns nil if the node already has one, or is not configured.
     mutating func add(_ identity: ProxyIdentity, at now: Instant) -> Int? {
-        guard index(of: identity.id) == nil, let node = configuration.nodes.first(where: { $0.id == identity.id }) else { return nil }
+        guard index(of: identity.id) == nil, let node = configuration.nodes.first(where: { $0.id == identity.id })
+        else { return nil }
         var engineConfiguration = CmanConfiguration(
             clusterName: configuration.clusterName,
             nodeName: identity.name,
@@ -331,7 +347,9 @@ struct LegacySide: EngineSide {
     private mutating func probeListeners(at now: Instant, into effects: inout BridgeEffects) {
         guard let authority else { return }
         for probe in prober.takeDue(natives: natives.keys, at: now) {
-            run(authority, at: now, into: &effects) { $0.probeListener(node: probe.node, port: probe.port, at: now, into: &$1) }
+            run(authority, at: now, into: &effects) {
+                $0.probeListener(node: probe.node, port: probe.port, at: now, into: &$1)
+            }
         }
     }
 

@@ -37,7 +37,9 @@ extension LegacySide {
             handle(message, of: index, at: now, into: &effects)
         case .unheard(let source, let target, let port):
             // Every proxy reports a broadcast. One of them counts it, unless another forwards it.
-            guard natives[source] != nil, target != 0 || isAuthority && !proxies.contains(where: { $0.node.isListening(port) }) else {
+            guard natives[source] != nil,
+                target != 0 || isAuthority && !proxies.contains(where: { $0.node.isListening(port) })
+            else {
                 return
             }
             let isMapped = configuration.ports.entry(for: port) != nil
@@ -82,7 +84,12 @@ extension LegacySide {
         }
     }
 
-    private mutating func handle(_ message: CmanUserMessage, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func handle(
+        _ message: CmanUserMessage,
+        of index: Int,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         // A leaving proxy acknowledges at once. The other proxies forward messages that still have a recipient.
         if proxies[index].isLeaving { return }
         // A message from another proxy comes from the other side, where it has already been ordered.
@@ -98,7 +105,9 @@ extension LegacySide {
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
             prober.add([message.targetPort])
             // The sender has its source port open.
-            if message.sourcePort > 2 { reports.append(.listening(node: message.source, port: message.sourcePort, true)) }
+            if message.sourcePort > 2 {
+                reports.append(.listening(node: message.source, port: message.sourcePort, true))
+            }
             reports.append(
                 .message(
                     SideMessage(

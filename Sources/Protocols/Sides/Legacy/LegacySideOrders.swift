@@ -15,7 +15,9 @@ extension LegacySide {
             proxies[index].isLeaving = true
             // Its last acknowledgements must not be overtaken: those of a node that has left do not count.
             let leavesAtOnce = proxies[index].hasLostAddress
-            proxies[index].farewell = (CmanLeaveReason(departure), leavesAtOnce ? now : now + Farewells.acknowledgementLead)
+            proxies[index].farewell = (
+                CmanLeaveReason(departure), leavesAtOnce ? now : now + Farewells.acknowledgementLead
+            )
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
             // A member's turn will come, and its engine limits the wait for a transition. Vanishing would cost the
@@ -77,7 +79,12 @@ extension LegacySide {
         if !isAccepted { reports.append(.refused(.reconfiguration, node: proxies[index].id)) }
     }
 
-    private mutating func send(_ message: SideMessage, _ tag: SendTag, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func send(
+        _ message: SideMessage,
+        _ tag: SendTag,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         guard let index = index(of: message.source) else {
             reports.append(.sendFailed(from: message.source, tag, .proxyLost))
             return

@@ -6,8 +6,9 @@ import WireFormat
 
 /// A burst of pings that shows whether the bridge and every native legacy node hear each other.
 ///
-/// A member that falls silent at the end of a join costs the kernels a healthy node (docs/protocol/cman-membership.md#b6), and to them a proxy
-/// behind a bad link is such a member. So no proxy asks to join, confirms its join or votes for another node's join until a test has passed.
+/// A member that falls silent at the end of a join costs the kernels a healthy node
+/// (docs/protocol/cman-membership.md#b6), and to them a proxy behind a bad link is such a member. So no proxy asks to
+/// join, confirms its join or votes for another node's join until a test has passed.
 struct LinkTest: Sendable {
     /// The action that waits for the result.
     enum Purpose: Sendable {
@@ -57,10 +58,12 @@ struct LinkTest: Sendable {
 
     /// How many members have answered well enough.
     var reliableMembers: Int {
-        Dictionary(answers.values.lazy.filter { $0.id != 0 }.map { ($0.id, $0.pings) }, uniquingKeysWith: |).values.count(where: suffices)
+        Dictionary(answers.values.lazy.filter { $0.id != 0 }.map { ($0.id, $0.pings) }, uniquingKeysWith: |).values
+            .count(where: suffices)
     }
 
-    /// Whether a link that carried `pings` is good enough, and still works. A failed vote costs the proxies their membership, so it tolerates more.
+    /// Whether a link that carried `pings` is good enough, and still works. A failed vote costs the proxies their
+    /// membership, so it tolerates more.
     func suffices(_ pings: UInt32) -> Bool {
         let tolerated = if case .vote = purpose { 5 } else { 3 }
         return pings.nonzeroBitCount >= Self.pings - tolerated && pings >> UInt32(Self.pings - Self.round) != 0
@@ -114,7 +117,12 @@ extension LegacySide {
                 members = listed + members
                 linkTest?.purpose = .confirmation(parts: parts, source: source, arrival: arrival, members: members)
             } else {
-                let purpose = LinkTest.Purpose.confirmation(parts: parts, source: source, arrival: arrival, members: members)
+                let purpose = LinkTest.Purpose.confirmation(
+                    parts: parts,
+                    source: source,
+                    arrival: arrival,
+                    members: members
+                )
                 linkTest = LinkTest(tester: proxies[index].id, purpose: purpose, at: now)
             }
             return true
@@ -143,7 +151,9 @@ extension LegacySide {
         guard var test = linkTest, let index = index(of: test.tester) else { return }
         guard test.sequences.count == LinkTest.pings else {
             guard test.deadline <= now else { return }
-            for _ in 0..<LinkTest.round { run(index, at: now, into: &effects) { test.sequences.append($0.ping(into: &$1)) } }
+            for _ in 0..<LinkTest.round {
+                run(index, at: now, into: &effects) { test.sequences.append($0.ping(into: &$1)) }
+            }
             test.deadline = now + (test.sequences.count == LinkTest.pings ? timeout(for: test.purpose) : LinkTest.pause)
             linkTest = test
             return
@@ -184,21 +194,35 @@ extension LegacySide {
         case .confirmation(_, _, _, let members): nodes = members
         case .vote: nodes = proxies[index].node.members.filter { $0.state != .dead }
         }
-        guard let node = nodes.first(where: { self.index(of: $0.id) == nil && !test.suffices(test.answered(at: $0.addresses)) }) else {
+        guard
+            let node = nodes.first(where: {
+                self.index(of: $0.id) == nil && !test.suffices(test.answered(at: $0.addresses))
+            })
+        else {
             return nil
         }
-        return "node \(node.id) answered \(test.answered(at: node.addresses).nonzeroBitCount) of \(LinkTest.pings) pings"
+        return
+            "node \(node.id) answered \(test.answered(at: node.addresses).nonzeroBitCount) of \(LinkTest.pings) pings"
     }
 
-    private mutating func finish(_ test: LinkTest, _ index: Int, objection: String?, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func finish(
+        _ test: LinkTest,
+        _ index: Int,
+        objection: String?,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         linkVerdict.tested = now
         linkVerdict.failingSince = objection == nil ? nil : linkVerdict.failingSince ?? now
         switch test.purpose {
         case .request:
             guard let objection else { return invitation.isOpen = true }
-            // After a restart, members count the earlier proxies until they notice their silence. That is no reason for an alarm.
+            // After a restart, members count the earlier proxies until they notice their silence. That is no reason for
+            // an alarm.
             let timers = configuration.legacy.timers
-            guard let since = linkVerdict.failingSince, now - since > timers.deadNode + timers.transition * 2 else { return }
+            guard let since = linkVerdict.failingSince, now - since > timers.deadNode + timers.transition * 2 else {
+                return
+            }
             linkVerdict.failingSince = now
             proxies[index].obstacle = "\(objection); check the network between the bridge and the legacy nodes"
             run(index, at: now, into: &effects) { $0.resign(at: now, into: &$1) }
@@ -206,12 +230,16 @@ extension LegacySide {
             // Without CONFACK the master sends JOINCONF twice more, and then abandons the join cleanly.
             for part in parts where objection == nil {
                 part.withUnsafeBytes { bytes in
-                    run(index, at: now, into: &effects) { $0.receive(bytes, from: source, arrival: arrival, at: now, into: &$1) }
+                    run(index, at: now, into: &effects) {
+                        $0.receive(bytes, from: source, arrival: arrival, at: now, into: &$1)
+                    }
                 }
             }
         case .vote:
             for voter in proxies.indices {
-                run(voter, at: now, into: &effects) { $0.finishLinkTest(hasPassed: objection == nil, at: now, into: &$1) }
+                run(voter, at: now, into: &effects) {
+                    $0.finishLinkTest(hasPassed: objection == nil, at: now, into: &$1)
+                }
             }
         }
     }

@@ -30,7 +30,9 @@ struct ListenerProber: Sendable {
         self.nextDeadline = now + Self.period
         var due: [Probe] = []
         for node in natives {
-            for port in ports where pending.insert(Probe(node: node, port: port)).inserted { due.append(Probe(node: node, port: port)) }
+            for port in ports where pending.insert(Probe(node: node, port: port)).inserted {
+                due.append(Probe(node: node, port: port))
+            }
         }
         return due.sorted()
     }

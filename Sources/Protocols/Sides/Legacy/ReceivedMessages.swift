@@ -53,10 +53,12 @@ package struct ReceivedMessages: Sendable {
     /// The restored sequence numbers of the senders that have sent nothing since.
     package var restored: [UInt32: UInt16] { reliable.compactMapValues { $0.arrival == nil ? $0.sequence : nil } }
 
-    /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join. A sender may have restarted
-    /// while no proxy was a member, and a new message could have the old one's number.
+    /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join.
+    /// A sender may have restarted while no proxy was a member, and a new message could have the old one's number.
     package mutating func forgetOldMessages(at now: Instant) {
-        reliable = reliable.filter { _, last in last.receipt != nil || last.arrival.map { now - $0 < Self.longestDelay } ?? false }
+        reliable = reliable.filter { _, last in
+            last.receipt != nil || last.arrival.map { now - $0 < Self.longestDelay } ?? false
+        }
     }
 
     /// Proxy `proxy` received `message` of a native member at `now`.
@@ -69,13 +71,20 @@ package struct ReceivedMessages: Sendable {
                 reliable[message.source]?.held.append((proxy, tag))
                 return .copy
             }
-            if age < 0, let arrival = reliable[message.source]?.arrival, now - arrival < Self.longestDelay { return .stale }
+            if age < 0, let arrival = reliable[message.source]?.arrival, now - arrival < Self.longestDelay {
+                return .stale
+            }
             if let receipt = reliable[message.source]?.receipt { senders[receipt] = nil }
         }
         lastReceipt += 1
         let receipt = Receipt(lastReceipt)
         senders[receipt] = message.source
-        reliable[message.source] = Reliable(sequence: message.sequence, receipt: receipt, held: [(proxy, tag)], arrival: now)
+        reliable[message.source] = Reliable(
+            sequence: message.sequence,
+            receipt: receipt,
+            held: [(proxy, tag)],
+            arrival: now
+        )
         return .new(receipt)
     }
 

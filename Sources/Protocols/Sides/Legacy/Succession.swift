@@ -31,7 +31,9 @@ struct Succession: Sendable {
     init?(_ join: UnfinishedJoin, timers: CmanTimers, at now: Instant) {
         // A master that misses other proxies too first announces each loss, and waits as long each time for the missing
         // answers. A daemon checks its retransmissions when it sends HELLO (docs/protocol/cman-membership.md#b2).
-        deadline = join.confirmed + timers.retransmit * Int64((timers.maxRetries + 1) * (join.members.count + 1)) + timers.hello
+        deadline =
+            join.confirmed + timers.retransmit * Int64((timers.maxRetries + 1) * (join.members.count + 1))
+            + timers.hello
         guard !join.unanswered.isEmpty, join.confirmed <= now, now < deadline else { return nil }
         self.join = join
         addresses = Dictionary(uniqueKeysWithValues: join.unanswered.map { ($0, Address()) })
@@ -63,7 +65,9 @@ extension LegacySide {
 
     /// Requests the addresses of the proxies that the previous process left with unanswered messages.
     mutating func beginSuccession(at now: Instant, into effects: inout BridgeEffects) {
-        guard let join = configuration.unfinishedJoin, join.members.allSatisfy({ observer.addresses[$0] != nil }) else { return }
+        guard let join = configuration.unfinishedJoin, join.members.allSatisfy({ observer.addresses[$0] != nil }) else {
+            return
+        }
         self.join = join
         succession = Succession(join, timers: configuration.legacy.timers, at: now)
         for node in heirs { effects.report(.acquireAddress(node: node, side: .legacy)) }

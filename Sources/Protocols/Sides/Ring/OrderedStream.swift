@@ -56,7 +56,13 @@ package struct OrderedStream: Sendable {
     /// identity.
     package mutating func delivered(_ port: UInt8) -> (stretch: Stretch, number: UInt64) {
         counts[Int(port)] += 1
-        let stretch = Stretch(ring: ring, next: next, isSynchronised: isSynchronised, port: port, changes: changes[Int(port)])
+        let stretch = Stretch(
+            ring: ring,
+            next: next,
+            isSynchronised: isSynchronised,
+            port: port,
+            changes: changes[Int(port)]
+        )
         return (stretch, counts[Int(port)])
     }
 

@@ -19,7 +19,8 @@ struct RingProxies: Sendable {
     var farewells: [UInt32: Departure] = [:]
     /// Native members whose last witness among the proxies was withdrawn, and how long others may take to find them.
     var unwitnessed: [UInt32: Instant] = [:]
-    /// Proxies that have left and are not reported as gone yet (`RingSide.lingering`), with the time at which to look again.
+    /// Proxies that have left and are not reported as gone yet (`RingSide.lingering`), with the time at which to look
+    /// again.
     var departed: [UInt32: Instant] = [:]
     /// Proxies whose addresses another host has taken: they are gone as soon as they have left.
     var displaced: Set<UInt32> = []

@@ -44,7 +44,10 @@ struct RingProxy: Sendable {
     }
 
     /// Calls `body` with the processor, in place.
-    mutating func call(_ effects: inout ProcessorEffects, _ body: (inout ClusterProcessor, inout ProcessorEffects) -> Void) {
+    mutating func call(
+        _ effects: inout ProcessorEffects,
+        _ body: (inout ClusterProcessor, inout ProcessorEffects) -> Void
+    ) {
         body(&processor, &effects)
         nextDeadline = processor.nextDeadline
     }

@@ -63,13 +63,18 @@ extension RingSide {
     func ringMembers(of node: UInt32) -> [UInt32]? { ring.members(onRingOf: node) }
 
     /// The token rotation times of all proxies together.
-    var tokenRotations: DurationHistogram { ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) } }
+    var tokenRotations: DurationHistogram {
+        ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) }
+    }
 
     /// The authoritative proxy: the lowest ready one on the largest ring.
     var authority: Int? {
         var best: Int?
         for index in ring.all.indices where isReady(ring.all[index]) {
-            if let current = best, ring.all[current].processor.members.count >= ring.all[index].processor.members.count { continue }
+            if let current = best, ring.all[current].processor.members.count >= ring.all[index].processor.members.count
+            {
+                continue
+            }
             best = index
         }
         return best
@@ -85,8 +90,11 @@ extension RingSide {
     ) {
         inspect(datagram, from: source)
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
-        for index in ring.all.indices where ring.all[index].address != source.address && (proxy == nil || ring.all[index].id == proxy) {
-            run(index, at: now, into: &effects) { $0.receive(datagram, from: source, arrival: arrival, at: now, into: &$1) }
+        for index in ring.all.indices
+        where ring.all[index].address != source.address && (proxy == nil || ring.all[index].id == proxy) {
+            run(index, at: now, into: &effects) {
+                $0.receive(datagram, from: source, arrival: arrival, at: now, into: &$1)
+            }
             sendPending(index, at: now, into: &effects)
             ring.reportsRefusals = false
         }
@@ -108,7 +116,9 @@ extension RingSide {
 
     /// A new proxy asks to join.
     mutating func admit(_ identity: ProxyIdentity, at now: Instant, into effects: inout BridgeEffects) {
-        guard ring.index(of: identity.id) == nil, let node = ring.configuration.nodes.first(where: { $0.id == identity.id }) else { return }
+        guard ring.index(of: identity.id) == nil,
+            let node = ring.configuration.nodes.first(where: { $0.id == identity.id })
+        else { return }
         let processor = ClusterProcessor(
             of: ring.configuration.totem.generation,
             configuration: processorConfiguration(of: identity, at: now),
@@ -133,8 +143,12 @@ extension RingSide {
     private func processorConfiguration(of identity: ProxyIdentity, at now: Instant) -> ProcessorConfiguration {
         let settings = ring.configuration.totem
         var addresses: [UInt32: IPAddress] = [:]
-        for (node, address) in ring.configuration.totemAddresses { addresses[settings.ringID(of: node, at: address)] = address }
-        let own = ring.configuration.totemAddresses[identity.id].map { settings.ringID(of: identity.id, at: $0) } ?? identity.id
+        for (node, address) in ring.configuration.totemAddresses {
+            addresses[settings.ringID(of: node, at: address)] = address
+        }
+        let own =
+            ring.configuration.totemAddresses[identity.id].map { settings.ringID(of: identity.id, at: $0) }
+            ?? identity.id
         var result = ProcessorConfiguration(nodeID: own, nodes: addresses.keys.sorted())
         result.totem.addresses = addresses.mapValues { [$0] }
         for (node, address) in settings.secondAddresses { result.totem.addresses[node]?.append(address) }
@@ -145,12 +159,20 @@ extension RingSide {
         return result
     }
 
-    mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func reconfigure(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         reconfigureRing(settings, at: now, into: &effects)
     }
 
     /// Applies the ring's `settings` to the processors.
-    mutating func reconfigureRing(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func reconfigureRing(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
         ring.configuration.totem = settings
         for index in ring.all.indices {
             let new = processorConfiguration(of: ring.all[index].identity, at: now)

@@ -30,7 +30,12 @@ struct TotemSide: RingSide {
     var ports: PortMap { ring.configuration.ports }
 
     var traits: SideTraits {
-        SideTraits(proxiesFormAlone: true, readmission: .seconds(1), sendWindow: 64, largestPayload: BridgeEngine.largestPayload)
+        SideTraits(
+            proxiesFormAlone: true,
+            readmission: .seconds(1),
+            sendWindow: 64,
+            largestPayload: BridgeEngine.largestPayload
+        )
     }
 
     /// Only a LEAVE distinguishes a clean departure from a crash; the ring reports only that the member is gone.
@@ -74,7 +79,9 @@ struct TotemSide: RingSide {
     private mutating func reportQuorum(_ quorum: VoteQuorum?) {
         guard let quorum, quorum != lastQuorum else { return }
         // Within one ring nothing but an administrator changes expected votes.
-        if let last = lastQuorum, last.ring == quorum.ring, last.expectedVotes != quorum.expectedVotes, let node = ring.natives.keys.min() {
+        if let last = lastQuorum, last.ring == quorum.ring, last.expectedVotes != quorum.expectedVotes,
+            let node = ring.natives.keys.min()
+        {
             reports.append(.expectedVotes(quorum.expectedVotes, by: node))
         }
         lastQuorum = quorum

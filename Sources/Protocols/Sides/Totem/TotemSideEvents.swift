@@ -81,7 +81,13 @@ extension TotemSide {
         if !isCarried { reports.append(.unheard(node: process.node)) }
     }
 
-    private mutating func handle(_ payload: ByteRange, group: String, from process: CPGProcess, of index: Int, at now: Instant) {
+    private mutating func handle(
+        _ payload: ByteRange,
+        group: String,
+        from process: CPGProcess,
+        of index: Int,
+        at now: Instant
+    ) {
         guard let port = ports.port(for: group) else { return }
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if process.node == ring.all[index].id {
@@ -102,7 +108,9 @@ extension TotemSide {
     }
 
     /// Decodes a payload from the group of `port`.
-    private func message(_ payload: UnsafeRawBufferPointer, port: UInt8, from sender: UInt32) -> Result<SideMessage, RefusedMessage> {
+    private func message(_ payload: UnsafeRawBufferPointer, port: UInt8, from sender: UInt32) -> Result<
+        SideMessage, RefusedMessage
+    > {
         guard let entry = ports.entry(for: port) else { return .failure(RefusedMessage(refusal: .unmappedPort)) }
         let header: CmanOnTotemHeader
         let content: UnsafeRawBufferPointer
@@ -111,7 +119,9 @@ extension TotemSide {
             header = CmanOnTotemHeader(source: Int32(bitPattern: sender), sourcePort: port, target: 0, targetPort: port)
             content = payload
         case .cman:
-            guard let read = try? CmanOnTotemHeader(reading: payload) else { return .failure(RefusedMessage(refusal: .malformed)) }
+            guard let read = try? CmanOnTotemHeader(reading: payload) else {
+                return .failure(RefusedMessage(refusal: .malformed))
+            }
             header = read
             content = UnsafeRawBufferPointer(rebasing: payload[CmanOnTotemHeader.byteCount...])
         }
@@ -120,7 +130,13 @@ extension TotemSide {
         guard let target = UInt32(exactly: header.tgtid) else { return .failure(RefusedMessage(refusal: .malformed)) }
         guard content.count <= BridgeEngine.largestPayload else { return .failure(RefusedMessage(refusal: .tooLarge)) }
         return .success(
-            SideMessage(source: sender, target: target, sourcePort: header.srcport, targetPort: port, payload: Array(content))
+            SideMessage(
+                source: sender,
+                target: target,
+                sourcePort: header.srcport,
+                targetPort: port,
+                payload: Array(content)
+            )
         )
     }
 }

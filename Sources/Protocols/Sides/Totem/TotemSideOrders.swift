@@ -35,13 +35,22 @@ extension TotemSide {
             guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil,
                 let entry = ports.entry(for: port)
             else { return }
-            run(index, at: now, into: &effects) { $0.leave(group: entry.group, pid: Self.processID, at: now, into: &$1) }
+            run(index, at: now, into: &effects) {
+                $0.leave(group: entry.group, pid: Self.processID, at: now, into: &$1)
+            }
         case .kill(let node, let killer):
-            guard let index = ring.all.firstIndex(where: { $0.id == killer && $0.isSynchronised }) ?? authority else { return }
+            guard let index = ring.all.firstIndex(where: { $0.id == killer && $0.isSynchronised }) ?? authority else {
+                return
+            }
             var isAccepted = true
             run(index, at: now, into: &effects) { processor, engineEffects in
                 do throws(TotemSendError) {
-                    try processor.kill(node: node, reason: "killed in the legacy cluster", at: now, into: &engineEffects)
+                    try processor.kill(
+                        node: node,
+                        reason: "killed in the legacy cluster",
+                        at: now,
+                        into: &engineEffects
+                    )
                 } catch {
                     isAccepted = false
                 }
@@ -86,7 +95,9 @@ extension TotemSide {
             swap(&own, &scratch)
             let isTaken = own.withUnsafeBytes { bytes in
                 let bytes = UnsafeRawBufferPointer(rebasing: bytes[..<count])
-                return sendNext(index, count: count, at: now, into: &effects) { processor, effects throws(TotemSendError) in
+                return sendNext(index, count: count, at: now, into: &effects) {
+                    processor,
+                    effects throws(TotemSendError) in
                     try processor.send(bytes, group: entry.group, from: Self.processID, at: now, into: &effects)
                 }
             }

@@ -29,8 +29,9 @@ extension TotemNode {
         return true
     }
 
-    /// Delivers messages in order up to `last`, to the first gap or, between the two configurations, over the gaps and only what members of
-    /// the transitional configuration sent (messages_deliver_to_app, docs/protocol/totem-ring.md#delivery).
+    /// Delivers messages in order up to `last`, to the first gap or, between the two configurations, over the gaps and
+    /// only what members of the transitional configuration sent (messages_deliver_to_app,
+    /// docs/protocol/totem-ring.md#delivery).
     mutating func deliver(upTo last: UInt32, skippingGaps: Bool, into effects: inout Output) {
         while precedes(received.highDelivered, last) {
             let sequence = received.highDelivered &+ 1

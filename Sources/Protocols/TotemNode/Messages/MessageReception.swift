@@ -58,7 +58,8 @@ extension TotemNode {
             case .gather: !isRecoveryMessage && !oldRingState.isSaved
             case .idle, .commit, .left: false
             }
-        let queue = state == .recovery ? recoveryQueue.contains(message.sequence) : regularQueue.contains(message.sequence)
+        let queue =
+            state == .recovery ? recoveryQueue.contains(message.sequence) : regularQueue.contains(message.sequence)
         let present = state == .recovery ? recoveryQueue[message.sequence] : regularQueue[message.sequence]
         guard belongsHere, queue, present == nil, let packet = packets.insert(datagram) else {
             counters.messagesDiscarded += 1
@@ -67,7 +68,9 @@ extension TotemNode {
         insert(packet, at: message.sequence)
         counters.messagesReceived += 1
         if precedes(received.highSequence, message.sequence) { received.highSequence = message.sequence }
-        if state != .recovery || rules.hasFlowControl { received.extend(over: state == .recovery ? recoveryQueue : regularQueue) }
+        if state != .recovery || rules.hasFlowControl {
+            received.extend(over: state == .recovery ? recoveryQueue : regularQueue)
+        }
         if state == .operational { deliverReceived(into: &effects) }
     }
 

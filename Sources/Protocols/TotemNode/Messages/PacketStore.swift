@@ -1,5 +1,5 @@
-/// The bytes of packets that are waiting, or kept for retransmission: a slab of equal slots with a free list, so that storing a packet
-/// allocates nothing once the slab has grown to what the ring needs.
+/// The bytes of packets that are waiting, or kept for retransmission: a slab of equal slots with a free list, so that
+/// storing a packet allocates nothing once the slab has grown to what the ring needs.
 struct PacketStore: Sendable {
     /// A stored packet.
     struct Handle: Sendable, Hashable {
@@ -78,7 +78,8 @@ struct PacketStore: Sendable {
         if let slot = free.popLast() { return slot }
         let first = lengths.count
         let added = max(64, first)
-        // An array, not `repeatElement`, which the library adds byte by byte: without optimisation that takes seconds, and the token is lost.
+        // An array, not `repeatElement`, which the library adds byte by byte: without optimisation that takes seconds,
+        // and the token is lost.
         slab.append(contentsOf: [UInt8](repeating: 0, count: added * slotSize))
         lengths.append(contentsOf: repeatElement(0, count: added))
         // Lowest slots are used first, so that a quiet ring touches little memory.

@@ -35,7 +35,9 @@ extension TotemNode {
     private mutating func makeRoom(for sequence: UInt32) -> Bool {
         let isRecovering = state == .recovery
         guard isRecovering ? recoveryQueue.contains(sequence) : regularQueue.contains(sequence) else { return false }
-        if let forged = isRecovering ? recoveryQueue.remove(sequence) : regularQueue.remove(sequence) { packets.remove(forged) }
+        if let forged = isRecovering ? recoveryQueue.remove(sequence) : regularQueue.remove(sequence) {
+            packets.remove(forged)
+        }
         return true
     }
 
@@ -59,7 +61,9 @@ extension TotemNode {
         let ring = ringID
         messageCounter &+= 1
         packets.withMutableBytes(packet) { bytes in
-            guard var message = try? Message(reading: UnsafeRawBufferPointer(bytes), byteOrder: byteOrder) else { return }
+            guard var message = try? Message(reading: UnsafeRawBufferPointer(bytes), byteOrder: byteOrder) else {
+                return
+            }
             message.sequence = sequence
             message.thisSequence = counter
             message.ring = ring
@@ -71,7 +75,8 @@ extension TotemNode {
     /// Queues a totempg packet as a message (totemsrp_mcast).
     mutating func enqueue(_ packet: inout ProcessGroupPacket, data: UnsafeRawBufferPointer) {
         var message = Message()
-        // Another ring may take its place; without any the header could not be read again where rings are checked (corosync 2).
+        // Another ring may take its place; without any the header could not be read again where rings are checked
+        // (corosync 2).
         message.ring = ringID
         message.header = header(.mcast, encapsulated: Message.notEncapsulated)
         message.systemFrom = ownAddress

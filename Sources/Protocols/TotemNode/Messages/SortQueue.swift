@@ -1,5 +1,5 @@
-/// The messages of one ring by sequence number: a window of fixed size that moves on as messages are released (QUEUE_RTR_ITEMS_SIZE_MAX,
-/// docs/protocol/totem-ring.md#constants).
+/// The messages of one ring by sequence number: a window of fixed size that moves on as messages are released
+/// (QUEUE_RTR_ITEMS_SIZE_MAX, docs/protocol/totem-ring.md#constants).
 struct SortQueue: Sendable {
     /// Size of the window; a power of two, so that the place of a number survives its roll-over.
     static let windowSize = 16384

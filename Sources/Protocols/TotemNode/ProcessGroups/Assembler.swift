@@ -9,7 +9,8 @@ import WireFormat
 /// `fragmented` is 1, the daemons resume one packet earlier if the last number they saw was also 1, with the wrong
 /// bytes.)
 package struct Assembler: Sendable {
-    /// Bytes that the daemons keep room for: the longest message and one packet more (docs/protocol/process-groups.md#reassembly).
+    /// Bytes that the daemons keep room for: the longest message and one packet more
+    /// (docs/protocol/process-groups.md#reassembly).
     static let sizeLimit = (1 << 20) + 65_536
 
     /// The beginning of a message whose rest is to come.

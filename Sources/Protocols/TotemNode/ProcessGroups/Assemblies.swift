@@ -40,7 +40,9 @@ struct Assemblies: Sendable {
         into effects: inout Effects<TotemDestination, TotemEvent>
     ) -> TotemRefusal? {
         var reader = WireReader(payload, byteOrder: byteOrder)
-        guard (try? packet.visit(&reader)) != nil, packet.lengthsAreSound(in: generation) else { return .brokenFragment(from: sender) }
+        guard (try? packet.visit(&reader)) != nil, packet.lengthsAreSound(in: generation) else {
+            return .brokenFragment(from: sender)
+        }
         var isIntact = true
         let hasGroups = hasGroups
         let isWhole = withAssembler(of: sender) { assembler, packet, header in

@@ -21,14 +21,21 @@ extension TotemNode {
     public static var messageSizeLimit: Int { 1 << 20 }
 
     /// Queues a message for every member of the ring, this one included. It goes out with the token and comes back as
-    /// `TotemEvent.message` in its place in the total order; while the ring synchronises it belongs to the synchronisation.
+    /// `TotemEvent.message` in its place in the total order; while the ring synchronises it belongs to the
+    /// synchronisation.
     public mutating func send(
         _ payload: UnsafeRawBufferPointer,
         group: StaticString,
         at now: Instant,
         into effects: inout Output
     ) throws(TotemSendError) {
-        try send(payload, followedBy: UnsafeRawBufferPointer(start: nil, count: 0), group: group, at: now, into: &effects)
+        try send(
+            payload,
+            followedBy: UnsafeRawBufferPointer(start: nil, count: 0),
+            group: group,
+            at: now,
+            into: &effects
+        )
     }
 
     /// Queues a message that lies in two pieces, such as a header and its body. Packet boundaries may depend on the

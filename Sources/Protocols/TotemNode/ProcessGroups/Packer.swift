@@ -1,6 +1,7 @@
 import TotemWire
 
-/// Packs messages into totempg packets: small messages share one, large ones are split (docs/protocol/process-groups.md#sending).
+/// Packs messages into totempg packets: small messages share one, large ones are split
+/// (docs/protocol/process-groups.md#sending).
 ///
 /// A message is given in pieces; where a packet ends depends on the pieces' lengths, as in the daemons (mcast_msg).
 struct Packer: Sendable {

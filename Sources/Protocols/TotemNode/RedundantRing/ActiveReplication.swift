@@ -24,7 +24,9 @@ struct TokenPlace: Sendable, Equatable {
     }
 
     private init?<Dialect: TotemDialect>(_: Dialect.Type, _ datagram: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) {
-        guard datagram.count <= Dialect.tokenSizeLimit, let token = try? OrfToken<Dialect>(reading: datagram, byteOrder: byteOrder) else {
+        guard datagram.count <= Dialect.tokenSizeLimit,
+            let token = try? OrfToken<Dialect>(reading: datagram, byteOrder: byteOrder)
+        else {
             return nil
         }
         self.init(ring: TotemRingID(token.ring), sequence: token.tokenSequence)
@@ -47,7 +49,9 @@ extension RedundantRing {
     ) -> Bool {
         let last = token.place
         if place != last {
-            let isNew = place.ring == last.ring ? precedes(last.sequence, place.sequence) : place.ring.sequence >= last.ring.sequence
+            let isNew =
+                place.ring == last.ring
+                ? precedes(last.sequence, place.sequence) : place.ring.sequence >= last.ring.sequence
             guard isNew else { return true }
             keepToken(datagram, place, from: source, over: interface, at: now)
         }
@@ -78,7 +82,9 @@ extension RedundantRing {
     mutating func tokenExpired(at now: Instant, into effects: inout Output) {
         for interface in networks.indices where !networks[interface].hasLastToken {
             networks[interface].problemCount += 1
-            if deadlines[.problemDecrement] == nil { deadlines[.problemDecrement] = now + configuration.problemCountTimeout }
+            if deadlines[.problemDecrement] == nil {
+                deadlines[.problemDecrement] = now + configuration.problemCountTimeout
+            }
             effects.report(
                 .problem(
                     interface: interface,

@@ -32,7 +32,12 @@ extension RedundantRing {
         findFaults(ofTokens: false, threshold: configuration.multicastProblemCountThreshold, at: now, into: &effects)
     }
 
-    private mutating func findFaults(ofTokens isToken: Bool, threshold: Int, at now: Instant, into effects: inout Output) {
+    private mutating func findFaults(
+        ofTokens isToken: Bool,
+        threshold: Int,
+        at now: Instant,
+        into effects: inout Output
+    ) {
         var most: UInt64 = 0
         for network in networks { most = max(most, network.count(ofTokens: isToken)) }
         for interface in networks.indices where !networks[interface].isFaulty {

@@ -65,23 +65,32 @@ public struct RedundantRing: Sendable {
     /// Starts with no faulty network.
     public init(configuration: RedundantRingConfiguration) {
         self.configuration = configuration
-        networks = Array(repeating: Network(), count: min(max(configuration.interfaceCount, 1), RedundantRingConfiguration.interfaceLimit))
+        networks = Array(
+            repeating: Network(),
+            count: min(max(configuration.interfaceCount, 1), RedundantRingConfiguration.interfaceLimit)
+        )
     }
 
     /// How many networks there are.
     public var interfaceCount: Int { networks.count }
 
     /// Whether network `interface` is faulty.
-    public func isFaulty(_ interface: Int) -> Bool { networks.indices.contains(interface) && networks[interface].isFaulty }
+    public func isFaulty(_ interface: Int) -> Bool {
+        networks.indices.contains(interface) && networks[interface].isFaulty
+    }
 
     /// The problem counter of network `interface`; active replication only.
-    public func problemCount(of interface: Int) -> Int { networks.indices.contains(interface) ? networks[interface].problemCount : 0 }
+    public func problemCount(of interface: Int) -> Int {
+        networks.indices.contains(interface) ? networks[interface].problemCount : 0
+    }
 
     /// When `advance` must be called next; nil while no timer runs.
     public var nextDeadline: Instant? { deadlines.next }
 
     /// The networks that carry a packet from the processor to `destination`.
-    public mutating func interfaces(for destination: TotemDestination, at now: Instant, into effects: inout Output) -> RingInterfaces {
+    public mutating func interfaces(for destination: TotemDestination, at now: Instant, into effects: inout Output)
+        -> RingInterfaces
+    {
         if case .node(let node) = destination { tokenTarget = node }
         switch configuration.mode {
         case .none:
@@ -118,12 +127,18 @@ public struct RedundantRing: Sendable {
         case .none:
             return RingReception(passesUp: true, counted: nil)
         case .passive:
-            return RingReception(passesUp: true, counted: RingReception.Counted(interface: interface, isToken: kind == .token))
+            return RingReception(
+                passesUp: true,
+                counted: RingReception.Counted(interface: interface, isToken: kind == .token)
+            )
         case .active:
             guard kind == .token, let place = TokenPlace(of: datagram, byteOrder, configuration.generation) else {
                 return RingReception(passesUp: true, counted: nil)
             }
-            return RingReception(passesUp: receiveToken(datagram, place, from: source, over: interface, at: now), counted: nil)
+            return RingReception(
+                passesUp: receiveToken(datagram, place, from: source, over: interface, at: now),
+                counted: nil
+            )
         }
     }
 
@@ -134,7 +149,11 @@ public struct RedundantRing: Sendable {
 
     /// The same for a batch of datagrams. One network's backlog is read before the other's, which must not look like a
     /// fault. The daemons do not guard against that.
-    public mutating func monitor(_ receptions: some Collection<RingReception>, at now: Instant, into effects: inout Output) {
+    public mutating func monitor(
+        _ receptions: some Collection<RingReception>,
+        at now: Instant,
+        into effects: inout Output
+    ) {
         for reception in receptions {
             if let counted = reception.counted { networks[counted.interface].received(counted.isToken) }
         }
@@ -161,7 +180,9 @@ public struct RedundantRing: Sendable {
     /// The networks that are not faulty. If all are, the first one, because some node may still receive on it.
     var workingInterfaces: RingInterfaces {
         var working: RingInterfaces = []
-        for interface in networks.indices where !networks[interface].isFaulty { working.insert(RingInterfaces(interface)) }
+        for interface in networks.indices where !networks[interface].isFaulty {
+            working.insert(RingInterfaces(interface))
+        }
         return working.isEmpty ? RingInterfaces(0) : working
     }
 }

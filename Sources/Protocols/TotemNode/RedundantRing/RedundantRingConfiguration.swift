@@ -24,21 +24,23 @@ public struct RedundantRingConfiguration: Sendable, Hashable {
     public var mode: RedundantRingMode
     /// How many networks there are: 1 or 2.
     public var interfaceCount: Int
-    /// Active replication hands up a token that has not come over all networks after this (`rrp_token_expired_timeout`).
+    /// Active replication hands up a token that has not come over all networks after this
+    /// (`rrp_token_expired_timeout`).
     public var tokenExpired: Interval
     /// The interval at which the problem counters are decremented (`rrp_problem_count_timeout`).
     public var problemCountTimeout = Interval.milliseconds(2000)
     /// With so many problems a network is faulty; in passive replication, when it lacks more tokens than this
     /// (`rrp_problem_count_threshold`).
     public var problemCountThreshold = 10
-    /// In passive replication a network that lacks more multicasts than this is faulty (`rrp_problem_count_mcast_threshold`).
+    /// In passive replication a network that lacks more multicasts than this is faulty
+    /// (`rrp_problem_count_mcast_threshold`).
     public var multicastProblemCountThreshold: Int
     /// How often a faulty network is tested (`rrp_autorecovery_check_timeout`). Nil in openais 0.80, where a network
     /// stays faulty until an administrator re-enables it.
     public var autorecoveryCheck: Interval?
 
-    /// A processor of `generation` with that generation's defaults (docs/protocol/totem-redundant-ring.md#settings): a token expires when
-    /// it would be sent again; only openais counts lacking multicasts like lacking tokens.
+    /// A processor of `generation` with that generation's defaults (docs/protocol/totem-redundant-ring.md#settings): a
+    /// token expires when it would be sent again; only openais counts lacking multicasts like lacking tokens.
     public init(nodeID: UInt32, mode: RedundantRingMode, generation: TotemGeneration, tokenRetransmit: Interval) {
         self.generation = generation
         self.nodeID = nodeID

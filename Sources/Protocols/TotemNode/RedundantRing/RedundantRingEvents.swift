@@ -34,8 +34,8 @@ public struct RingDestination: Sendable, Hashable {
 
 /// An event of the redundant ring protocol. Networks are counted from 0.
 public enum RedundantRingEvent: Sendable, Hashable {
-    /// Hand this token, which did not come over all networks in time, to the processor as if it came now. It lies in the store of the
-    /// effects.
+    /// Hand this token, which did not come over all networks in time, to the processor as if it came now. It lies in
+    /// the store of the effects.
     case token(ByteRange, from: Endpoint, interface: Int)
     /// A network missed the token with this sequence number: its problem counter, and the threshold.
     case problem(interface: Int, tokenSequence: UInt32, count: Int, threshold: Int)

@@ -2,8 +2,9 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// How networks become faulty, and how they are used again: corosync 1 and 2 send a test round over the faulty network from time to time,
-/// and use the network again when the test has come back (docs/protocol/totem-redundant-ring.md#faulty-networks).
+/// How networks become faulty, and how they are used again: corosync 1 and 2 send a test round over the faulty network
+/// from time to time, and use the network again when the test has come back
+/// (docs/protocol/totem-redundant-ring.md#faulty-networks).
 extension RedundantRing {
     mutating func markFaulty(_ interface: Int, at now: Instant, into effects: inout Output) {
         networks[interface].isFaulty = true
@@ -13,7 +14,9 @@ extension RedundantRing {
 
     /// Sends a test round over network `interface`, if it still is faulty.
     mutating func test(_ interface: Int, at now: Instant, into effects: inout Output) {
-        guard networks.indices.contains(interface), networks[interface].isFaulty, let check = configuration.autorecoveryCheck else {
+        guard networks.indices.contains(interface), networks[interface].isFaulty,
+            let check = configuration.autorecoveryCheck
+        else {
             return
         }
         if tokenTarget == configuration.nodeID {

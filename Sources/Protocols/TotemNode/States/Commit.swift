@@ -58,11 +58,14 @@ extension TotemNode {
         commitToken.entries[index].highDelivered = received.highDelivered
         commitToken.entries[index].receivedFlag = recovery.hasReceivedAll ? 1 : 0
         var highest = oldRingState.allReceivedUpTo
-        for entry in commitToken.entries[...index] where entry.ring == oldRingID && precedes(highest, entry.allReceivedUpTo) {
+        for entry in commitToken.entries[...index]
+        where entry.ring == oldRingID && precedes(highest, entry.allReceivedUpTo) {
             highest = entry.allReceivedUpTo
         }
         for position in 0...index
-        where commitToken.entries[position].ring == oldRingID && precedes(commitToken.entries[position].allReceivedUpTo, highest) {
+        where commitToken.entries[position].ring == oldRingID
+            && precedes(commitToken.entries[position].allReceivedUpTo, highest)
+        {
             commitToken.entries[position].receivedFlag = 0
             if position == index { recovery.hasReceivedAll = false }
         }
@@ -96,7 +99,9 @@ extension TotemNode {
     /// without this processor; the daemons would abort.
     mutating func receiveCommitToken(_ commit: Commit, at now: Instant, into effects: inout Output) {
         let index = ownIndex(in: commit)
-        guard let members = identities.nodes(of: commit.addresses), members.count == commit.addresses.count else { return }
+        guard let members = identities.nodes(of: commit.addresses), members.count == commit.addresses.count else {
+            return
+        }
         switch state {
         case .gather:
             guard members.isSameSet(as: gathering.candidates), commit.ring.sequence > ringID.sequence,

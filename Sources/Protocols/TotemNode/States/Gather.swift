@@ -93,7 +93,8 @@ extension TotemNode {
         )
     }
 
-    /// memb_leave_message_send (docs/protocol/totem-ring.md#leave): this processor last in the failed list, node id 0 in the header.
+    /// memb_leave_message_send (docs/protocol/totem-ring.md#leave): this processor last in the failed list, node id 0
+    /// in the header.
     mutating func sendLeave(into effects: inout Output) {
         guard rules.leave != .silent else { return }
         gathering.failed.insert(nodeID)

@@ -27,7 +27,9 @@ extension TotemNode {
         deliver(upTo: oldRingState.highSequence, skippingGaps: true, into: &effects)
         assemblies.isTransitional = awaitsTransAck
         effects.report(
-            .membership(TotemMembership(isTransitional: false, ring: ring, members: newMembers, joined: joined, left: left))
+            .membership(
+                TotemMembership(isTransitional: false, ring: ring, members: newMembers, joined: joined, left: left)
+            )
         )
 
         regularQueue.removeAll(newHead: messageSequenceStart, from: &packets)

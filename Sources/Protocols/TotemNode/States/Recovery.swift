@@ -80,7 +80,9 @@ extension TotemNode {
     private mutating func encapsulate(_ old: PacketStore.Handle, behind header: inout Message) -> PacketStore.Handle? {
         var inner: [UInt8] = []
         packets.withBytes(old) { inner.append(contentsOf: $0) }
-        guard let bytes = try? header.bytes(byteOrder: byteOrder, payload: inner, limit: messageHeaderSize + inner.count) else {
+        guard
+            let bytes = try? header.bytes(byteOrder: byteOrder, payload: inner, limit: messageHeaderSize + inner.count)
+        else {
             return nil
         }
         return bytes.withUnsafeBytes { packets.insert($0) }
@@ -101,8 +103,8 @@ extension TotemNode {
         deadlines[.tokenRetransmit] = now + configuration.timers.tokenRetransmit
     }
 
-    /// The part of the token's visit that only RECOVERY has (docs/protocol/totem-ring.md#recovery); it may end recovery. `previous` is the
-    /// `aru` of the visit before.
+    /// The part of the token's visit that only RECOVERY has (docs/protocol/totem-ring.md#recovery); it may end
+    /// recovery. `previous` is the `aru` of the visit before.
     mutating func updateRecovery(previous: UInt32, at now: Instant, into effects: inout Output) {
         let isLow = rules.waitsForLowWater && earlier(received.allReceivedUpTo, previous) != received.highSequence
         if !recoveryOutgoing.isEmpty || isLow {
@@ -116,7 +118,9 @@ extension TotemNode {
         }
         recovery.quietVisits = token.retransmitFlag == 0 ? recovery.quietVisits + 1 : 0
         if recovery.quietVisits == 2 { recovery.installSequence = token.sequence }
-        if recovery.quietVisits >= 2, !recovery.hasReceivedAll, !precedes(received.allReceivedUpTo, recovery.installSequence) {
+        if recovery.quietVisits >= 2, !recovery.hasReceivedAll,
+            !precedes(received.allReceivedUpTo, recovery.installSequence)
+        {
             recovery.hasReceivedAll = true
             deliverableMembers = transitionalMembers
         }

@@ -1,6 +1,7 @@
 import TotemWire
 
-/// How many messages a processor may send at a visit of the token (fcc_calculate, docs/protocol/totem-ring.md#flow-control).
+/// How many messages a processor may send at a visit of the token (fcc_calculate,
+/// docs/protocol/totem-ring.md#flow-control).
 struct FlowControl: Sendable {
     /// Messages sent at the last visit (my_trc).
     private var transmitted: UInt32 = 0
@@ -10,7 +11,9 @@ struct FlowControl: Sendable {
     private var previousBacklog: UInt32 = 0
 
     /// Messages allowed at this visit while `backlog` messages wait.
-    mutating func allowance<Dialect>(for token: borrowing OrfToken<Dialect>, backlog: Int, limits: TotemTimers) -> UInt32 {
+    mutating func allowance<Dialect>(for token: borrowing OrfToken<Dialect>, backlog: Int, limits: TotemTimers)
+        -> UInt32
+    {
         // A count above the window wraps, and the limit per visit decides, as in the daemons.
         var allowed = min(limits.maxMessages, limits.windowSize &- token.flowControlCount)
         currentBacklog = UInt32(backlog)

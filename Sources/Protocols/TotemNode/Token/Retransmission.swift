@@ -35,7 +35,9 @@ extension TotemNode {
             let sequence = received.allReceivedUpTo &+ offset
             guard currentQueue.contains(sequence) else { break }
             guard currentQueue[sequence] == nil else { continue }
-            guard rules.requestDelay == .none || countMiss(of: sequence) >= configuration.timers.missCount else { continue }
+            guard rules.requestDelay == .none || countMiss(of: sequence) >= configuration.timers.missCount else {
+                continue
+            }
             guard !token.retransmitList.contains(where: { $0.sequence == sequence }) else { continue }
             token.retransmitList.append(.init(ring: ringID, sequence: sequence))
             counters.retransmissionRequests += 1

@@ -36,7 +36,8 @@ struct TokenPassing: Sendable {
 }
 
 extension TotemNode {
-    /// message_handler_orf_token for the token in `token`; the order of the steps is that of docs/protocol/totem-ring.md#token.
+    /// message_handler_orf_token for the token in `token`; the order of the steps is that of
+    /// docs/protocol/totem-ring.md#token.
     mutating func receiveToken(at now: Instant, into effects: inout Output) {
         guard !passing.discardsTokens || rules.passesTokensWhileGathering else {
             counters.tokensDiscarded += 1
@@ -74,7 +75,9 @@ extension TotemNode {
         } else {
             passing.stuckVisits = 0
         }
-        if passing.stuckVisits > configuration.timers.failToReceive, giveUpOnReceiver(at: now, into: &effects) { return }
+        if passing.stuckVisits > configuration.timers.failToReceive, giveUpOnReceiver(at: now, into: &effects) {
+            return
+        }
         passing.tokenSequence = token.tokenSequence
         token.tokenSequence &+= 1
         if state == .recovery { updateRecovery(previous: previousAllReceivedUpTo, at: now, into: &effects) }
@@ -91,7 +94,8 @@ extension TotemNode {
         deadlines[.tokenRetransmit] = now + configuration.timers.tokenRetransmit
     }
 
-    /// While the token goes round, its next visit is expected within a shorter time (docs/protocol/totem-ring.md#timers).
+    /// While the token goes round, its next visit is expected within a shorter time
+    /// (docs/protocol/totem-ring.md#timers).
     private mutating func expectHeartbeat(isForwarding: Bool, at now: Instant) {
         deadlines[.heartbeat] = isForwarding ? configuration.timers.heartbeat.map { now + $0 } : nil
     }
@@ -107,7 +111,11 @@ extension TotemNode {
         } else {
             guard identities.contains(token.allReceivedUpToAddress) else { return false }
             gathering.failed.insert(token.allReceivedUpToAddress)
-            if oldRingState.isSaved { abandonRecovery(at: now, into: &effects) } else { enterGather(at: now, into: &effects) }
+            if oldRingState.isSaved {
+                abandonRecovery(at: now, into: &effects)
+            } else {
+                enterGather(at: now, into: &effects)
+            }
         }
         return true
     }
@@ -159,8 +167,8 @@ extension TotemNode {
         return releases
     }
 
-    /// The same in 2005: 30 messages a visit, one of them never used, and none while the last `aru` is 128 messages behind. `previous` is
-    /// that `aru`.
+    /// The same in 2005: 30 messages a visit, one of them never used, and none while the last `aru` is 128 messages
+    /// behind. `previous` is that `aru`.
     private mutating func sendWithinWindow(previous: UInt32, into effects: inout Output) {
         let limits = configuration.timers
         let repeated = answerRequests(allowed: limits.maxMessages &+ 1, into: &effects)

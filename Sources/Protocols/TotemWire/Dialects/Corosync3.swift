@@ -47,7 +47,9 @@ public enum Corosync3: TotemDialect {
             var magic = Corosync3.magic
             let start = visitor.offset
             try visitor.field("magic", &magic, .hexadecimal)
-            guard magic == Corosync3.magic else { throw WireError(.invalidValue(UInt64(magic)), field: "magic", offset: start) }
+            guard magic == Corosync3.magic else {
+                throw WireError(.invalidValue(UInt64(magic)), field: "magic", offset: start)
+            }
             var version = Corosync3.version
             try visitor.field("version", &version)
             guard version == Corosync3.version else {

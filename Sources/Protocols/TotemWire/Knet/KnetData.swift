@@ -26,7 +26,11 @@ public struct KnetData: WireStructure, Equatable {
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("seq_num", &sequence, order: .big, .decimal)
-        try visitor.field("compress", &compression, .labelled { KnetCompression(rawValue: UInt8(truncatingIfNeeded: $0))?.name })
+        try visitor.field(
+            "compress",
+            &compression,
+            .labelled { KnetCompression(rawValue: UInt8(truncatingIfNeeded: $0))?.name }
+        )
         // The preceding header already has a field named pad1.
         try visitor.field("data_pad1", &pad, .padding)
         try visitor.field("bcast", &broadcast)

@@ -81,7 +81,9 @@ public struct KnetDefragmenter {
         windows[index].window.noteData()
         if let earlier = windows[index].window.lookUp(data.sequence) { return .repeated(mark: Int(earlier)) }
         if data.isFragment {
-            guard 1...data.fragmentCount ~= data.fragmentSequence, data.fragmentCount < UInt8.max else { return .invalid }
+            guard 1...data.fragmentCount ~= data.fragmentSequence, data.fragmentCount < UInt8.max else {
+                return .invalid
+            }
             abandonOvertaken(windows[index].path, by: windows[index].window.highest ?? data.sequence)
             let outcome = addFragment(payload, data, windows[index].path)
             guard case .complete = outcome else { return outcome }
@@ -114,7 +116,9 @@ public struct KnetDefragmenter {
     }
 
     private mutating func begin(_ path: Path) -> Int {
-        guard windows.count >= Self.pathLimit, let oldest = windows.indices.min(by: { windows[$0].lastUse < windows[$1].lastUse }) else {
+        guard windows.count >= Self.pathLimit,
+            let oldest = windows.indices.min(by: { windows[$0].lastUse < windows[$1].lastUse })
+        else {
             windows.append((path, KnetReceiveWindow(), uses))
             indices[path] = windows.count - 1
             return windows.count - 1
@@ -130,7 +134,9 @@ public struct KnetDefragmenter {
     // MARK: Fragments
 
     private mutating func addFragment(_ fragment: UnsafeRawBufferPointer, _ data: KnetData, _ path: Path) -> Outcome {
-        var entry = removeUnfinished(data.sequence, path) ?? Unfinished(path: path, sequence: data.sequence, fragments: begin(data))
+        var entry =
+            removeUnfinished(data.sequence, path)
+            ?? Unfinished(path: path, sequence: data.sequence, fragments: begin(data))
         let count = Int(data.fragmentCount)
         let isOfOneMessage = entry.fragments.count == count
         switch isOfOneMessage ? entry.fragments.add(fragment, sequence: Int(data.fragmentSequence)) : .contradictory {
@@ -158,7 +164,9 @@ public struct KnetDefragmenter {
     }
 
     private mutating func removeUnfinished(_ sequence: UInt16, _ path: Path) -> Unfinished? {
-        guard let index = unfinished.firstIndex(where: { $0.sequence == sequence && $0.path == path }) else { return nil }
+        guard let index = unfinished.firstIndex(where: { $0.sequence == sequence && $0.path == path }) else {
+            return nil
+        }
         bytesHeld -= unfinished[index].fragments.bytesHeld
         return unfinished.remove(at: index)
     }
@@ -169,7 +177,9 @@ public struct KnetDefragmenter {
     }
 
     private mutating func makeRoom(_ path: Path) {
-        if unfinished.count(where: { $0.path == path }) > Self.messageLimit, let index = unfinished.firstIndex(where: { $0.path == path }) {
+        if unfinished.count(where: { $0.path == path }) > Self.messageLimit,
+            let index = unfinished.firstIndex(where: { $0.path == path })
+        {
             abandon(index)
         }
         while unfinished.count > Self.totalMessageLimit || bytesHeld > Self.byteLimit { abandon(0) }

@@ -67,7 +67,9 @@ package struct KnetFragments: Sendable {
         guard offset != bytes.count else { return bytes.append(contentsOf: fragment) }
         let end = offset + fragment.count
         if bytes.count < end { bytes.append(contentsOf: [UInt8](repeating: 0, count: end - bytes.count)) }
-        bytes.withUnsafeMutableBytes { UnsafeMutableRawBufferPointer(rebasing: $0[offset..<end]).copyMemory(from: fragment) }
+        bytes.withUnsafeMutableBytes {
+            UnsafeMutableRawBufferPointer(rebasing: $0[offset..<end]).copyMemory(from: fragment)
+        }
     }
 
     private func isPresent(_ sequence: Int) -> Bool {

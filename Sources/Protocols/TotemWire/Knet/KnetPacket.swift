@@ -96,7 +96,9 @@ public struct KnetPacket: WireMessage, Equatable {
         let start = visitor.offset
         var version = Self.version
         try visitor.field("version", &version)
-        guard version == Self.version else { throw WireError(.invalidValue(UInt64(version)), field: "version", offset: start) }
+        guard version == Self.version else {
+            throw WireError(.invalidValue(UInt64(version)), field: "version", offset: start)
+        }
         var type = kind.rawValue
         try visitor.field("type", &type, .labelled { KnetPacketKind(rawValue: UInt8(truncatingIfNeeded: $0))?.name })
         guard let kind = KnetPacketKind(rawValue: type) else {

@@ -62,7 +62,11 @@ public struct CommitToken<Dialect: TotemDialect>: WireMessage, Equatable {
         let start = visitor.offset
         try visitor.field("addr_entries", &count)
         guard count <= Dialect.processorLimit else {
-            throw WireError(.outOfBounds(value: Int(count), limit: Dialect.processorLimit), field: "addr_entries", offset: start)
+            throw WireError(
+                .outOfBounds(value: Int(count), limit: Dialect.processorLimit),
+                field: "addr_entries",
+                offset: start
+            )
         }
         if Dialect.hasLayoutOf2005 {
             try visitor.slots("addr", &addresses, &unusedAddresses)

@@ -59,7 +59,13 @@ public struct MemberJoin<Dialect: TotemDialect>: WireMessage, Equatable {
         try visitor.slots("proc_list", &processors, &unusedProcessors)
         var start = visitor.offset
         try visitor.field("proc_list_entries", &processorEntries)
-        try FixedRoom.divide(&processors, &unusedProcessors, count: processorEntries, field: "proc_list_entries", offset: start)
+        try FixedRoom.divide(
+            &processors,
+            &unusedProcessors,
+            count: processorEntries,
+            field: "proc_list_entries",
+            offset: start
+        )
         try visitor.slots("failed_list", &failed, &unusedFailed)
         start = visitor.offset
         try visitor.field("failed_list_entries", &failedEntries)

@@ -37,7 +37,11 @@ public struct GroupHeader: WireMessage, Equatable {
         let start = visitor.offset
         try visitor.field("group_count", &count)
         guard count <= Self.groupLimit else {
-            throw WireError(.outOfBounds(value: Int(count), limit: Self.groupLimit), field: "group_count", offset: start)
+            throw WireError(
+                .outOfBounds(value: Int(count), limit: Self.groupLimit),
+                field: "group_count",
+                offset: start
+            )
         }
         try visitor.list("group_len", &lengths, count: Int(count), .decimal)
         resizeNames(to: V.purpose == .describe ? 1 : lengths.count)

@@ -47,7 +47,9 @@ public struct RingTest: WireMessage, Hashable {
     /// The kind of ring test in `datagram` and its sender's byte order; nil if it is not a ring test.
     @inlinable
     public static func identify(_ datagram: UnsafeRawBufferPointer) -> (RingTestKind, ByteOrder)? {
-        guard let order = EndianDetector.byteOrder(of: datagram), let kind = RingTestKind(rawValue: Int8(bitPattern: datagram[0])) else {
+        guard let order = EndianDetector.byteOrder(of: datagram),
+            let kind = RingTestKind(rawValue: Int8(bitPattern: datagram[0]))
+        else {
             return nil
         }
         return (kind, order)

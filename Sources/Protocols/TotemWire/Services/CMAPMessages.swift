@@ -130,7 +130,11 @@ public struct CMAPMulticast: ServiceStructure, Hashable {
             item.valueLength = 8
             item.number = configurationVersion
         }
-        header = ServiceHeader(.cmap, function: CMAPFunction.mcast.rawValue, size: 48 + Item.prefixCount + Int(item.valueLength))
+        header = ServiceHeader(
+            .cmap,
+            function: CMAPFunction.mcast.rawValue,
+            size: 48 + Item.prefixCount + Int(item.valueLength)
+        )
         self.reason = reason.rawValue
         noItems = 1
         items = [item]
@@ -139,7 +143,9 @@ public struct CMAPMulticast: ServiceStructure, Hashable {
     /// The config version in the message; 0 if the sender has none, nil if the message lacks the key
     /// (docs/protocol/totem-services.md#cmapmcast).
     public var configurationVersion: UInt64? {
-        guard let item = items.first(where: { $0.key.content.elementsEqual(Self.configurationVersionKey.utf8) }) else { return nil }
+        guard let item = items.first(where: { $0.key.content.elementsEqual(Self.configurationVersionKey.utf8) }) else {
+            return nil
+        }
         return item.valueType == 8 && item.valueLength == 8 ? item.number : 0
     }
 

@@ -212,7 +212,11 @@ public struct CPGDownList: ServiceStructure, Hashable {
         let start = visitor.offset
         try visitor.field("left_nodes", &leftNodes)
         guard leftNodes <= Self.capacity else {
-            throw WireError(.outOfBounds(value: Int(leftNodes), limit: Self.capacity), field: "left_nodes", offset: start)
+            throw WireError(
+                .outOfBounds(value: Int(leftNodes), limit: Self.capacity),
+                field: "left_nodes",
+                offset: start
+            )
         }
         try visitor.field("pad2", &pad2, .padding)
         try visitor.nodeList(&nodeids, used: Int(leftNodes))
@@ -260,7 +264,11 @@ public struct CPGDownListOld: ServiceStructure, Hashable {
         let start = visitor.offset
         try visitor.field("left_nodes", &leftNodes)
         guard leftNodes <= CPGDownList.capacity else {
-            throw WireError(.outOfBounds(value: Int(leftNodes), limit: CPGDownList.capacity), field: "left_nodes", offset: start)
+            throw WireError(
+                .outOfBounds(value: Int(leftNodes), limit: CPGDownList.capacity),
+                field: "left_nodes",
+                offset: start
+            )
         }
         try visitor.field("pad", &pad, .padding)
         try visitor.nodeList(&nodeids, used: Int(leftNodes))

@@ -27,7 +27,9 @@ public struct CPGName: WireStructure {
     /// Calls `body` with the used bytes; they are valid during the call only.
     @inlinable
     public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        withUnsafeBytes(of: value) { body(UnsafeRawBufferPointer(rebasing: $0.prefix(Int(min(length, UInt32(Self.capacity)))))) }
+        withUnsafeBytes(of: value) {
+            body(UnsafeRawBufferPointer(rebasing: $0.prefix(Int(min(length, UInt32(Self.capacity))))))
+        }
     }
 
     @inlinable

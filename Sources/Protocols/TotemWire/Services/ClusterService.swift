@@ -1,7 +1,8 @@
 /// The services that have messages of their own in group `a`, whatever number a generation gives them
 /// (docs/protocol/totem-services.md#service-numbers).
 public enum ClusterService: Sendable, Hashable, CaseIterable {
-    case evs, clm, amf, ckpt, evt, lck, msg, cfg, cpg, cman, pcmk, confdb, quorum, pload, tmr, votequorum, ntf, amfv2, cmap, mon, wd
+    case evs, clm, amf, ckpt, evt, lck, msg, cfg, cpg, cman, pcmk, confdb, quorum, pload, tmr, votequorum, ntf, amfv2,
+        cmap, mon, wd
 
     /// Its name, the prefix of the names of its fields and messages.
     public var name: StaticString {
@@ -31,10 +32,13 @@ public enum ClusterService: Sendable, Hashable, CaseIterable {
     }
 
     /// By number: openais 0.80 (docs/protocol/totem-services.md#service-numbers).
-    private static let openais080: [ClusterService] = [.evs, .clm, .amf, .ckpt, .evt, .lck, .msg, .cfg, .cpg, .cman, .confdb]
+    private static let openais080: [ClusterService] = [
+        .evs, .clm, .amf, .ckpt, .evt, .lck, .msg, .cfg, .cpg, .cman, .confdb,
+    ]
     /// By number: corosync 1 with the plugins of openais 1.
     private static let corosync1: [ClusterService] = [
-        .evs, .clm, .amf, .ckpt, .evt, .lck, .msg, .cfg, .cpg, .cman, .pcmk, .confdb, .quorum, .pload, .tmr, .votequorum, .ntf, .amfv2,
+        .evs, .clm, .amf, .ckpt, .evt, .lck, .msg, .cfg, .cpg, .cman, .pcmk, .confdb, .quorum, .pload, .tmr,
+        .votequorum, .ntf, .amfv2,
     ]
     /// By number: corosync 2 and 3.
     private static let corosync2: [ClusterService] = [.cmap, .cfg, .cpg, .quorum, .pload, .votequorum, .mon, .wd]

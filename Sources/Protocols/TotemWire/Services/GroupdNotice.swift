@@ -50,7 +50,8 @@ public struct GroupdNotice: WireStructure {
     /// Whether `payload`, a CPG message, is a notice, judging by its length, version and field ranges.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count == size, let notice = try? GroupdNotice(reading: payload) else { return false }
-        return (notice.major, notice.minor, notice.patch) == (1, 0, 0) && Kind(rawValue: notice.type) != nil && notice.level < 4
+        return (notice.major, notice.minor, notice.patch) == (1, 0, 0) && Kind(rawValue: notice.type) != nil
+            && notice.level < 4
             && notice.event < 4
     }
 

@@ -12,7 +12,9 @@ struct PayloadFinder: WireVisitor {
 
     mutating func payload(_ name: StaticString, _ value: inout ByteRange) { payload = value }
 
-    mutating func structure<S: WireStructure>(_ name: StaticString, _ value: inout S) throws(WireError) { try value.visit(&self) }
+    mutating func structure<S: WireStructure>(_ name: StaticString, _ value: inout S) throws(WireError) {
+        try value.visit(&self)
+    }
 
     // Nothing else can hold a payload.
 
@@ -29,13 +31,19 @@ struct PayloadFinder: WireVisitor {
         _ format: @autoclosure () -> FieldFormat
     ) {}
 
-    mutating func field(_ name: StaticString, _ value: inout [UInt8], count: Int, _ format: @autoclosure () -> FieldFormat) {}
+    mutating func field(
+        _ name: StaticString,
+        _ value: inout [UInt8],
+        count: Int,
+        _ format: @autoclosure () -> FieldFormat
+    ) {}
 
     mutating func terminated(_ name: StaticString, _ value: inout [UInt8], limit: Int) {}
 
     mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) {}
 
-    mutating func list<let count: Int, S: WireStructure>(_ name: StaticString, _ elements: inout InlineArray<count, S>) {}
+    mutating func list<let count: Int, S: WireStructure>(_ name: StaticString, _ elements: inout InlineArray<count, S>)
+    {}
 
     mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S]) {}
 

@@ -48,8 +48,10 @@ public struct RgmanagerRequest: WireStructure {
     /// The name of an action: RG_* (rgmanager/include/resgroup.h:76-102@cluster2).
     public static func actionLabel(_ value: UInt64) -> StaticString? {
         let names: [StaticString] = [
-            "success", "fail", "start", "stop", "status", "disable", "stop to recover", "start to recover", "restart", "exiting", "init",
-            "enable", "status of nodes", "relocate", "conditional stop", "conditional start", "start remotely", "stop by user",
+            "success", "fail", "start", "stop", "status", "disable", "stop to recover", "start to recover", "restart",
+            "exiting", "init",
+            "enable", "status of nodes", "relocate", "conditional stop", "conditional start", "start remotely",
+            "stop by user",
             "stop, exiting", "lock", "unlock", "query lock", "migrate", "freeze", "unfreeze", "inquire status",
         ]
         return value < UInt64(names.count) ? names[Int(value)] : nil
@@ -58,7 +60,8 @@ public struct RgmanagerRequest: WireStructure {
     /// The name of a state: RG_STATE_* (rgmanager/include/resgroup.h:114-125@cluster2).
     public static func stateLabel(_ value: UInt64) -> StaticString? {
         let names: [StaticString] = [
-            "stopped", "starting", "started", "stopping", "failed", "uninitialised", "checking", "recoverable", "recovering", "disabled",
+            "stopped", "starting", "started", "stopping", "failed", "uninitialised", "checking", "recoverable",
+            "recovering", "disabled",
             "migrating",
         ]
         return (110..<110 + UInt64(names.count)).contains(value) ? names[Int(value - 110)] : nil

@@ -56,7 +56,9 @@ public struct ServiceHeader: WireStructure, Hashable {
     }
 
     /// Reads the header of a message of `generation`.
-    public init(reading payload: UnsafeRawBufferPointer, of generation: TotemGeneration, byteOrder: ByteOrder) throws(WireError) {
+    public init(reading payload: UnsafeRawBufferPointer, of generation: TotemGeneration, byteOrder: ByteOrder)
+        throws(WireError)
+    {
         self.init(of: generation)
         var reader = WireReader(payload, byteOrder: byteOrder)
         try visit(&reader)

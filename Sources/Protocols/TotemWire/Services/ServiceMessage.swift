@@ -65,7 +65,11 @@ public struct ServiceMessage: Sendable {
     /// lacks.
     public init(_ kind: ServiceMessageKind?, of generation: TotemGeneration) {
         let index = ServiceMessageIndex.standard
-        self.init(row: kind.flatMap { index.row(of: $0, in: generation) }, of: index, ServiceMessageBytes(noneOf: generation))
+        self.init(
+            row: kind.flatMap { index.row(of: $0, in: generation) },
+            of: index,
+            ServiceMessageBytes(noneOf: generation)
+        )
     }
 
     /// A zeroed message for `row` of `index`, with the shape of `bytes`. Nil means an unknown message.

@@ -62,10 +62,12 @@ public struct ServiceMessageIndex: Sendable {
         switch group {
         case .services:
             // The lines of the other groups follow those of the services.
-            header.service < Self.line(of: .synchronisation) ? row(header.function, line: Int(header.service), header.generation) : nil
+            header.service < Self.line(of: .synchronisation)
+                ? row(header.function, line: Int(header.service), header.generation) : nil
         // Here the Totem group identifies the service, and the id is only the function
         // (docs/protocol/totem-services.md#header).
-        case .synchronisation, .syncv2: UInt16(exactly: header.id).flatMap { row($0, line: Self.line(of: group), header.generation) }
+        case .synchronisation, .syncv2:
+            UInt16(exactly: header.id).flatMap { row($0, line: Self.line(of: group), header.generation) }
         case .ykd, .cman: nil
         }
     }
@@ -111,8 +113,12 @@ public struct ServiceMessageIndex: Sendable {
     /// The index of a message in `places`; nil if its service has no number in `generation`.
     private static func place(of row: ServiceMessageRow, in generation: TotemGeneration) -> Int? {
         precondition(row.place.number < width, "\(row.name) has a number that no service has")
-        guard let service = row.place.service else { return place(Int(row.place.number), line: line(of: row.place.group), generation) }
-        guard let number = service.number(in: generation) ?? (generation == .openais080 ? service.number(in: .corosync1) : nil),
+        guard let service = row.place.service else {
+            return place(Int(row.place.number), line: line(of: row.place.group), generation)
+        }
+        guard
+            let number = service.number(in: generation)
+                ?? (generation == .openais080 ? service.number(in: .corosync1) : nil),
             ClusterService(number: number, in: generation) == service
         else { return nil }
         return place(Int(row.place.number), line: Int(number), generation)
@@ -136,7 +142,8 @@ public struct ServiceMessageIndex: Sendable {
 
     /// The row of `kind` in `generation`, or in the one that is nearest to it.
     func row(of kind: ServiceMessageKind, in generation: TotemGeneration) -> Int? {
-        rowsOfKind[kind].flatMap { found in found.first { rows[$0].generations.upperBound >= generation } ?? found.last }
+        rowsOfKind[kind].flatMap { found in found.first { rows[$0].generations.upperBound >= generation } ?? found.last
+        }
     }
 
     /// The newest message that has `number` in `service`.

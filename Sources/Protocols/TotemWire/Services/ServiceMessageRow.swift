@@ -58,7 +58,9 @@ public struct ServiceMessagePlace: Sendable, Hashable {
     }
 
     /// A function of `service` in group `a`.
-    public static func service(_ service: ClusterService, _ function: some RawRepresentable<UInt16>) -> ServiceMessagePlace {
+    public static func service(_ service: ClusterService, _ function: some RawRepresentable<UInt16>)
+        -> ServiceMessagePlace
+    {
         .service(service, function.rawValue)
     }
 

@@ -53,7 +53,9 @@ extension ServiceMessageVisitor {
         summary: [ServiceSummaryPart] = [],
         fields: [(name: StaticString, meaning: StaticString)] = []
     ) {
-        message(ServiceMessageRow(name, place, generations, summary: summary, fields: fields), nil) { Layout(of: $0.generation) }
+        message(ServiceMessageRow(name, place, generations, summary: summary, fields: fields), nil) {
+            Layout(of: $0.generation)
+        }
     }
 
     /// A message that has a case of `ServiceMessageKind` and one of `ServiceMessage.Body`.
@@ -66,6 +68,8 @@ extension ServiceMessageVisitor {
         _ generations: ClosedRange<TotemGeneration>,
         _ summary: ServiceSummaryPart...
     ) {
-        message(ServiceMessageRow(name, place, generations, summary: summary, kind: kind), body) { Layout(of: $0.generation) }
+        message(ServiceMessageRow(name, place, generations, summary: summary, kind: kind), body) {
+            Layout(of: $0.generation)
+        }
     }
 }

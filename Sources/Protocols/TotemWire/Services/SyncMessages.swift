@@ -98,7 +98,11 @@ public struct SyncBarrier: ServiceStructure, Hashable {
     /// A barrier of `ring`, or with another `function` the message of the same layout, as a daemon of `generation`
     /// writes it.
     public init(_ ring: SyncRing, function: UInt16 = SyncBarrier.function, of generation: TotemGeneration) {
-        header = ServiceHeader(synchronisation: function, size: ServiceHeader.byteCount + ring.byteCount, of: generation)
+        header = ServiceHeader(
+            synchronisation: function,
+            size: ServiceHeader.byteCount + ring.byteCount,
+            of: generation
+        )
         self.ring = ring
     }
 

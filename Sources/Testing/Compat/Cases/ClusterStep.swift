@@ -5,8 +5,8 @@ package enum BuildRole: String, Sendable, CaseIterable {
     package var other: BuildRole { self == .old ? .new : .old }
 }
 
-/// One event in a cluster whose nodes are numbered from 1. After each, the connected nodes must agree on members and quorum, and receive each
-/// other's messages in one order.
+/// One event in a cluster whose nodes are numbered from 1. After each, the connected nodes must agree on members and
+/// quorum, and receive each other's messages in one order.
 package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     /// A node starts, for the first time or again.
     case start(Int)

@@ -53,7 +53,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .rollBack: ("all nodes but one are upgraded, then rolled back", ["SRP-2-2", "SRP-7-2", "SVC-7.2-5"])
         case .leave: ("the first node, then the last, stops and returns", ["SRP-8-1", "SVC-7.2-4"])
         case .quickRestart: ("a killed node returns within the token timeout", ["SRP-2-2", "SRP-6-1"])
-        case .staleConfig: ("a node with an old config_version joins and exits", ["SVC-7.5-1", "SVC-7.2-4", "SVC-7.2-5"])
+        case .staleConfig:
+            ("a node with an old config_version joins and exits", ["SVC-7.5-1", "SVC-7.2-4", "SVC-7.2-5"])
         case .reload: ("config_version is raised and reloaded", ["SVC-7.5-1"])
         case .kill: ("the first node, then the last, is killed and returns", ["SRP-8-2", "SRP-3-2", "SRP-6-2"])
         case .pause: ("the first node, then the last, gets SIGSTOP", ["SRP-3-2", "SRP-7-2", "SVC-7.2-4"])
@@ -89,7 +90,9 @@ package enum CompatCase: String, Sendable, CaseIterable {
         let first = 1
         let last = nodes
         let order = representative == .new ? all : all.reversed()
-        func install(_ role: BuildRole, on nodes: [Int]) -> [ClusterStep] { nodes.flatMap { [.leave($0), .install($0, role)] } }
+        func install(_ role: BuildRole, on nodes: [Int]) -> [ClusterStep] {
+            nodes.flatMap { [.leave($0), .install($0, role)] }
+        }
         switch self {
         case .form: return []
         case .rollForward: return install(.new, on: order)
@@ -97,7 +100,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .leave: return [.leave(first), .start(first), .leave(last), .start(last)]
         case .quickRestart: return [.restartQuickly(first), .restartQuickly(last)]
         // Where in the synchronisation the node exits is a race, so it gets several attempts.
-        case .staleConfig: return [.leave(first)] + [ClusterStep](repeating: .joinStale(first), count: 8) + [.start(first)]
+        case .staleConfig:
+            return [.leave(first)] + [ClusterStep](repeating: .joinStale(first), count: 8) + [.start(first)]
         case .reload: return [.reload, .leave(last), .start(last)]
         case .kill: return [.kill(first), .start(first), .kill(last), .start(last)]
         case .pause: return [first, last].flatMap { [.pause($0, isLong: false), .pause($0, isLong: true)] }
@@ -151,7 +155,9 @@ package enum CompatCase: String, Sendable, CaseIterable {
     }
 
     /// The profiles of the default set. Encryption is the one setting that every corosync accepts.
-    package var defaultProfiles: [CompatProfile] { [.form, .largeMessages, .linkFailure].contains(self) ? profiles : [.encrypted] }
+    package var defaultProfiles: [CompatProfile] {
+        [.form, .largeMessages, .linkFailure].contains(self) ? profiles : [.encrypted]
+    }
 }
 
 /// A kind of corosync.conf.

@@ -65,8 +65,9 @@ package struct DeliveryLog: Sendable {
         return views
     }
 
-    /// How the entries from `start` on contradict those of `other` from `otherStart` on, or nil. Members that saw the same memberships must
-    /// have received the same messages between them. Any two members must have received their common messages in the same order.
+    /// How the entries from `start` on contradict those of `other` from `otherStart` on, or nil. Members that saw the
+    /// same memberships must have received the same messages between them. Any two members must have received their
+    /// common messages in the same order.
     package func contradiction(since start: Int, with other: DeliveryLog, since otherStart: Int) -> String? {
         var own = Array(entries.dropFirst(start))
         var others = Array(other.entries.dropFirst(otherStart))

@@ -1,4 +1,5 @@
-/// Numbered messages: `TAG-<number>;`, padded with bytes of which each is its own offset. The `load` command of `ringbridge node` sends the same.
+/// Numbered messages: `TAG-<number>;`, padded with bytes of which each is its own offset. The `load` command of
+/// `ringbridge node` sends the same.
 package struct Load: Sendable {
     package var tag: String
     package var count: Int

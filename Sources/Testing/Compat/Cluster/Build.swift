@@ -22,7 +22,9 @@ package struct Build: Sendable, Hashable {
     package init(name: String, location: String) throws(CompatError) {
         let isWord = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         guard isWord, (1...32).contains(name.count), !name.hasPrefix("."), !name.hasPrefix("-") else {
-            throw CompatError("'\(name)' is not a name for a build: use up to 32 letters, digits, dots, hyphens and underscores")
+            throw CompatError(
+                "'\(name)' is not a name for a build: use up to 32 letters, digits, dots, hyphens and underscores"
+            )
         }
         self.name = name
         guard location != Self.ours else {
@@ -89,8 +91,8 @@ package struct Build: Sendable, Hashable {
         return ["env", "LD_LIBRARY_PATH=" + libraryDirectories.joined(separator: ":"), "\(location)/sbin/\(program)"]
     }
 
-    /// A script that gives a prefix the host's own configuration and state: without `--sysconfdir` and `--localstatedir`, corosync has both
-    /// inside its prefix, which is read-only.
+    /// A script that gives a prefix the host's own configuration and state: without `--sysconfdir` and
+    /// `--localstatedir`, corosync has both inside its prefix, which is read-only.
     var preparation: [String]? {
         guard kind == .prefix else { return nil }
         let script = """
@@ -121,7 +123,9 @@ package struct Build: Sendable, Hashable {
         // Corosync Cluster Engine, version '3.1.7'
         build.version = answer.lines.first?.split(separator: "'").dropFirst().first.map(String.init) ?? ""
         guard answer.status == 0 else {
-            throw CompatError("the corosync of \(name) does not run: \(answer.lines.joined(separator: "; ")); install what it needs")
+            throw CompatError(
+                "the corosync of \(name) does not run: \(answer.lines.joined(separator: "; ")); install what it needs"
+            )
         }
         guard let generation = build.generation, generation >= 2 else {
             throw CompatError(
@@ -144,7 +148,9 @@ package struct CompatProgram: Sendable {
         self.path = path
         self.version = version
         let lines = (try? Command.run(["ldd", path]).lines) ?? []
-        libraries = lines.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("/") }.map(String.init)
+        libraries = lines.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("/") }.map(
+            String.init
+        )
     }
 
     /// `system` with this program, and with those of its libraries that a host would lack.
@@ -153,7 +159,8 @@ package struct CompatProgram: Sendable {
         system.binds += [path]
         system.binds += libraries.filter { library in
             let isOfSystem = library.hasPrefix("/lib") || library.hasPrefix("/usr/lib")
-            return !isOfSystem || (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + library)) == nil
+            return !isOfSystem
+                || (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + library)) == nil
         }
         return system
     }

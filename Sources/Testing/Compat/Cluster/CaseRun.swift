@@ -22,13 +22,17 @@ final class CaseRun {
     init(_ trial: Trial, on cluster: Cluster) {
         self.trial = trial
         self.cluster = cluster
-        for node in allNodes { roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative) }
+        for node in allNodes {
+            roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative)
+        }
     }
 
     private var allNodes: [Int] { Array(1...trial.scenario.nodes) }
 
     /// The groups of running nodes that can reach each other.
-    private var parts: [[Int]] { (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty } }
+    private var parts: [[Int]] {
+        (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty }
+    }
 
     private func clients(in part: [Int]) -> [Int] { part.filter { !clientless.contains($0) } }
 
@@ -191,7 +195,8 @@ final class CaseRun {
             try ask {
                 let found = try cluster.nodes[node]?.member.configVersion()
                 return found == configVersion
-                    ? nil : "\(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); expected \(configVersion)"
+                    ? nil
+                    : "\(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); expected \(configVersion)"
             }
             try ask {
                 guard let versions = try cluster.nodes[node]?.member.announcedVersions() else { return nil }
@@ -212,7 +217,10 @@ final class CaseRun {
         try awaitAgreement(of: [allNodes])
         try exchange(count: 1, size: 100, among: allNodes)
         guard node.log.views(around: position).contains([UInt32(number)]) else {
-            throw RunFailure(.failed, "the CPG client of \(cluster.name(number)) was not told that it had lost the nodes \(others)")
+            throw RunFailure(
+                .failed,
+                "the CPG client of \(cluster.name(number)) was not told that it had lost the nodes \(others)"
+            )
         }
     }
 
@@ -236,7 +244,9 @@ final class CaseRun {
             try cluster.wait {
                 let views = clients(in: part).map { (node: $0, members: cluster.nodes[$0]?.log.view ?? []) }
                 let wrong = views.first { $0.members != wanted }
-                let complaint = wrong.map { "\(cluster.name($0.node)) has the CPG members \($0.members); expected \(wanted)" }
+                let complaint = wrong.map {
+                    "\(cluster.name($0.node)) has the CPG members \($0.members); expected \(wanted)"
+                }
                 guard views.allSatisfy({ Set($0.members).isSuperset(of: wanted) }) else {
                     ghostSince = nil
                     return complaint
@@ -290,7 +300,9 @@ final class CaseRun {
 
     /// Every node sends, and must receive every message once, intact, and in its sender's order.
     private func exchange(count: Int, size: Int, among part: [Int], inParts: Bool = false) throws {
-        let nodes = part.compactMap { number in cluster.nodes[number].map { (number: number, node: $0, start: $0.log.entries.count) } }
+        let nodes = part.compactMap { number in
+            cluster.nodes[number].map { (number: number, node: $0, start: $0.log.entries.count) }
+        }
         var sent: [UInt32: [DeliveryLog.Message]] = [:]
         for (number, node, _) in nodes {
             let load = nextLoad(count: count, size: size)
@@ -302,13 +314,18 @@ final class CaseRun {
             var received: [DeliveryLog.Message] = []
             var seen = -1
             try cluster.wait {
-                if seen != node.log.entries.count { received = node.log.messages(since: start).filter { wanted.contains($0) } }
+                if seen != node.log.entries.count {
+                    received = node.log.messages(since: start).filter { wanted.contains($0) }
+                }
                 seen = node.log.entries.count
                 return received.count >= wanted.count
                     ? nil : "\(cluster.name(number)) has received \(received.count) of \(wanted.count) messages"
             }
             for (sender, messages) in sent where received.filter({ $0.sender == sender }) != messages {
-                throw RunFailure(.failed, "\(cluster.name(number)) has received the messages of node \(sender) twice or out of order")
+                throw RunFailure(
+                    .failed,
+                    "\(cluster.name(number)) has received the messages of node \(sender) twice or out of order"
+                )
             }
         }
         if nodes.count > 1 { hasExchanged = true }
@@ -328,7 +345,11 @@ final class CaseRun {
         let survivors = marks.filter { cluster.nodes[$0.key] === $0.value.node }.sorted { $0.key < $1.key }
         for (one, first) in survivors {
             for (other, second) in survivors where other > one {
-                if let difference = first.node.log.contradiction(since: first.position, with: second.node.log, since: second.position) {
+                if let difference = first.node.log.contradiction(
+                    since: first.position,
+                    with: second.node.log,
+                    since: second.position
+                ) {
                     throw RunFailure(.failed, "\(cluster.name(one)) and \(cluster.name(other)) disagree: \(difference)")
                 }
             }

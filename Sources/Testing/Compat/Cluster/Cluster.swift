@@ -4,7 +4,8 @@ import Glibc
 import Laboratory
 import LinuxRuntime
 
-/// The hosts, daemons and network of one run. It belongs to one thread, and makes progress while that thread is in ``wait(until:)``.
+/// The hosts, daemons and network of one run. It belongs to one thread, and makes progress while that thread is in
+/// ``wait(until:)``.
 final class Cluster {
     /// A node whose daemon has been started.
     final class Node {
@@ -27,7 +28,9 @@ final class Cluster {
         let number: Int32
 
         init(_ number: Int32, to purpose: String) throws {
-            guard number >= 0 else { throw RunFailure(.laboratory, "cannot \(purpose): \(String(cString: strerror(errno)))") }
+            guard number >= 0 else {
+                throw RunFailure(.laboratory, "cannot \(purpose): \(String(cString: strerror(errno)))")
+            }
             self.number = number
         }
 
@@ -68,7 +71,10 @@ final class Cluster {
         let flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
         journal = try OpenFile(open(directory + "/steps.log", flags, 0o644), to: "create steps.log")
         captured = try OpenFile(open(directory + "/" + Self.captureFile, flags, 0o644), to: "create the capture")
-        capture = try OpenFile(compat_capture_open(laboratory.switchNamespace, "br0", captured.number), to: "capture on the switch")
+        capture = try OpenFile(
+            compat_capture_open(laboratory.switchNamespace, "br0", captured.number),
+            to: "capture on the switch"
+        )
         for node in 1...trial.scenario.nodes {
             let addresses = trial.links.map { Trial.address(of: node, link: $0) + "/16" }
             hosts[node] = try laboratory.addHost("node\(node)", number: node, interfaces: [addresses])
@@ -112,7 +118,8 @@ final class Cluster {
 
     // MARK: Waiting
 
-    /// Serves the clients and the capture until `problem` returns nil. Throws the last problem after the timeout, and at once if a daemon exits.
+    /// Serves the clients and the capture until `problem` returns nil. Throws the last problem after the timeout, and
+    /// at once if a daemon exits.
     func wait(until problem: () throws -> String?) throws {
         let deadline = ContinuousClock.now + timeout
         while true {
@@ -135,10 +142,16 @@ final class Cluster {
     func serve() throws {
         let dropped = compat_capture_drain(capture.number, captured.number)
         guard dropped == 0 else {
-            throw RunFailure(.laboratory, "the capture is incomplete: " + (dropped < 0 ? String(cString: strerror(errno)) : "lower --jobs"))
+            throw RunFailure(
+                .laboratory,
+                "the capture is incomplete: " + (dropped < 0 ? String(cString: strerror(errno)) : "lower --jobs")
+            )
         }
         guard lseek(captured.number, 0, SEEK_CUR) < Self.captureLimit else {
-            throw RunFailure(.failed, "the nodes flood the network: the capture has reached \(Self.captureLimit >> 20) MiB")
+            throw RunFailure(
+                .failed,
+                "the nodes flood the network: the capture has reached \(Self.captureLimit >> 20) MiB"
+            )
         }
         for (number, node) in nodes {
             let entries = try node.member.poll()
@@ -161,7 +174,9 @@ final class Cluster {
     /// Writes the configuration of a node, and keeps a copy.
     func configure(_ node: Int, _ side: Side, version: Int) throws {
         guard let disk = hosts[node]?.disk else { return }
-        let files = [("corosync.conf", side.wiring)] + (side.wiring == .behindRelay ? [("corosync-old.conf", Side.Wiring.beforeRelay)] : [])
+        let files =
+            [("corosync.conf", side.wiring)]
+            + (side.wiring == .behindRelay ? [("corosync-old.conf", Side.Wiring.beforeRelay)] : [])
         for (file, wiring) in files {
             let text = trial.configuration(wiring, version: version)
             try Files.write(text, to: "\(disk)/etc/corosync/\(file)")
@@ -195,9 +210,17 @@ final class Cluster {
         let loaded = LoadedLibraries.of(process: process)
         libraries[node.build.name, default: []].formUnion(loaded)
         note("node \(number): loaded \(loaded.sorted().joined(separator: " "))")
-        let ownsKnet = node.build.libraryDirectories.contains { Files.names(in: $0).contains { $0.hasPrefix("libknet.so") } }
+        let ownsKnet = node.build.libraryDirectories.contains {
+            Files.names(in: $0).contains { $0.hasPrefix("libknet.so") }
+        }
         let usesKnet = side.wiring == .behindRelay || side.wiring == .direct && !side.hasCorosync2
-        if let fault = LoadedLibraries.fault(in: loaded, of: node.build, ownsKnet: ownsKnet, profile: trial.profile, usesKnet: usesKnet) {
+        if let fault = LoadedLibraries.fault(
+            in: loaded,
+            of: node.build,
+            ownsKnet: ownsKnet,
+            profile: trial.profile,
+            usesKnet: usesKnet
+        ) {
             try serve()
             throw fault
         }
@@ -222,7 +245,9 @@ final class Cluster {
         guard let host = hosts[node] else { throw RunFailure(.laboratory, "there is no node \(node)") }
         let needsProgram = side.build.kind == .ours || side.wiring == .behindRelay
         let access = try host.boot(needsProgram ? program.added(to: side.build.system) : side.build.system)
-        if let script = side.build.preparation { try Command.require(access.enter + script, to: "mount \(side.build.location)") }
+        if let script = side.build.preparation {
+            try Command.require(access.enter + script, to: "mount \(side.build.location)")
+        }
         booted[node] = (side, access)
         return access
     }
@@ -239,7 +264,9 @@ final class Cluster {
         let guardian = try start("guard", "--no-reset")
         let relay = try start("relay", "--retry")
         try wait {
-            if let ending = relay.ending { throw RunFailure(relay.status == 2 ? .unsupported : .laboratory, "the relay \(ending)") }
+            if let ending = relay.ending {
+                throw RunFailure(relay.status == 2 ? .unsupported : .laboratory, "the relay \(ending)")
+            }
             return Files.lines(relay.log).dropFirst(earlier).contains { $0.contains("ready") }
                 ? nil : "the relay of node \(node) does not start"
         }

@@ -90,7 +90,10 @@ final class DaemonMember: Member {
     private func tool(_ name: String, _ arguments: [String]) throws -> (status: Int32, lines: [String]) {
         let answer = try Command.run(host.enter + build.command(name) + arguments, timeout: Self.requestTimeout)
         guard ![126, 127].contains(answer.status) else {
-            throw RunFailure(.laboratory, "\(name) of \(build.name) does not run: \(answer.lines.joined(separator: "; "))")
+            throw RunFailure(
+                .laboratory,
+                "\(name) of \(build.name) does not run: \(answer.lines.joined(separator: "; "))"
+            )
         }
         return answer
     }

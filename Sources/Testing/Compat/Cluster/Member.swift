@@ -34,7 +34,9 @@ final class HostProgram {
 
     /// Starts it with its messages appended to `log`. An interactive program has pipes for its input and output.
     init(_ arguments: [String], on host: Laboratory.Host.Access, log: String, isInteractive: Bool = false) throws {
-        let limits = ["prlimit", "--rtprio=0", "--memlock=0", "setpriv", "--bounding-set=-sys_nice,-ipc_lock,-sys_resource", "--"]
+        let limits = [
+            "prlimit", "--rtprio=0", "--memlock=0", "setpriv", "--bounding-set=-sys_nice,-ipc_lock,-sys_resource", "--",
+        ]
         self.log = log
         child = try Command.start(
             host.enter + limits + arguments,
@@ -50,7 +52,8 @@ final class HostProgram {
     var identifier: Int32? {
         guard status == nil else { return nil }
         let parent = child.processID
-        return LoadedLibraries.lines(ofProcFile: "/proc/\(parent)/task/\(parent)/children").first?.split(separator: " ").first
+        return LoadedLibraries.lines(ofProcFile: "/proc/\(parent)/task/\(parent)/children").first?.split(separator: " ")
+            .first
             .flatMap { Int32($0) } ?? HostProcess.started(by: parent)?.pid
     }
 
@@ -63,9 +66,14 @@ final class HostProgram {
         status.map { status in
             let lines = Files.lines(log).suffix(40)
             let signs = ["Assertion", "parse error", "error ", "ringbridge:"]
-            let causes = signs.lazy.compactMap { sign in lines.last { $0.contains(sign) && !$0.contains("exiting with status") } }
-            let cause = (causes.first ?? lines.last).map { line in line.firstIndex(of: "]").map { line[$0...].dropFirst(2) } ?? line[...] }
-            return (status > 128 ? "was ended by signal \(status - 128)" : "exited with status \(status)") + (cause.map { ": \($0)" } ?? "")
+            let causes = signs.lazy.compactMap { sign in
+                lines.last { $0.contains(sign) && !$0.contains("exiting with status") }
+            }
+            let cause = (causes.first ?? lines.last).map { line in
+                line.firstIndex(of: "]").map { line[$0...].dropFirst(2) } ?? line[...]
+            }
+            return (status > 128 ? "was ended by signal \(status - 128)" : "exited with status \(status)")
+                + (cause.map { ": \($0)" } ?? "")
         }
     }
 }

@@ -36,7 +36,8 @@ final class OwnMember: Member {
             }
             latest[name] = fields
             if name == "group" { return .view(Self.numbers(fields["nodes"])) }
-            guard name == "message", let sender = UInt32(fields["from"] ?? ""), let length = Int(fields["length"] ?? ""),
+            guard name == "message", let sender = UInt32(fields["from"] ?? ""),
+                let length = Int(fields["length"] ?? ""),
                 let hash = UInt32(fields["fnv1a32"] ?? "", radix: 16)
             else { return nil }
             return .message(DeliveryLog.Message(sender: sender, length: length, hash: hash))
@@ -83,10 +84,14 @@ final class OwnMember: Member {
 
     func disconnect() {}
 
-    private static func numbers(_ list: Substring?) -> [UInt32] { (list ?? "").split(separator: ",").compactMap { UInt32($0) }.sorted() }
+    private static func numbers(_ list: Substring?) -> [UInt32] {
+        (list ?? "").split(separator: ",").compactMap { UInt32($0) }.sorted()
+    }
 
     /// A failure means that the member has exited, which the run notices.
     private func write(_ command: String) {
-        if let pipe = process.child.input?.descriptor.number { _ = Glibc.write(pipe, command + "\n", command.utf8.count + 1) }
+        if let pipe = process.child.input?.descriptor.number {
+            _ = Glibc.write(pipe, command + "\n", command.utf8.count + 1)
+        }
     }
 }

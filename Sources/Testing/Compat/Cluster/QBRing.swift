@@ -2,8 +2,9 @@ import Glibc
 
 /// One direction of a libqb IPC connection: a ring buffer in shared memory (`lib/ringbuffer.c` of libqb).
 ///
-/// The header file holds the write and read positions, the size, two paths, a semaphore that counts the chunks, and the flow control word. The
-/// data file holds chunks: a word with the length, a magic word, and the message, padded to whole words. Positions count 32-bit words.
+/// The header file holds the write and read positions, the size, two paths, a semaphore that counts the chunks, and the
+/// flow control word. The data file holds chunks: a word with the length, a magic word, and the message, padded to
+/// whole words. Positions count 32-bit words.
 final class QBRing {
     private static let pathLength = 4096
     private static let semaphoreOffset = 16 + 2 * pathLength
@@ -25,11 +26,15 @@ final class QBRing {
         defer { close(file) }
         let words = Int(lseek(data, 0, SEEK_END)) / 4
         var sizeInHeader: UInt32 = 0
-        guard lseek(file, 0, SEEK_END) >= Self.headerLength, pread(file, &sizeInHeader, 4, 8) == 4, words > 4, sizeInHeader == words,
+        guard lseek(file, 0, SEEK_END) >= Self.headerLength, pread(file, &sizeInHeader, 4, 8) == 4, words > 4,
+            sizeInHeader == words,
             let header = mmap(nil, Self.headerLength, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0), header != MAP_FAILED
         else {
             close(data)
-            throw RunFailure(.laboratory, "cannot open the IPC ring buffer \(name); the CPG client needs libqb 1 or 2 with shared memory")
+            throw RunFailure(
+                .laboratory,
+                "cannot open the IPC ring buffer \(name); the CPG client needs libqb 1 or 2 with shared memory"
+            )
         }
         self.header = header
         self.data = data
@@ -41,7 +46,9 @@ final class QBRing {
         close(data)
     }
 
-    private var semaphore: UnsafeMutablePointer<sem_t> { (header + Self.semaphoreOffset).assumingMemoryBound(to: sem_t.self) }
+    private var semaphore: UnsafeMutablePointer<sem_t> {
+        (header + Self.semaphoreOffset).assumingMemoryBound(to: sem_t.self)
+    }
     private var writePosition: Int { Int(header.load(as: UInt32.self)) % words }
     private var readPosition: Int { Int(header.load(fromByteOffset: 4, as: UInt32.self)) % words }
 
@@ -67,11 +74,18 @@ final class QBRing {
         let head = load(8, at: position)
         let length = Int(head.word(at: 0))
         guard head.word(at: 4) == Self.liveChunk, Self.words(holding: length) < words else {
-            throw RunFailure(.laboratory, "the IPC ring buffer has an unknown layout; the CPG client needs libqb 1 or 2")
+            throw RunFailure(
+                .laboratory,
+                "the IPC ring buffer has an unknown layout; the CPG client needs libqb 1 or 2"
+            )
         }
         let message = load(length, at: (position + 2) % words)
         store([UInt8](words: [0, Self.deadChunk]), at: position)
-        header.storeBytes(of: UInt32((position + Self.words(holding: length)) % words), toByteOffset: 4, as: UInt32.self)
+        header.storeBytes(
+            of: UInt32((position + Self.words(holding: length)) % words),
+            toByteOffset: 4,
+            as: UInt32.self
+        )
         return message
     }
 

@@ -17,7 +17,9 @@ struct Side: Sendable, Hashable {
     var hasCorosync2: Bool { dialect != "corosync-3" }
 
     /// Unique among the sides of a matrix.
-    var name: String { build.name + (wiring == .direct ? "" : "@" + wiring.rawValue) + (hasCorosync2 ? "@" + dialect : "") }
+    var name: String {
+        build.name + (wiring == .direct ? "" : "@" + wiring.rawValue) + (hasCorosync2 ? "@" + dialect : "")
+    }
 }
 
 /// What one run does. With the same side twice it is a control.
@@ -77,7 +79,8 @@ struct Trial: Sendable, Hashable {
             let isPlain = profile == .plain || wiring == .beforeRelay && !old.hasCorosync2
             totem += [
                 "transport: \(isKnet ? "knet" : "udpu")", "ip_version: ipv4", "token: 3000",
-                "crypto_cipher: \(isPlain || profile == .hashed ? "none" : "aes256")", "crypto_hash: \(isPlain ? "none" : "sha256")",
+                "crypto_cipher: \(isPlain || profile == .hashed ? "none" : "aes256")",
+                "crypto_hash: \(isPlain ? "none" : "sha256")",
             ]
             if profile == .twoLinks { totem.append("\(isKnet ? "link_mode" : "rrp_mode"): passive") }
             if wiring == .behindRelay { totem += ["netmtu: 8000"] + Self.section("interface", ["mcastport: 5407"]) }
@@ -94,5 +97,7 @@ struct Trial: Sendable, Hashable {
         return sections.joined().map { $0 + "\n" }.joined()
     }
 
-    private static func section(_ name: String, _ lines: [String]) -> [String] { [name + " {"] + lines.map { "    " + $0 } + ["}"] }
+    private static func section(_ name: String, _ lines: [String]) -> [String] {
+        [name + " {"] + lines.map { "    " + $0 } + ["}"]
+    }
 }

@@ -31,7 +31,9 @@ package struct KnownResults: Sendable {
         for (pattern, value) in try root.mapping("cells") {
             let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
             guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
-                throw value.error("the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'")
+                throw value.error(
+                    "the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'"
+                )
             }
             entries.append(Entry(pattern: pattern, results: results))
         }

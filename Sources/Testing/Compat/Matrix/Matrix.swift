@@ -24,10 +24,14 @@ struct Cell: Sendable, Hashable {
     var profile: CompatProfile
     var representative: BuildRole
 
-    var trial: Trial { Trial(old: pair.old, new: pair.new, scenario: scenario, profile: profile, representative: representative) }
+    var trial: Trial {
+        Trial(old: pair.old, new: pair.new, scenario: scenario, profile: profile, representative: representative)
+    }
 
     /// `old+new/kill/encrypted/old`.
-    var name: String { [pair.name, scenario.rawValue, profile.rawValue, representative.rawValue].joined(separator: "/") }
+    var name: String {
+        [pair.name, scenario.rawValue, profile.rawValue, representative.rawValue].joined(separator: "/")
+    }
 
     /// The command that runs this cell alone.
     var command: String {
@@ -37,7 +41,8 @@ struct Cell: Sendable, Hashable {
             return "--build " + (isPlain ? argument : Shell.quoted(argument))
         }
         let options =
-            ["--profile \(profile.rawValue)", "--representative \(representative.rawValue)"] + (pair.isThroughRelay ? ["--relay"] : [])
+            ["--profile \(profile.rawValue)", "--representative \(representative.rawValue)"]
+            + (pair.isThroughRelay ? ["--relay"] : [])
         return (["ringbridge compat", scenario.rawValue] + builds + options).joined(separator: " ")
     }
 }
@@ -51,7 +56,8 @@ package struct CellSelection: Sendable {
 
     package init() {}
 
-    /// The cells of every pair of `builds`, of which the earlier one is the old one. A single build is paired with itself.
+    /// The cells of every pair of `builds`, of which the earlier one is the old one. A single build is paired with
+    /// itself.
     func cells(of builds: [Build]) throws(CompatError) -> [Cell] {
         guard Set(builds.map(\.name)).count == builds.count else {
             throw CompatError("two builds have the same name; name them with --build NAME=DIRECTORY")
@@ -63,13 +69,19 @@ package struct CellSelection: Sendable {
                 pairs.append(Pair(old: old, new: new, throughRelay: throughRelay))
             }
         }
-        guard !pairs.isEmpty else { throw CompatError("--relay needs corosync 3 as the new build; name the older build first") }
+        guard !pairs.isEmpty else {
+            throw CompatError("--relay needs corosync 3 as the new build; name the older build first")
+        }
         var cells: [Cell] = []
         for pair in pairs {
             let representatives = representative.map { [$0] } ?? (pair.old == pair.new ? [.old] : BuildRole.allCases)
             for scenario in CompatCase.allCases where cases.isEmpty || cases.contains(scenario) {
-                for profile in profiles.isEmpty ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) }) {
-                    cells += representatives.map { Cell(pair: pair, scenario: scenario, profile: profile, representative: $0) }
+                for profile in profiles.isEmpty
+                    ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) })
+                {
+                    cells += representatives.map {
+                        Cell(pair: pair, scenario: scenario, profile: profile, representative: $0)
+                    }
                 }
             }
         }

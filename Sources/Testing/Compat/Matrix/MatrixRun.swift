@@ -41,7 +41,9 @@ package struct MatrixRun: Sendable {
                 "the laboratory needs nft to drop packets; install the package nftables, and load the kernel module nf_tables"
             )
         }
-        guard Files.names(in: output).isEmpty else { throw CompatError("\(output) is not empty; remove it, or name another --output") }
+        guard Files.names(in: output).isEmpty else {
+            throw CompatError("\(output) is not empty; remove it, or name another --output")
+        }
         do { try Files.createDirectory(output) } catch {
             throw CompatError("cannot create the directory \(output): \(error.fileErrorReason)")
         }

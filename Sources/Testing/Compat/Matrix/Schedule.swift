@@ -16,7 +16,8 @@ struct Schedule {
 
     /// The results in the order of `cells`. `run` returns a record for each task, in order.
     ///
-    /// `form` comes first. If a pair never forms a ring with a profile, its other cells would only repeat that, and take its result.
+    /// `form` comes first. If a pair never forms a ring with a profile, its other cells would only repeat that, and
+    /// take its result.
     mutating func results(of cells: [Cell], run: ([Task]) throws -> [RunRecord]) rethrows -> [CellResult] {
         var results = try settle(cells.filter { $0.scenario == .form }, run)
         for cell in cells where cell.scenario != .form {
@@ -32,7 +33,8 @@ struct Schedule {
     }
 
     /// Runs cells, and then repeats those that have failed, together with their controls.
-    private mutating func settle(_ cells: [Cell], _ run: ([Task]) throws -> [RunRecord]) rethrows -> [Cell: CellResult] {
+    private mutating func settle(_ cells: [Cell], _ run: ([Task]) throws -> [RunRecord]) rethrows -> [Cell: CellResult]
+    {
         var runs: [Trial: [RunRecord]] = [:]
         func tasks(_ cell: Cell, _ numbers: some Sequence<Int>) -> [Task] {
             numbers.map { number in
@@ -50,18 +52,24 @@ struct Schedule {
             for trial in BuildRole.allCases.map(cell.trial.alone) where controls[trial] == nil {
                 controls[trial] = []
                 let directory = "alone/\(trial.old.name)/\(cell.scenario.rawValue)/\(cell.profile.rawValue)"
-                alone += (1...CellResult.runsAlone).map { Task(trial: trial, directory: "\(directory)/run-\($0)", command: cell.command) }
+                alone += (1...CellResult.runsAlone).map {
+                    Task(trial: trial, directory: "\(directory)/run-\($0)", command: cell.command)
+                }
             }
         }
         let records = try run(repeats + alone)
         for (task, record) in zip(repeats, records) { runs[task.trial, default: []].append(record) }
-        for (task, record) in zip(alone, records.dropFirst(repeats.count)) { controls[task.trial, default: []].append(record) }
+        for (task, record) in zip(alone, records.dropFirst(repeats.count)) {
+            controls[task.trial, default: []].append(record)
+        }
 
         var results: [Cell: CellResult] = [:]
         for cell in cells {
             var result = CellResult(cell: cell, runs: runs[cell.trial] ?? [])
             if result.hasFailedRun, cell.pair.old != cell.pair.new {
-                result.controls = BuildRole.allCases.map { (build: cell.trial[$0].build.name, runs: controls[cell.trial.alone($0)] ?? []) }
+                result.controls = BuildRole.allCases.map {
+                    (build: cell.trial[$0].build.name, runs: controls[cell.trial.alone($0)] ?? [])
+                }
             }
             results[cell] = result
         }

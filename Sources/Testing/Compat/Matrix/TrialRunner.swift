@@ -31,7 +31,10 @@ struct TrialRunner: Sendable {
             if let failure = record.failure, failure.kind == .failed, trial.scenario != .pause,
                 logs.contains(where: { $0.showsStarvation(timeout: timeout) })
             {
-                record.failure = RunFailure(.laboratory, "corosync was not scheduled in time, so lower --jobs; \(failure.reason)")
+                record.failure = RunFailure(
+                    .laboratory,
+                    "corosync was not scheduled in time, so lower --jobs; \(failure.reason)"
+                )
             }
             cluster.end()
             record.libraries = cluster.libraries
@@ -48,7 +51,9 @@ struct TrialRunner: Sendable {
         return record
     }
 
-    private static func failure(_ error: any Error) -> RunFailure { error as? RunFailure ?? RunFailure(.laboratory, "\(error)") }
+    private static func failure(_ error: any Error) -> RunFailure {
+        error as? RunFailure ?? RunFailure(.laboratory, "\(error)")
+    }
 
     /// Reads the capture for the wire diff, has it analysed, and writes the files that make the directory a fixture.
     private func examine(
@@ -70,10 +75,14 @@ struct TrialRunner: Sendable {
         try CaptureReading.forEachPacket(of: [capture], keys: keys) { packet in
             func build(of node: UInt32) -> String? { timeline.build(of: node, at: packet.time) }
             guard packet.content.kind == .datagram, let source = packet.content.source else { return }
-            if senders[source] == nil { senders[source] = UInt32(source.description.split(separator: ".").last ?? "") ?? 0 }
+            if senders[source] == nil {
+                senders[source] = UInt32(source.description.split(separator: ".").last ?? "") ?? 0
+            }
             if let build = build(of: senders[source] ?? 0) { wire[build, default: WireSurvey()].record(packet) }
             for carried in packet.carries {
-                if let build = build(of: carried.sender) { wire[build, default: WireSurvey()].record(carried, in: packet) }
+                if let build = build(of: carried.sender) {
+                    wire[build, default: WireSurvey()].record(carried, in: packet)
+                }
             }
             let step = trial.scenario.rawValue + ": " + timeline.step(at: packet.time)
             reader.read(packet, from: senders[source] ?? 0, step: step, build: build)
@@ -98,8 +107,12 @@ struct TrialRunner: Sendable {
             "\(trial.scenario.rawValue), \(trial.profile.rawValue): \(record.failure?.reason ?? trial.scenario.purpose.summary)"
         settings.provenance.by = "ringbridge compat"
         settings.provenance.when = Date().formatted(.iso8601.year().month().day())
-        settings.provenance.versions = [trial.old, trial.new].map { "\($0.build.name) \($0.build.version)" }.joined(separator: "; ")
-        for check in malformed > 0 ? ["problems", "bytes", "roundtrip"] : [] { settings.skips[check] = "a build sends malformed packets" }
+        settings.provenance.versions = [trial.old, trial.new].map { "\($0.build.name) \($0.build.version)" }.joined(
+            separator: "; "
+        )
+        for check in malformed > 0 ? ["problems", "bytes", "roundtrip"] : [] {
+            settings.skips[check] = "a build sends malformed packets"
+        }
         if dialects.isEmpty { settings.skips["dialect"] = "no packet identifies the dialect" }
         var expected = Expectations()
         expected.source = "the daemons' CPG clients and corosync-quorumtool (steps.log)"

@@ -73,13 +73,17 @@ struct CellResult: Sendable {
     var verdict: Verdict { judgement.verdict }
 
     /// Why the cell has not passed; empty if it has.
-    var reason: String { (isInherited ? "not run, because `form` does not pass: " : "") + (judgement.cause?.failure?.reason ?? "") }
+    var reason: String {
+        (isInherited ? "not run, because `form` does not pass: " : "") + (judgement.cause?.failure?.reason ?? "")
+    }
 
     /// The run that shows the verdict.
     var evidence: RunRecord? { judgement.cause ?? runs.first }
 
     private var judgement: (verdict: Verdict, cause: RunRecord?) {
-        func first(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> RunRecord? { runs.first { $0.failure?.kind == kind } }
+        func first(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> RunRecord? {
+            runs.first { $0.failure?.kind == kind }
+        }
         let runs = self.runs.filter(\.isConclusive)
         let hasLaboratoryFailure = runs.count < self.runs.count
         // The remaining runs can outweigh a laboratory failure, but never towards a pass.

@@ -76,8 +76,8 @@ struct WireSurvey: Sendable, Equatable {
         }
     }
 
-    /// What this build sends and `other` does not. Details count only for the kinds that both send, and lengths only if they have none in
-    /// common, because most lengths depend on the content.
+    /// What this build sends and `other` does not. Details count only for the kinds that both send, and lengths only if
+    /// they have none in common, because most lengths depend on the content.
     func features(absentFrom other: WireSurvey) -> [(feature: Feature, count: Int)] {
         let sharedLengths = Set(counts.keys.filter { $0.aspect == .length && other.counts[$0] != nil }.map(\.message))
         let own = counts.filter { feature, _ in
@@ -86,7 +86,8 @@ struct WireSurvey: Sendable, Equatable {
             case .kind, .dialect, .undecoded: return true
             case .flag: return other.counts[Feature(aspect: .kind, message: feature.message)] != nil
             case .length:
-                return other.counts[Feature(aspect: .kind, message: feature.message)] != nil && !sharedLengths.contains(feature.message)
+                return other.counts[Feature(aspect: .kind, message: feature.message)] != nil
+                    && !sharedLengths.contains(feature.message)
             }
         }
         return own.map { (feature: $0.key, count: $0.value) }.sorted {

@@ -29,8 +29,12 @@ package struct CompatReport: Sendable {
         var pair: Pair
         var results: [CellResult]
 
-        var cases: [CompatCase] { CompatCase.allCases.filter { scenario in results.contains { $0.cell.scenario == scenario } } }
-        var profiles: [CompatProfile] { CompatProfile.allCases.filter { profile in results.contains { $0.cell.profile == profile } } }
+        var cases: [CompatCase] {
+            CompatCase.allCases.filter { scenario in results.contains { $0.cell.scenario == scenario } }
+        }
+        var profiles: [CompatProfile] {
+            CompatProfile.allCases.filter { profile in results.contains { $0.cell.profile == profile } }
+        }
 
         /// A result for each representative.
         subscript(scenario: CompatCase, profile: CompatProfile) -> [CellResult] {
@@ -55,11 +59,14 @@ package struct CompatReport: Sendable {
             var overall = [WireSurvey(), WireSurvey()]
             var byProfile: [CompatProfile: [WireSurvey]] = [:]
             for result in results where !result.isInherited {
-                // A run with a build that has refused to start, or that was cut short by a defect, would make the other's traffic look special.
+                // A run with a build that has refused to start, or that was cut short by a defect, would make the
+                // other's traffic look special.
                 for run in result.runs where run.hasTraffic {
                     for (side, name) in names.enumerated() {
                         overall[side].add(run.wire[name] ?? WireSurvey())
-                        byProfile[result.cell.profile, default: [WireSurvey(), WireSurvey()]][side].add(run.wire[name] ?? WireSurvey())
+                        byProfile[result.cell.profile, default: [WireSurvey(), WireSurvey()]][side].add(
+                            run.wire[name] ?? WireSurvey()
+                        )
                     }
                 }
             }
@@ -67,11 +74,14 @@ package struct CompatReport: Sendable {
                 let everywhere = Set(overall[side].features(absentFrom: overall[1 - side]).map(\.feature))
                 for profile in profiles {
                     guard let surveys = byProfile[profile] else { continue }
-                    // Lengths include the envelope, and so are compared within a profile. The few runs of a profile can miss anything else.
+                    // Lengths include the envelope, and so are compared within a profile. The few runs of a profile can
+                    // miss anything else.
                     for (feature, count) in surveys[side].features(absentFrom: surveys[1 - side])
                     where feature.aspect == .length || everywhere.contains(feature) {
                         let key = (names[side], feature.message, feature.aspect.rawValue, feature.detail)
-                        if let index = differences.firstIndex(where: { ($0.sentOnlyBy, $0.message, $0.aspect, $0.detail) == key }) {
+                        if let index = differences.firstIndex(where: {
+                            ($0.sentOnlyBy, $0.message, $0.aspect, $0.detail) == key
+                        }) {
                             differences[index].profiles.append(profile.rawValue)
                             differences[index].count += count
                         } else {
@@ -110,7 +120,8 @@ package struct CompatReport: Sendable {
 
     /// The libraries that the daemons of a build have loaded.
     func libraries(of build: Build) -> [String] {
-        Set(results.flatMap { $0.runs + $0.controls.flatMap(\.runs) }.flatMap { $0.libraries[build.name] ?? [] }).sorted()
+        Set(results.flatMap { $0.runs + $0.controls.flatMap(\.runs) }.flatMap { $0.libraries[build.name] ?? [] })
+            .sorted()
     }
 
     /// Whether a result lets the command succeed. Without known results, only `pass` and `unsupported` do.
@@ -135,8 +146,10 @@ package struct CompatReport: Sendable {
     /// `48 pass, 2 defect`.
     static func tally(_ results: [CellResult]) -> String {
         let kinds = results.map(\.verdict.kind)
-        return ["pass", "incompatible", "defect", "flaky", "unsupported", "laboratory failure"].filter { kinds.contains($0) }
-            .map { kind in "\(kinds.count { $0 == kind }) \(kind)" }.joined(separator: ", ")
+        return ["pass", "incompatible", "defect", "flaky", "unsupported", "laboratory failure"].filter {
+            kinds.contains($0)
+        }
+        .map { kind in "\(kinds.count { $0 == kind }) \(kind)" }.joined(separator: ", ")
     }
 
     /// The last line.
@@ -151,8 +164,9 @@ extension CellResult {
     /// How the builds have fared alone, if they were run alone.
     var controlSummary: String? {
         guard !controls.isEmpty else { return nil }
-        return controls.map { "\($0.build) alone passed \($0.runs.count { $0.failure == nil }) of \($0.runs.count)" }.joined(
-            separator: "; "
-        )
+        return controls.map { "\($0.build) alone passed \($0.runs.count { $0.failure == nil }) of \($0.runs.count)" }
+            .joined(
+                separator: "; "
+            )
     }
 }

@@ -80,7 +80,13 @@ extension CompatReport {
                 )
             }
             return try JSON.indented(
-                Document(ringbridge: version, exitStatus: exitStatus, seconds: Int(seconds), builds: builds, pairs: pairs)
+                Document(
+                    ringbridge: version,
+                    exitStatus: exitStatus,
+                    seconds: Int(seconds),
+                    builds: builds,
+                    pairs: pairs
+                )
             )
         }
     }

@@ -11,10 +11,15 @@ extension CompatReport {
             style: style,
             policy: "default-src 'none'; style-src \(Page.source(of: style))"
         )
-        page += "<header><h1>Compatibility of \(escaped(names))</h1><p>ringbridge compat \(escaped(version))</p></header>\n<main>\n"
+        page +=
+            "<header><h1>Compatibility of \(escaped(names))</h1><p>ringbridge compat \(escaped(version))</p></header>\n<main>\n"
         page += "<p class=\"fine\">\(escaped(conclusion))</p>\n"
-        let changes = results.compactMap { result in change(of: result).map { [link(result, result.cell.name), escaped($0)] } }
-        if !changes.isEmpty { page += "<h2>Changes from the known results</h2>\n" + table(["cell", "result"], changes) }
+        let changes = results.compactMap { result in
+            change(of: result).map { [link(result, result.cell.name), escaped($0)] }
+        }
+        if !changes.isEmpty {
+            page += "<h2>Changes from the known results</h2>\n" + table(["cell", "result"], changes)
+        }
         if sections.count > 1 {
             let rows = sections.map { ["<a href=\"#\($0.pair.name)\">\($0.pair.name)</a>", Self.tally($0.results)] }
             page += "<h2>Pairs</h2>\n" + table(["pair", "cells"], rows)
@@ -31,7 +36,8 @@ extension CompatReport {
 
     private func html(of section: Section) -> String {
         let pair = section.pair
-        let title = "\(pair.old.build.name) and \(pair.new.build.name)\(pair.isThroughRelay ? ", through the relay" : "")"
+        let title =
+            "\(pair.old.build.name) and \(pair.new.build.name)\(pair.isThroughRelay ? ", through the relay" : "")"
         var text = "<h2 id=\"\(pair.name)\">\(escaped(title))</h2>\n"
         let rows = section.cases.map { scenario in
             ["\(scenario.rawValue)<small>\(escaped(scenario.purpose.summary))</small>"]
@@ -40,7 +46,8 @@ extension CompatReport {
         text += table(["case"] + section.profiles.map(\.rawValue), rows, as: "matrix")
         var legend = "An empty field was not selected."
         if Set(section.results.map(\.cell.representative)).count > 1 {
-            legend += " The first result has \(pair.old.build.name) as the representative, and the second \(pair.new.build.name)."
+            legend +=
+                " The first result has \(pair.old.build.name) as the representative, and the second \(pair.new.build.name)."
         }
         if section.results.contains(where: \.isInherited) { legend += " *: not run; the result of form." }
         text += "<p class=\"legend\">\(escaped(legend))</p>\n"
@@ -62,7 +69,8 @@ extension CompatReport {
 
     private func badge(_ result: CellResult) -> String {
         let kind = result.verdict.kind.prefix { $0 != " " }
-        return "<span class=\"result \(kind)\">\(link(result, result.verdict.text + (result.isInherited ? "*" : "")))</span>"
+        return
+            "<span class=\"result \(kind)\">\(link(result, result.verdict.text + (result.isInherited ? "*" : "")))</span>"
     }
 
     /// A link to the cell's explanation, or to its files if it has passed.
@@ -83,9 +91,18 @@ extension CompatReport {
                 result.runs.enumerated().map { ("run \($0.offset + 1)", $0.element) }
                 + result.controls.flatMap { control in control.runs.map { ("\(control.build) alone", $0) } }
             let rows = runs.map { name, run -> [String] in
-                let files = [("steps", "steps.log"), ("analysis", "analysis.txt"), ("capture", "capture.pcap"), ("all files", "")]
-                let links = run.directory.map { directory in files.map { "<a href=\"\(escaped(directory))/\($0.1)\">\($0.0)</a>" } } ?? []
-                return [escaped(name), escaped(run.word + (run.failure.map { ": " + $0.reason } ?? "")), links.joined(separator: " ")]
+                let files = [
+                    ("steps", "steps.log"), ("analysis", "analysis.txt"), ("capture", "capture.pcap"),
+                    ("all files", ""),
+                ]
+                let links =
+                    run.directory.map { directory in
+                        files.map { "<a href=\"\(escaped(directory))/\($0.1)\">\($0.0)</a>" }
+                    } ?? []
+                return [
+                    escaped(name), escaped(run.word + (run.failure.map { ": " + $0.reason } ?? "")),
+                    links.joined(separator: " "),
+                ]
             }
             let summary = [result.cell.name, result.controlSummary].compactMap { $0 }.joined(separator: ": ")
             text += "<details id=\"\(escaped(result.cell.name))\"><summary>\(escaped(summary))</summary>\n"

@@ -29,13 +29,17 @@ extension CompatReport {
             }
             lines += [""] + section.wireLines.map(\.visible)
         }
-        let changes = results.compactMap { result in change(of: result).map { "changed: \(result.cell.name): \($0)".visible } }
+        let changes = results.compactMap { result in
+            change(of: result).map { "changed: \(result.cell.name): \($0)".visible }
+        }
         return (lines + [""] + changes + [conclusion]).map { $0 + "\n" }.joined()
     }
 
     /// The paths of libknet and its modules.
     private func shortLibraries(of build: Build) -> String {
-        let paths = libraries(of: build).filter { $0.contains("libknet") || $0.contains("/crypto_") || $0.contains("libtotem") }
+        let paths = libraries(of: build).filter {
+            $0.contains("libknet") || $0.contains("/crypto_") || $0.contains("libtotem")
+        }
         return paths.isEmpty ? "-" : paths.joined(separator: " ")
     }
 }
@@ -67,9 +71,14 @@ extension CompatCase {
     /// What `--list` prints.
     package static var listing: String {
         let rows = allCases.map { scenario in
-            let profiles = scenario.defaultProfiles == CompatProfile.allCases ? ["all"] : scenario.defaultProfiles.map(\.rawValue)
-            return [scenario.rawValue, scenario.purpose.summary, profiles.joined(), scenario.purpose.requirements.joined(separator: " ")]
+            let profiles =
+                scenario.defaultProfiles == CompatProfile.allCases ? ["all"] : scenario.defaultProfiles.map(\.rawValue)
+            return [
+                scenario.rawValue, scenario.purpose.summary, profiles.joined(),
+                scenario.purpose.requirements.joined(separator: " "),
+            ]
         }
-        return TextTable.lines([["case", "what happens", "default profiles", "requirements"]] + rows).map { $0 + "\n" }.joined()
+        return TextTable.lines([["case", "what happens", "default profiles", "requirements"]] + rows).map { $0 + "\n" }
+            .joined()
     }
 }

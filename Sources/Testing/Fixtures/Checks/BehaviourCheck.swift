@@ -15,7 +15,8 @@ struct BehaviourCheck {
             let span = spans[presence.ring] ?? (begin: presence.begin, end: presence.end)
             spans[presence.ring] = (min(span.begin, presence.begin), max(span.end, presence.end))
         }
-        for (ring, span) in spans.sorted(by: { $0.value.begin < $1.value.begin }) where span.end - span.begin >= Self.lasting {
+        for (ring, span) in spans.sorted(by: { $0.value.begin < $1.value.begin })
+        where span.end - span.begin >= Self.lasting {
             let members = timeline.members(of: ring).sorted()
             if members.count > 1, members != behaviour.rings.last { behaviour.rings.append(members) }
         }
@@ -28,7 +29,8 @@ struct BehaviourCheck {
             let all = rings(of: node)
             var rest = all[...]
             var previous: [UInt32]?
-            // Between two visits of a node to the same ring there may be rings without it, which its own packets do not show.
+            // Between two visits of a node to the same ring there may be rings without it, which its own packets do not
+            // show.
             for ring in expected.rings where ring.contains(node) && ring != previous {
                 guard let index = rest.firstIndex(of: ring) else {
                     return .failed(
@@ -43,12 +45,18 @@ struct BehaviourCheck {
             return .failed("the ring \(ring) forms, but must not")
         }
         let leaves = Set(timeline.totemLeaves.map(\.node))
-        if let node = expected.leaves.first(where: { !leaves.contains($0) }) { return .failed("node \(node) sends no LEAVE") }
+        if let node = expected.leaves.first(where: { !leaves.contains($0) }) {
+            return .failed("node \(node) sends no LEAVE")
+        }
         func occurs(_ message: String) -> Bool { timeline.messages[message] != nil || timeline.carried[message] != nil }
         if let message = expected.messages.first(where: { !occurs($0) }) { return .failed("no \(message) occurs") }
-        if let message = expected.absentMessages.first(where: occurs) { return .failed("\(message) occurs, but must not") }
+        if let message = expected.absentMessages.first(where: occurs) {
+            return .failed("\(message) occurs, but must not")
+        }
         return .passed("\(expected.rings.count) rings")
     }
 
-    private func rings(of node: UInt32) -> [[UInt32]] { timeline.presences(of: node).map { timeline.members(of: $0.ring).sorted() } }
+    private func rings(of node: UInt32) -> [[UInt32]] {
+        timeline.presences(of: node).map { timeline.members(of: $0.ring).sorted() }
+    }
 }

@@ -28,7 +28,8 @@ struct ByteChecks {
             for carried in packet.carries {
                 messages += 1
                 guard let offset = try RoundTrip.difference(carried, in: packet) else { continue }
-                different = "frame \(packet.frame), \(carried.message): the re-encoded bytes differ from byte \(offset) on"
+                different =
+                    "frame \(packet.frame), \(carried.message): the re-encoded bytes differ from byte \(offset) on"
                 break
             }
         } catch {
@@ -47,6 +48,7 @@ struct ByteChecks {
     /// Parse then write is the identity.
     var roundTrip: CheckOutcome {
         if let different { return .failed(different) }
-        return packets == 0 ? .skipped("no packet of a known dialect") : .passed("\(packets) packets, \(messages) carried messages")
+        return packets == 0
+            ? .skipped("no packet of a known dialect") : .passed("\(packets) packets, \(messages) carried messages")
     }
 }

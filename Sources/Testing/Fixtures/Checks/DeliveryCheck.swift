@@ -8,7 +8,9 @@ struct DeliveryCheck {
     let views: [MembershipView]
 
     func outcome(_ expected: [Reception]) -> CheckOutcome {
-        guard expected.contains(where: { !$0.messages.isEmpty }) else { return .skipped("no program received anything") }
+        guard expected.contains(where: { !$0.messages.isEmpty }) else {
+            return .skipped("no program received anything")
+        }
         var compared = 0
         var local = 0
         for reception in expected {
@@ -31,7 +33,9 @@ struct DeliveryCheck {
         }
         var text = "\(compared) messages received by \(expected.count) programs"
         if local > 0 { text += ", \(local) of their own while they were alone" }
-        if timeline.missingMessages > 0 { text += "; the capture lacks \(timeline.missingMessages) packets of the sequence" }
+        if timeline.missingMessages > 0 {
+            text += "; the capture lacks \(timeline.missingMessages) packets of the sequence"
+        }
         return .passed(text)
     }
 
@@ -54,13 +58,19 @@ struct DeliveryCheck {
             }
         }
         if let more = rest.first, more.at < (reception.until ?? .infinity) - Self.ending {
-            return .failure(Difference(text: "received \(reception.messages.count) messages, the packets also carry \(more.message.line)"))
+            return .failure(
+                Difference(
+                    text: "received \(reception.messages.count) messages, the packets also carry \(more.message.line)"
+                )
+            )
         }
         return .success(messages.count - rest.count)
     }
 
     /// The first of `messages` that does not follow its predecessors in `received`.
-    private static func firstOutOfOrder(_ messages: [DeliveredMessage], in received: [DeliveredMessage]) -> DeliveredMessage? {
+    private static func firstOutOfOrder(_ messages: [DeliveredMessage], in received: [DeliveredMessage])
+        -> DeliveredMessage?
+    {
         var rest = received[...]
         for message in messages {
             guard let place = rest.firstIndex(where: { agree(message, $0) }) else { return message }

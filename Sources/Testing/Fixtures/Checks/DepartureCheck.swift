@@ -21,7 +21,9 @@ struct DepartureCheck {
     /// The evidence against `departure`; nil if there is none.
     private func difference(_ departure: Departure) -> String? {
         let window = (departure.at - Self.latency)...(departure.at + Self.leaveTimeout)
-        let cman = (timeline.cman.leaves + timeline.totem.cmanLeaves).first { $0.node == departure.node && window.contains($0.at) }
+        let cman = (timeline.cman.leaves + timeline.totem.cmanLeaves).first {
+            $0.node == departure.node && window.contains($0.at)
+        }
         let totem = timeline.totemLeaves.first { $0.node == departure.node && window.contains($0.at) }
         switch departure.manner {
         case .killed:

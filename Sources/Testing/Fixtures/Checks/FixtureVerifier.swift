@@ -55,7 +55,9 @@ public struct FixtureVerifier: Sendable {
         add("summary", summary.outcome)
         add("counts", CountCheck(timeline: timeline).outcome(expected))
         let isIndependent = !expected.isDraft && expected.source != "decoder"
-        if !expected.behaviour.isEmpty { add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour)) }
+        if !expected.behaviour.isEmpty {
+            add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour))
+        }
         if isIndependent {
             add("views", membership.views(expected.views))
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
@@ -64,11 +66,16 @@ public struct FixtureVerifier: Sendable {
         } else {
             add("views", .skipped("expected.yaml is a draft: its values come from the decoder itself"))
         }
-        if let reason = vacuity(of: result.checks) { result.checks.append(CheckResult("expectations", .failed(reason))) }
+        if let reason = vacuity(of: result.checks) {
+            result.checks.append(CheckResult("expectations", .failed(reason)))
+        }
         if let replay { add("replay", try replay(fixture)) }
         evidence.add(result.checks)
         if let requirements {
-            result.requirements = evidence.exercised(of: requirements.requirements, named: fixture.settings.requirements)
+            result.requirements = evidence.exercised(
+                of: requirements.requirements,
+                named: fixture.settings.requirements
+            )
             add("requirements", check(fixture.settings.requirements, exercised: Set(result.requirements), requirements))
         }
     }
@@ -79,14 +86,17 @@ public struct FixtureVerifier: Sendable {
         let isChecked = checks.contains { check in
             if case .skipped = check.outcome { false } else { !ofDecoder.contains(check.check) }
         }
-        return isChecked ? nil : "it checks nothing; add expectations to expected.yaml, or remove `skips` from fixture.yaml"
+        return isChecked
+            ? nil : "it checks nothing; add expectations to expected.yaml, or remove `skips` from fixture.yaml"
     }
 
     private func dialect(of timeline: CaptureTimeline, _ fixture: Fixture) -> CheckOutcome {
         let wanted = fixture.settings.dialect
         guard timeline.dialects[wanted] != nil else {
             if timeline.encrypted > 0 { return .failed("no key decrypts its \(timeline.encrypted) encrypted packets") }
-            return .failed("no packet is \(wanted); the packets are \(timeline.dialects.keys.sorted().joined(separator: ", "))")
+            return .failed(
+                "no packet is \(wanted); the packets are \(timeline.dialects.keys.sorted().joined(separator: ", "))"
+            )
         }
         return .passed(wanted)
     }
@@ -99,10 +109,14 @@ public struct FixtureVerifier: Sendable {
 
     private func check(_ named: [String], exercised: Set<String>, _ catalogue: RequirementCatalogue) -> CheckOutcome {
         for id in named {
-            guard let requirement = catalogue[id] else { return .failed("\(id) is not in docs/protocol/requirements.md") }
+            guard let requirement = catalogue[id] else {
+                return .failed("\(id) is not in docs/protocol/requirements.md")
+            }
             // Evidence from a replay can be checked only where replays are run.
             if replay == nil, requirement.evidence.contains(.check("replay")) { continue }
-            if !requirement.evidence.isEmpty, !exercised.contains(id) { return .failed("the capture does not exercise requirement \(id)") }
+            if !requirement.evidence.isEmpty, !exercised.contains(id) {
+                return .failed("the capture does not exercise requirement \(id)")
+            }
         }
         return named.isEmpty ? .skipped("no requirement is named") : .passed("\(named.count) requirements")
     }

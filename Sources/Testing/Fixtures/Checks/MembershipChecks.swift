@@ -43,7 +43,8 @@ struct MembershipChecks {
     private func describePackets(_ view: MembershipView) -> String {
         if let latest = timeline.cman.views.last(where: { $0.node == view.node && $0.at <= view.at + Self.slack }) {
             let quorum = latest.isQuorate.map { $0 ? " quorate" : " inquorate" } ?? ""
-            return "\(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \(yamlSeconds(latest.at)) s"
+            return
+                "\(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \(yamlSeconds(latest.at)) s"
         }
         guard let presence = timeline.presences(of: view.node).last(where: { $0.begin <= view.at + Self.slack }) else {
             return "nothing from that node"
@@ -55,7 +56,8 @@ struct MembershipChecks {
     private func cmanView(_ expected: MembershipView) -> Bool? {
         let own = timeline.cman.views.filter { $0.node == expected.node }
         let last = own.last { $0.at <= expected.at }
-        let candidates = (last.map { [$0] } ?? []) + own.filter { $0.at > expected.at && $0.at <= expected.at + Self.slack }
+        let candidates =
+            (last.map { [$0] } ?? []) + own.filter { $0.at > expected.at && $0.at <= expected.at + Self.slack }
         // The kernel does not report its generation.
         let agrees = { (view: MembershipView) in
             view.members == expected.members && (expected.generation == nil || view.generation == expected.generation)
@@ -63,7 +65,10 @@ struct MembershipChecks {
         guard candidates.contains(where: agrees) else { return false }
         guard let isQuorate = expected.isQuorate else { return true }
         let withQuorum = own.filter { $0.isQuorate != nil && agrees($0) }
-        let near = [withQuorum.last { $0.at <= expected.at }, withQuorum.first { $0.at > expected.at && $0.at < expected.at + Self.helloPeriod }]
+        let near = [
+            withQuorum.last { $0.at <= expected.at },
+            withQuorum.first { $0.at > expected.at && $0.at < expected.at + Self.helloPeriod },
+        ]
         let opinions = near.compactMap { $0?.isQuorate }
         return opinions.isEmpty || opinions.contains(isQuorate)
     }
@@ -76,7 +81,9 @@ struct MembershipChecks {
         var earlier = own.filter { $0.end >= expected.at - Self.slack && $0.begin <= expected.at }
         // A new ring is not reported before it is operational.
         for (before, after) in zip(own, own.dropFirst()) where before.begin <= expected.at {
-            if (timeline.totem.rings[after.ring]?.usedFrom ?? .infinity) >= expected.at - Self.slack { earlier.append(before) }
+            if (timeline.totem.rings[after.ring]?.usedFrom ?? .infinity) >= expected.at - Self.slack {
+                earlier.append(before)
+            }
         }
         for presence in (last.map { [$0] } ?? []) + later + earlier {
             guard expected.ring.map({ $0 == "\(presence.ring)" }) ?? true,
@@ -104,16 +111,20 @@ struct MembershipChecks {
         guard !expected.isEmpty else { return .skipped("the daemons' logs report no new ring") }
         var compared = 0
         for node in Set(expected.map(\.node)).sorted() {
-            // The ring in which the capture begins was formed before it; a ring of one has no commit token on the network.
+            // The ring in which the capture begins was formed before it; a ring of one has no commit token on the
+            // network.
             var seen = timeline.ringsInUse(by: node).filter { $0.isFormedHere || $0.formation.members.count == 1 }[...]
             for formation in expected where formation.node == node {
-                if let next = seen.first, !next.isFormedHere, !Self.agree(next.formation, formation) { seen = seen.dropFirst() }
+                if let next = seen.first, !next.isFormedHere, !Self.agree(next.formation, formation) {
+                    seen = seen.dropFirst()
+                }
                 guard let next = seen.first?.formation, Self.agree(next, formation) else {
                     // With unicast, a ring of one node sends no packet on the network.
                     if formation.members == [node] { continue }
                     return .failed(
                         "node \(node) reported ring \(formation.ring ?? "?") of \(formation.members), but the packets show "
-                            + (seen.first.map { "ring \($0.formation.ring ?? "?") of \($0.formation.members)" } ?? "no further ring")
+                            + (seen.first.map { "ring \($0.formation.ring ?? "?") of \($0.formation.members)" }
+                                ?? "no further ring")
                     )
                 }
                 seen = seen.dropFirst()
@@ -122,7 +133,9 @@ struct MembershipChecks {
             // A ring at the very end of the capture may not have been logged.
             if let last = seen.first, !incompleteLogs.contains(node), last.from < timeline.duration - Self.slack {
                 let more = last.formation
-                return .failed("the packets show ring \(more.ring ?? "?") of \(more.members), which node \(node) does not report")
+                return .failed(
+                    "the packets show ring \(more.ring ?? "?") of \(more.members), which node \(node) does not report"
+                )
             }
         }
         return .passed("\(compared) rings installed")

@@ -8,13 +8,18 @@ enum RoundTrip {
     /// The name of the layer, knet or the message, whose re-encoded bytes differ, and the offset of the difference.
     static func difference(_ packet: Dissection) throws -> (String, Int)? {
         for index in 0..<packet.ownNodes {
-            guard case .protocol = packet.tree.nodes[index].kind, let layer = Layer(packet.tree.nodes[index].name) else { continue }
+            guard case .protocol = packet.tree.nodes[index].kind, let layer = Layer(packet.tree.nodes[index].name)
+            else { continue }
             let start = packet.tree.nodes[index].range.start
             let place = packet.tree.withBytes(ofNode: index) { bytes -> Result<Int?, WireError> in
                 let read = UnsafeRawBufferPointer(rebasing: bytes[start...])
-                return Result { () throws(WireError) in firstDifference(read, try written(read, layer, of: packet.dialect)) }
+                return Result { () throws(WireError) in
+                    firstDifference(read, try written(read, layer, of: packet.dialect))
+                }
             }
-            if let offset = try place.get() { return (layer == .knet ? "knet" : packet.message.description, start + offset) }
+            if let offset = try place.get() {
+                return (layer == .knet ? "knet" : packet.message.description, start + offset)
+            }
         }
         return nil
     }
@@ -35,11 +40,17 @@ enum RoundTrip {
         }
     }
 
-    private static func written(_ bytes: UnsafeRawBufferPointer, _ layer: Layer, of dialect: Dialect?) throws(WireError) -> [UInt8] {
+    private static func written(_ bytes: UnsafeRawBufferPointer, _ layer: Layer, of dialect: Dialect?) throws(WireError)
+        -> [UInt8]
+    {
         switch (layer, dialect?.generation) {
         case (.knet, _): try knetWritten(bytes)
         case (.totem, let generation?): try totemWritten(bytes, of: generation)
-        default: try cmanWritten(bytes, of: CmanGeneration.allCases.first { $0.name.description == dialect?.name.description } ?? .cman5)
+        default:
+            try cmanWritten(
+                bytes,
+                of: CmanGeneration.allCases.first { $0.name.description == dialect?.name.description } ?? .cman5
+            )
         }
     }
 
@@ -53,7 +64,9 @@ enum RoundTrip {
         }
     }
 
-    private static func totemWritten(_ message: UnsafeRawBufferPointer, of generation: TotemGeneration) throws(WireError) -> [UInt8] {
+    private static func totemWritten(_ message: UnsafeRawBufferPointer, of generation: TotemGeneration)
+        throws(WireError) -> [UInt8]
+    {
         if let (_, byteOrder) = RingTest.identify(message), [.corosync1, .corosync2].contains(generation) {
             var test = try RingTest(reading: message, byteOrder: byteOrder)
             return try WrittenBytes.of(capacity: message.count, byteOrder: byteOrder) { writer throws(WireError) in
@@ -71,7 +84,9 @@ enum RoundTrip {
         }
     }
 
-    private static func cmanWritten(_ message: UnsafeRawBufferPointer, of generation: CmanGeneration) throws(WireError) -> [UInt8] {
+    private static func cmanWritten(_ message: UnsafeRawBufferPointer, of generation: CmanGeneration) throws(WireError)
+        -> [UInt8]
+    {
         // A packet that ends inside the header holds no message.
         guard message.count >= generation.headerSize else { return Array(message) }
         var packet = try CmanPacket(reading: message, of: generation)
@@ -109,9 +124,12 @@ enum RoundTrip {
     /// The byte order of the sender of a packet of 2005, and so of the messages that it carries.
     private static func byteOrderOf2005(_ packet: Dissection) -> ByteOrder {
         for index in 0..<packet.ownNodes {
-            guard case .protocol = packet.tree.nodes[index].kind, packet.tree.nodes[index].name.description == "totem" else { continue }
+            guard case .protocol = packet.tree.nodes[index].kind, packet.tree.nodes[index].name.description == "totem"
+            else { continue }
             let start = packet.tree.nodes[index].range.start
-            return packet.tree.withBytes(ofNode: index) { OpenAIS2005.byteOrder(of: UnsafeRawBufferPointer(rebasing: $0[start...])) }
+            return packet.tree.withBytes(ofNode: index) {
+                OpenAIS2005.byteOrder(of: UnsafeRawBufferPointer(rebasing: $0[start...]))
+            }
                 ?? .little
         }
         return .little
@@ -144,7 +162,9 @@ enum RoundTrip {
             try writer.append(content)
         }
         if let offset = firstDifference(whole, outer) { return offset }
-        guard let group = header.names.first.flatMap({ name in name.withUnsafeBytes { ServiceGroup(name: $0) } }) else { return nil }
+        guard let group = header.names.first.flatMap({ name in name.withUnsafeBytes { ServiceGroup(name: $0) } }) else {
+            return nil
+        }
         return try difference(content, in: group, of: generation, byteOrder).map { $0 + header.message.start }
     }
 
@@ -164,7 +184,8 @@ enum RoundTrip {
 
     private static func firstDifference(_ read: UnsafeRawBufferPointer, _ written: [UInt8]) -> Int? {
         if read.elementsEqual(written) { return nil }
-        return zip(read, written).enumerated().first { $0.element.0 != $0.element.1 }?.offset ?? min(read.count, written.count)
+        return zip(read, written).enumerated().first { $0.element.0 != $0.element.1 }?.offset
+            ?? min(read.count, written.count)
     }
 }
 

@@ -1,6 +1,7 @@
 /// The behaviour of every capture of a scenario, regardless of its packet counts, times, ring numbers and addresses.
 public struct Behaviour: Sendable, Hashable {
-    /// Rings by their members. Each node goes through those that it belongs to in this order; other rings may come between.
+    /// Rings by their members. Each node goes through those that it belongs to in this order; other rings may come
+    /// between.
     public var rings: [[UInt32]] = []
     /// Rings that never form.
     public var absentRings: [[UInt32]] = []

@@ -23,7 +23,9 @@ public struct Expectations: Sendable, Hashable {
     public var behaviour = Behaviour()
 
     /// Whether anything is expected of members or deliveries.
-    var hasEvents: Bool { !(views.isEmpty && formations.isEmpty && departures.isEmpty && receptions.isEmpty && behaviour.isEmpty) }
+    var hasEvents: Bool {
+        !(views.isEmpty && formations.isEmpty && departures.isEmpty && receptions.isEmpty && behaviour.isEmpty)
+    }
 
     public init() {}
 }

@@ -5,7 +5,8 @@ extension Expectations {
     public init(yaml text: String, file: String) throws {
         let root = try YAMLFile(text: text, path: file)
         try root.allowOnly([
-            "source", "draft", "packets", "malformed", "messages", "views", "formations", "incomplete_logs", "departures", "receptions",
+            "source", "draft", "packets", "malformed", "messages", "views", "formations", "incomplete_logs",
+            "departures", "receptions",
             "behaviour",
         ])
         self.init()
@@ -49,7 +50,8 @@ extension Expectations {
 func yamlSeconds(_ seconds: Double) -> String {
     let milliseconds = Int64((seconds * 1000).rounded())
     let fraction = String(milliseconds.magnitude % 1000)
-    return "\(milliseconds < 0 ? "-" : "")\(milliseconds.magnitude / 1000).\(String(repeating: "0", count: 3 - fraction.count))\(fraction)"
+    return
+        "\(milliseconds < 0 ? "-" : "")\(milliseconds.magnitude / 1000).\(String(repeating: "0", count: 3 - fraction.count))\(fraction)"
 }
 
 private func list(_ numbers: [UInt32]) -> String {
@@ -98,7 +100,9 @@ extension Departure {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["at", "node", "how"])
         let word = try section.text("how")
-        guard let manner = Manner(rawValue: word) else { throw section.error("\(word) is not a known kind of departure", key: "how") }
+        guard let manner = Manner(rawValue: word) else {
+            throw section.error("\(word) is not a known kind of departure", key: "how")
+        }
         self.init(at: try section.requiredSeconds("at"), node: try section.requiredNumber("node"), manner: manner)
     }
 
@@ -111,16 +115,27 @@ extension Reception {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["receiver", "node", "process", "service", "hash", "places", "from", "until", "messages"])
         let service = try section.text("service")
-        guard let known = Service(rawValue: service) else { throw section.error("\(service) is not a known service", key: "service") }
+        guard let known = Service(rawValue: service) else {
+            throw section.error("\(service) is not a known service", key: "service")
+        }
         let hash = try section.text("hash")
-        guard let kind = ContentHash(rawValue: hash) else { throw section.error("\(hash) is not a known hash", key: "hash") }
-        self.init(receiver: try section.text("receiver"), node: try section.requiredNumber("node"), service: known, hash: kind)
+        guard let kind = ContentHash(rawValue: hash) else {
+            throw section.error("\(hash) is not a known hash", key: "hash")
+        }
+        self.init(
+            receiver: try section.text("receiver"),
+            node: try section.requiredNumber("node"),
+            service: known,
+            hash: kind
+        )
         process = try section.number("process") ?? 0
         places = try section.texts("places")
         from = try section.seconds("from")
         until = try section.seconds("until")
         messages = try section.texts("messages").map { line in
-            guard let message = DeliveredMessage(line: line) else { throw section.error("\(line) is not a valid message", key: "messages") }
+            guard let message = DeliveredMessage(line: line) else {
+                throw section.error("\(line) is not a valid message", key: "messages")
+            }
             return message
         }
     }

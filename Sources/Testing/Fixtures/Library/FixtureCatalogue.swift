@@ -14,7 +14,10 @@ public struct Fixture: Sendable {
     /// The fixture with another recording of its scenario. Paths are those of the file system.
     public func with(captures: [String], keys: [String]) throws -> Fixture {
         guard !(try expectations().behaviour.isEmpty) else {
-            throw FixtureError("\(directory)/expected.yaml", "has no `behaviour`, the only expectation that applies to another recording")
+            throw FixtureError(
+                "\(directory)/expected.yaml",
+                "has no `behaviour`, the only expectation that applies to another recording"
+            )
         }
         var other = FixtureSettings()
         other.captures = captures
@@ -23,7 +26,13 @@ public struct Fixture: Sendable {
         other.dialect = settings.dialect
         other.provenance = settings.provenance
         other.skips = settings.skips
-        return Fixture(name: name, directory: directory, settings: other, capturesDirectory: capturesDirectory, isOtherRecording: true)
+        return Fixture(
+            name: name,
+            directory: directory,
+            settings: other,
+            capturesDirectory: capturesDirectory,
+            isOtherRecording: true
+        )
     }
 
     /// The path of a capture, key or report that `fixture.yaml` names.
@@ -80,9 +89,10 @@ public struct FixtureCatalogue: Sendable {
         var names: [String] = []
         for dialect in try manager.contentsOfDirectory(atPath: fixturesDirectory) {
             let inside = (try? manager.contentsOfDirectory(atPath: "\(fixturesDirectory)/\(dialect)")) ?? []
-            names += inside.filter { manager.fileExists(atPath: "\(fixturesDirectory)/\(dialect)/\($0)/fixture.yaml") }.map {
-                "\(dialect)/\($0)"
-            }
+            names += inside.filter { manager.fileExists(atPath: "\(fixturesDirectory)/\(dialect)/\($0)/fixture.yaml") }
+                .map {
+                    "\(dialect)/\($0)"
+                }
         }
         return names.sorted()
     }
@@ -107,7 +117,9 @@ public struct FixtureCatalogue: Sendable {
         let root = URL(fileURLWithPath: capturesDirectory).resolvingSymlinksInPath().path + "/"
         let path = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
         guard FileManager.default.fileExists(atPath: path) else { throw FixtureError(file, "there is no such file") }
-        guard path.hasPrefix(root) else { throw FixtureError(file, "is not below \(capturesDirectory); copy it there first") }
+        guard path.hasPrefix(root) else {
+            throw FixtureError(file, "is not below \(capturesDirectory); copy it there first")
+        }
         return String(path.dropFirst(root.count))
     }
 

@@ -46,9 +46,16 @@ public struct FixtureDraft {
 
     /// The expectations from the daemons' reports and from the packet counts on the captures' page; nil if there are
     /// neither.
-    public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, directory: String) throws -> Expectations? {
+    public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, directory: String) throws
+        -> Expectations?
+    {
         guard !settings.reports.isEmpty || hasCounts(settings) else { return nil }
-        let files = Fixture(name: "", directory: directory, settings: settings, capturesDirectory: catalogue.capturesDirectory)
+        let files = Fixture(
+            name: "",
+            directory: directory,
+            settings: settings,
+            capturesDirectory: catalogue.capturesDirectory
+        )
         var report = DaemonReport()
         var sources: [String] = []
         for name in settings.reports {
@@ -82,13 +89,16 @@ public struct FixtureDraft {
         expected.views = report.views.filter { $0.at >= 0 && $0.at <= end }
         expected.formations = report.formations
         expected.incompleteLogs = report.incompleteLogs.sorted()
-        expected.departures = report.departures.filter { $0.at >= 0 && $0.at <= end }.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
+        expected.departures = report.departures.filter { $0.at >= 0 && $0.at <= end }.sorted {
+            ($0.at, $0.node) < ($1.at, $1.node)
+        }
         expected.receptions = report.receptions.filter { !$0.messages.isEmpty }
         return expected
     }
 
     private func hasCounts(_ settings: FixtureSettings) -> Bool {
-        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.directory)/\(page)") else { return false }
+        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.directory)/\(page)")
+        else { return false }
         return Self.counts(settings.captures.map(Self.captureName), CapturePage(text)) != nil
     }
 
@@ -117,7 +127,13 @@ public struct FixtureDraft {
     }
 
     /// Writes the files of the fixture `name`. An existing fixture is refused unless `replaces`.
-    public func write(_ name: String, _ settings: FixtureSettings, _ expected: Expectations, summary: String?, replaces: Bool = false)
+    public func write(
+        _ name: String,
+        _ settings: FixtureSettings,
+        _ expected: Expectations,
+        summary: String?,
+        replaces: Bool = false
+    )
         throws
     {
         let directory = "\(catalogue.fixturesDirectory)/\(name)"
@@ -134,10 +150,17 @@ public struct FixtureDraft {
         let settings = fixture.settings
         let reading = try Self.read(fixture)
         // Without a report, keep the values that have been confirmed.
-        var expected = try expectations(settings, reading.timeline, directory: fixture.directory) ?? fixture.expectations()
+        var expected =
+            try expectations(settings, reading.timeline, directory: fixture.directory) ?? fixture.expectations()
         if let earlier = try? fixture.expectations() { expected.behaviour = earlier.behaviour }
         // A fixture without counts must not get a summary either.
-        try write(fixture.name, settings, expected, summary: expected.packets > 0 ? reading.summary : nil, replaces: true)
+        try write(
+            fixture.name,
+            settings,
+            expected,
+            summary: expected.packets > 0 ? reading.summary : nil,
+            replaces: true
+        )
         // The exercised requirements can be determined only after the other files are written.
         guard let requirements = try catalogue.requirements() else { return }
         let verifier = FixtureVerifier(requirements: requirements)

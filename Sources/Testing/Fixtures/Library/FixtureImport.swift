@@ -5,7 +5,10 @@ extension FixtureCatalogue {
     public func importFixture(from directory: String, as name: String) throws -> Fixture {
         let path = "\(directory)/fixture.yaml"
         guard FileManager.default.fileExists(atPath: path) else {
-            throw FixtureError(directory, "has no fixture.yaml; name the directory of a run that passed or failed, such as .../run-1")
+            throw FixtureError(
+                directory,
+                "has no fixture.yaml; name the directory of a run that passed or failed, such as .../run-1"
+            )
         }
         let settings = try FixtureSettings(yaml: LibraryFile.text(path), file: path)
         for part in [settings.dialect, name] where part.isEmpty || part.hasPrefix(".") || part.contains("/") {

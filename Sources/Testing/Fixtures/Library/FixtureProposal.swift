@@ -25,13 +25,16 @@ public struct FixtureProposal {
         var text = "\(timeline.packets) packets in \(yamlSeconds(timeline.duration)) s\n"
         func table(_ title: String, _ counts: [String: Int]) {
             guard !counts.isEmpty else { return }
-            text += "\(title): \(counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", "))\n"
+            text +=
+                "\(title): \(counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", "))\n"
         }
         table("dialects", timeline.dialects)
         table("messages", timeline.messages)
         table("carried", timeline.carried)
         for node in settings.nodes { text += "node \(node.id): \(node.addresses.joined(separator: " "))\n" }
-        if timeline.encrypted > 0 { text += "\(timeline.encrypted) packets are encrypted and no key decrypts them: name one with --key\n" }
+        if timeline.encrypted > 0 {
+            text += "\(timeline.encrypted) packets are encrypted and no key decrypts them: name one with --key\n"
+        }
         for problem in timeline.problems { text += "problem in \(problem)\n" }
         return text
     }
@@ -78,7 +81,10 @@ public struct FixtureProposal {
     /// applies to any capture of the scenario.
     public func write(as name: String, behaviourOnly: Bool = false) throws -> String {
         guard !settings.dialect.isEmpty else {
-            throw FixtureError(settings.captures.joined(separator: ", "), "no packet of a known dialect, so no expectations can be derived")
+            throw FixtureError(
+                settings.captures.joined(separator: ", "),
+                "no packet of a known dialect, so no expectations can be derived"
+            )
         }
         let draft = FixtureDraft(catalogue)
         let full = "\(settings.dialect)/\(name)"

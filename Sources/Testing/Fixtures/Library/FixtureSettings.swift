@@ -63,7 +63,8 @@ public struct FixtureSettings: Sendable, Hashable {
     public init(yaml text: String, file: String) throws {
         let root = try YAMLFile(text: text, path: file)
         try root.allowOnly([
-            "captures", "dialect", "shows", "provenance", "keys", "clusters", "reports", "nodes", "requirements", "skips",
+            "captures", "dialect", "shows", "provenance", "keys", "clusters", "reports", "nodes", "requirements",
+            "skips",
         ])
         self.init()
         captures = try root.texts("captures")
@@ -91,7 +92,11 @@ public struct FixtureSettings: Sendable, Hashable {
         }
         nodes = try root.list("nodes").map { node in
             try node.allowOnly(["id", "name", "addresses"])
-            return FixtureNode(id: try node.requiredNumber("id"), name: try node.text("name"), addresses: try node.texts("addresses"))
+            return FixtureNode(
+                id: try node.requiredNumber("id"),
+                name: try node.text("name"),
+                addresses: try node.texts("addresses")
+            )
         }
     }
 
@@ -100,7 +105,8 @@ public struct FixtureSettings: Sendable, Hashable {
         var text = "captures: \(Self.list(captures))\ndialect: \(dialect)\nshows: \(yamlText(shows))\nprovenance:\n"
         text += "  kind: \(provenance.kind.rawValue)\n"
         for (key, value) in [
-            ("by", provenance.by), ("when", provenance.when), ("versions", provenance.versions), ("page", provenance.page),
+            ("by", provenance.by), ("when", provenance.when), ("versions", provenance.versions),
+            ("page", provenance.page),
         ] {
             if let value { text += "  \(key): \(yamlText(value))\n" }
         }
@@ -109,7 +115,9 @@ public struct FixtureSettings: Sendable, Hashable {
         }
         if !nodes.isEmpty {
             text += "nodes:\n"
-            for node in nodes { text += "  - {id: \(node.id), name: \(yamlText(node.name)), addresses: \(Self.list(node.addresses))}\n" }
+            for node in nodes {
+                text += "  - {id: \(node.id), name: \(yamlText(node.name)), addresses: \(Self.list(node.addresses))}\n"
+            }
         }
         if !skips.isEmpty {
             text += "skips:\n"

@@ -27,11 +27,15 @@ public enum FixtureText {
         if !settings.keys.isEmpty { text += "keys        \(settings.keys.joined(separator: ", "))\n" }
         if !settings.clusters.isEmpty { text += "clusters    \(settings.clusters.joined(separator: ", "))\n" }
         if !settings.reports.isEmpty { text += "reports     \(settings.reports.joined(separator: ", "))\n" }
-        for node in settings.nodes { text += "node        \(node.id) \(node.name) \(node.addresses.joined(separator: " "))\n" }
+        for node in settings.nodes {
+            text += "node        \(node.id) \(node.name) \(node.addresses.joined(separator: " "))\n"
+        }
         text += "\nexpected by \(expected.source)\(expected.isDraft ? " (draft: not confirmed yet)" : "")\n"
         text += expected.behaviour.yaml + "packets     \(expected.packets > 0 ? "\(expected.packets)" : "not counted")"
         if !expected.messages.isEmpty {
-            text += ": " + expected.messages.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
+            text +=
+                ": "
+                + expected.messages.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
         }
         text += "\n\n" + timeline(expected)
         for reception in expected.receptions {
@@ -60,7 +64,8 @@ public enum FixtureText {
             text += "\(String(repeating: " ", count: max(0, 10 - time.count)))\(time)  \(event.text)\n"
         }
         for formation in expected.formations {
-            text += "    ring    node \(formation.node) installed \(formation.ring ?? "a ring") of \(formation.members)\n"
+            text +=
+                "    ring    node \(formation.node) installed \(formation.ring ?? "a ring") of \(formation.members)\n"
         }
         return text
     }

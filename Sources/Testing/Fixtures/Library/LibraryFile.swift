@@ -28,7 +28,10 @@ package enum LibraryFile {
     static func write(_ text: String, to path: String) throws(FixtureError) {
         do {
             let url = URL(fileURLWithPath: path)
-            try FileManager.default.createDirectory(at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
+            try FileManager.default.createDirectory(
+                at: url.deletingLastPathComponent(),
+                withIntermediateDirectories: true
+            )
             try Data(text.utf8).write(to: url, options: .atomic)
         } catch {
             throw FixtureError(path, "cannot be written: \(error.fileErrorReason)")

@@ -24,7 +24,9 @@ package struct YAMLFile {
     /// Reads a file whose outermost node is a mapping.
     package init(text: String, path: String) throws(FixtureError) {
         let root: YAMLNode?
-        do throws(YAMLProblem) { root = try YAMLNode.document(text) } catch { throw FixtureError("\(path):\(error.line)", error.reason) }
+        do throws(YAMLProblem) { root = try YAMLNode.document(text) } catch {
+            throw FixtureError("\(path):\(error.line)", error.reason)
+        }
         guard let root, root.mapping != nil else { throw FixtureError(path, "is not a mapping of keys to values") }
         self.init(node: root, path: path)
     }
@@ -105,7 +107,9 @@ package struct YAMLFile {
 
     func seconds(_ key: String) throws(FixtureError) -> Double? {
         guard let text = try optionalText(key) else { return nil }
-        guard let seconds = Double(text), seconds.isFinite else { throw error("\(text) is not a time in seconds", key: key) }
+        guard let seconds = Double(text), seconds.isFinite else {
+            throw error("\(text) is not a time in seconds", key: key)
+        }
         return seconds
     }
 
@@ -155,8 +159,11 @@ package func yamlText(_ text: String) -> String {
         && !["true", "false", "null", "yes", "no", "on", "off", "~"].contains(text.lowercased())
         && text.utf8.allSatisfy { byte in
             switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
-            case UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."), UInt8(ascii: "/"), UInt8(ascii: " "), UInt8(ascii: "("),
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+                UInt8(ascii: "0")...UInt8(ascii: "9"):
+                true
+            case UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."), UInt8(ascii: "/"), UInt8(ascii: " "),
+                UInt8(ascii: "("),
                 UInt8(ascii: ")"), UInt8(ascii: "+"), UInt8(ascii: ";"):
                 true
             default: byte >= 0x80

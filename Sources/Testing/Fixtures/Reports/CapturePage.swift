@@ -23,9 +23,12 @@ public struct CapturePage: Sendable {
     private static let names = [
         "barrier-wait": "barrier", "barrier-complete": "barrier", "userdata": "data", "short": "unknown",
         "(ip-fragment/other)": "fragment", "orf_token": "token", "memb_join": "join", "merge_detect": "merge-detect",
-        "commit_token": "commit-token", "hold_cancel": "hold-cancel", "token_hold_cancel": "hold-cancel", "mcast(encaps)": "mcast",
-        "icmpv6": "icmp", "ip-frag": "fragment", "ip-frag(later)": "fragment", "ip6-frag(later)": "fragment", "knet-ping": "ping",
-        "knet-pong": "pong", "knet-pmtud": "pmtud", "knet-pmtud-reply": "pmtud-reply", "ring_test_active": "ring-test-active",
+        "commit_token": "commit-token", "hold_cancel": "hold-cancel", "token_hold_cancel": "hold-cancel",
+        "mcast(encaps)": "mcast",
+        "icmpv6": "icmp", "ip-frag": "fragment", "ip-frag(later)": "fragment", "ip6-frag(later)": "fragment",
+        "knet-ping": "ping",
+        "knet-pong": "pong", "knet-pmtud": "pmtud", "knet-pmtud-reply": "pmtud-reply",
+        "ring_test_active": "ring-test-active",
         "ring_test_activate": "ring-test-activate",
         // The decoder names only the last fragment after its message, and not the first.
         "mcast[frag1]": "mcast", "fragment(2..n)": "data",
@@ -34,14 +37,17 @@ public struct CapturePage: Sendable {
     /// How often each message of `capture` (`02-join3-k.pcap`) occurs; nil if the page has no counts.
     public func counts(of capture: String) -> Counts? {
         if let section = section(of: capture) {
-            guard let line = section.split(separator: "\n").first(where: { $0.hasPrefix("Packets: ") }) else { return nil }
+            guard let line = section.split(separator: "\n").first(where: { $0.hasPrefix("Packets: ") }) else {
+                return nil
+            }
             let parts = line.dropFirst("Packets: ".count).split(separator: ";", maxSplits: 1)
             guard parts.count == 2, let packets = Int(parts[0].prefix { $0.isNumber }) else { return nil }
             let malformed = parts[1].following("SHORT ").flatMap { Int($0.prefix { $0.isNumber }) } ?? 0
             return Counts(packets: packets, malformed: malformed, messages: Self.messages(parts[1]))
         }
         guard let cells = row(of: capture), cells.count > 4 else { return nil }
-        // The corosync table ends with the messages and the packets, the openais table with the packets and the messages.
+        // The corosync table ends with the messages and the packets, the openais table with the packets and the
+        // messages.
         if let packets = Int(cells[cells.count - 1]) {
             return Counts(packets: packets, messages: Self.messages(cells[cells.count - 2]))
         }

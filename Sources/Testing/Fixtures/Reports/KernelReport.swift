@@ -69,11 +69,14 @@ struct KernelReport {
 
     /// `listen: message from 1 port 100 length 20 fnv1a32 d0cc2b2d`; the port is the sender's.
     private mutating func parseMessage(_ words: [Substring], into index: Int) {
-        guard words.count == 10, let sender = UInt32(words[3]), let port = UInt32(words[5]), let length = Int(words[7]), length >= 0,
+        guard words.count == 10, let sender = UInt32(words[3]), let port = UInt32(words[5]), let length = Int(words[7]),
+            length >= 0,
             let hash = UInt32(words[9], radix: 16)
         else { return }
         let place = report.receptions[index].places[0]
-        report.receptions[index].messages.append(DeliveredMessage(sender: sender, process: port, place: place, length: length, hash: hash))
+        report.receptions[index].messages.append(
+            DeliveredMessage(sender: sender, process: port, place: place, length: length, hash: hash)
+        )
     }
 
     /// A node that is not a member lists no nodes.

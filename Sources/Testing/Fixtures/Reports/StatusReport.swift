@@ -1,7 +1,7 @@
 /// Reads what every node of a legacy cluster reported: the `.status.txt` files of `captures/cman`.
 ///
-/// They hold the output of `cman_tool status` and `cman_tool nodes` of each node at the moments named, and of programs that received
-/// messages.
+/// They hold the output of `cman_tool status` and `cman_tool nodes` of each node at the moments named, and of programs
+/// that received messages.
 public struct StatusReport: Sendable {
     private let time: ReportTime
     private var report = DaemonReport()
@@ -69,7 +69,8 @@ public struct StatusReport: Sendable {
     /// `##### node2 receiver`.
     private mutating func beginReceiver(_ title: Substring) {
         let words = title.split(separator: " ")
-        guard words.count >= 2, let first = words.first, first.hasPrefix("node"), let node = UInt32(first.dropFirst(4)) else { return }
+        guard words.count >= 2, let first = words.first, first.hasPrefix("node"), let node = UInt32(first.dropFirst(4))
+        else { return }
         receiver = Reception(receiver: String(title), node: node, service: .port, hash: .byteSum)
     }
 
@@ -82,7 +83,9 @@ public struct StatusReport: Sendable {
             let length = Int(words[8].dropLast()), length >= 0, let sum = words.last.flatMap({ UInt32($0.dropLast()) })
         else { return }
         let place = receiver?.places.first ?? ""
-        receiver?.messages.append(DeliveredMessage(sender: node, process: port, place: place, length: length, hash: sum))
+        receiver?.messages.append(
+            DeliveredMessage(sender: node, process: port, place: place, length: length, hash: sum)
+        )
     }
 
     private mutating func finish() {

@@ -1,7 +1,9 @@
 extension StringProtocol where SubSequence == Substring {
     /// The text after the first `marker`; nil without one. It compares bytes, which is fast and suffices for logs.
     func following(_ marker: StaticString) -> Substring? {
-        place(of: UnsafeBufferPointer(start: marker.utf8Start, count: marker.utf8CodeUnitCount)).map { self[$0.upperBound...] }
+        place(of: UnsafeBufferPointer(start: marker.utf8Start, count: marker.utf8CodeUnitCount)).map {
+            self[$0.upperBound...]
+        }
     }
 
     /// The first occurrence of `part`, compared by bytes; nil if there is none.

@@ -18,7 +18,8 @@ extension TruthReport {
                 if at < 0, let group = values["group"] { reception.places.append(String(group)) }
             case "DELIVER":
                 guard at >= 0, let sender = values["from"].flatMap({ UInt32($0) }), let group = values["group"],
-                    let length = values["len"].flatMap({ Int($0) }), let hash = values["fnv"].flatMap({ UInt32($0, radix: 16) })
+                    let length = values["len"].flatMap({ Int($0) }),
+                    let hash = values["fnv"].flatMap({ UInt32($0, radix: 16) })
                 else { continue }
                 reception.messages.append(
                     DeliveredMessage(
@@ -39,7 +40,8 @@ extension TruthReport {
 
     /// `TOTEM ring=1.d members=1,2,3,`: the sequence number is hexadecimal.
     private mutating func parseConfiguration(of node: UInt32, at: Double, _ values: [Substring: Substring]) {
-        guard at >= 0, let ring = values["ring"]?.split(separator: "."), ring.count == 2, let representative = UInt32(ring[0]),
+        guard at >= 0, let ring = values["ring"]?.split(separator: "."), ring.count == 2,
+            let representative = UInt32(ring[0]),
             let sequence = UInt64(ring[1], radix: 16), let members = values["members"]
         else { return }
         report.views.append(

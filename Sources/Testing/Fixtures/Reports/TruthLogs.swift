@@ -8,7 +8,9 @@ extension TruthReport {
     /// `COROSYNC LOG co1 (293 lines)` gives the original number of lines, of which the report kept the first 220.
     mutating func parseLog(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
         guard let node = id(ofNumber: number) else { return }
-        if let count = title.following("(").flatMap({ Self.number(in: $0) }), count > lines.lazy.filter({ !$0.isEmpty }).count {
+        if let count = title.following("(").flatMap({ Self.number(in: $0) }),
+            count > lines.lazy.filter({ !$0.isEmpty }).count
+        {
             report.incompleteLogs.append(node)
         }
         var members: [UInt32] = []
@@ -26,12 +28,18 @@ extension TruthReport {
                 // Events before the first packet are not in the capture.
                 if at >= 0 {
                     formed.append(
-                        RingFormation(node: node, ring: stored.map { "\(representative).\($0)" }, members: members.sorted())
+                        RingFormation(
+                            node: node,
+                            ring: stored.map { "\(representative).\($0)" },
+                            members: members.sorted()
+                        )
                     )
                 }
                 members = []
                 stored = nil
-            } else if let name = line.following("A new membership ("), let last = formed.indices.last, formed[last].ring == nil {
+            } else if let name = line.following("A new membership ("), let last = formed.indices.last,
+                formed[last].ring == nil
+            {
                 formed[last].ring = ring(name.prefix { $0 != ")" })
             }
         }
@@ -41,13 +49,17 @@ extension TruthReport {
     /// `1.16`: hexadecimal, as corosync 3 writes it; `10.77.2.1:22`: decimal, as corosync 2 does.
     private func ring(_ text: Substring) -> String? {
         if let colon = text.lastIndex(of: ":") {
-            guard let representative = id(ofMember: text[..<colon]), let sequence = UInt64(text[text.index(after: colon)...]) else {
+            guard let representative = id(ofMember: text[..<colon]),
+                let sequence = UInt64(text[text.index(after: colon)...])
+            else {
                 return nil
             }
             return "\(representative).\(sequence)"
         }
         let parts = text.split(separator: ".")
-        guard parts.count == 2, let representative = UInt32(parts[0]), let sequence = UInt64(parts[1], radix: 16) else { return nil }
+        guard parts.count == 2, let representative = UInt32(parts[0]), let sequence = UInt64(parts[1], radix: 16) else {
+            return nil
+        }
         return "\(representative).\(sequence)"
     }
 

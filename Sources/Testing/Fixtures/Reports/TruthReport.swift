@@ -129,7 +129,9 @@ public struct TruthReport {
                 isQuorate = line.hasSuffix("Yes")
             } else if line.contains(".members."), line.contains(".status"), line.hasSuffix("joined") {
                 let words = line.split(separator: ".")
-                if let position = words.firstIndex(of: "members"), position + 1 < words.count, let id = UInt32(words[position + 1]) {
+                if let position = words.firstIndex(of: "members"), position + 1 < words.count,
+                    let id = UInt32(words[position + 1])
+                {
                     view?.members.append(id)
                 }
             }

@@ -17,7 +17,8 @@ public struct CoverageReport: Sendable {
             let all = catalogue.requirements.filter { level == nil || $0.level == level }
             return "\(all.filter { exercised.contains($0.id) }.count) of \(all.count)"
         }
-        let rest = constructedOnly.isEmpty ? "" : "; \(constructedOnly.count) more are shown by constructed packets only"
+        let rest =
+            constructedOnly.isEmpty ? "" : "; \(constructedOnly.count) more are shown by constructed packets only"
         return "requirements exercised: \(count(nil)) (MUST \(count(.must)), SHOULD \(count(.should)))\(rest)"
     }
 

@@ -47,7 +47,9 @@ struct EvidenceCollector {
     private mutating func unmet(_ wanted: [Evidence], in packet: Dissection, _ nodes: Range<Int>) -> [Evidence]? {
         let values = PacketFields(packet.tree, nodes: nodes)
         let rest = wanted.filter { sign in
-            guard case .field(_, let name, let value) = sign, values.number(name).map({ String($0) }) ?? values.text(name) == value else {
+            guard case .field(_, let name, let value) = sign,
+                values.number(name).map({ String($0) }) ?? values.text(name) == value
+            else {
                 return true
             }
             found.insert(sign)
@@ -65,7 +67,9 @@ struct EvidenceCollector {
     func exercised(of requirements: [Requirement], named: [String]) -> [String] {
         requirements.filter { requirement in
             guard !requirement.evidence.isEmpty else { return false }
-            return requirement.evidence.allSatisfy { $0 == .named ? named.contains(requirement.id) : found.contains($0) }
+            return requirement.evidence.allSatisfy {
+                $0 == .named ? named.contains(requirement.id) : found.contains($0)
+            }
         }.map(\.id)
     }
 }

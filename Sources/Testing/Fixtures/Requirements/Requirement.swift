@@ -57,7 +57,11 @@ public enum Evidence: Sendable, Hashable {
                 // Carried messages have a dot in their names, so a colon introduces the field.
                 let parts = word[..<equals].split(separator: ":", maxSplits: 1)
                 guard parts.count == 2 else { return nil }
-                self = .field(message: String(parts[0]), name: String(parts[1]), value: String(word[word.index(after: equals)...]))
+                self = .field(
+                    message: String(parts[0]),
+                    name: String(parts[1]),
+                    value: String(word[word.index(after: equals)...])
+                )
             } else if word == "named" {
                 self = .named
             } else {

@@ -1,7 +1,7 @@
 /// All requirements: the tables of `docs/protocol/requirements.md`.
 ///
-/// A row reads `| CMAN-4.11-1 | MUST | what is demanded | evidence |`. Evidence is words in backticks, of which all must be met; a dash
-/// says that no capture can show it.
+/// A row reads `| CMAN-4.11-1 | MUST | what is demanded | evidence |`. Evidence is words in backticks, of which all
+/// must be met; a dash says that no capture can show it.
 public struct RequirementCatalogue: Sendable {
     /// The requirements in the order of the page.
     public let requirements: [Requirement]
@@ -15,7 +15,9 @@ public struct RequirementCatalogue: Sendable {
             guard line.hasPrefix("| "), line.dropFirst(2).prefix(while: { $0 != " " }).contains("-") else { continue }
             let place = "\(file):\(number + 1)"
             let cells = line.split(separator: "|").map { $0.trimmingBlanks }
-            guard cells.count == 4 else { throw FixtureError(place, "a row needs four cells: id, level, demand, evidence") }
+            guard cells.count == 4 else {
+                throw FixtureError(place, "a row needs four cells: id, level, demand, evidence")
+            }
             // The line under a table's head.
             if cells[0].allSatisfy({ $0 == "-" }) { continue }
             let id = String(cells[0])
@@ -28,7 +30,9 @@ public struct RequirementCatalogue: Sendable {
             guard index[id] == nil else { throw FixtureError(place, "\(id) is listed twice") }
             var evidence: [Evidence] = []
             for word in cells[3].split(separator: " ") where word != "-" {
-                guard word.first == "`", word.last == "`", word.count > 2, let sign = Evidence(word.dropFirst().dropLast()) else {
+                guard word.first == "`", word.last == "`", word.count > 2,
+                    let sign = Evidence(word.dropFirst().dropLast())
+                else {
                     throw FixtureError(place, "\(word) is not valid evidence")
                 }
                 evidence.append(sign)

@@ -4,8 +4,8 @@ import TotemSecurity
 
 /// Dissects the captures of a fixture, and passes each packet to a callback.
 public enum CaptureReading {
-    /// Dissects the packets of the files `paths`, merged by time, and calls `body` with each. The dissection is filled again for the next
-    /// packet.
+    /// Dissects the packets of the files `paths`, merged by time, and calls `body` with each. The dissection is filled
+    /// again for the next packet.
     public static func forEachPacket(
         of paths: [String],
         keys: [String] = [],

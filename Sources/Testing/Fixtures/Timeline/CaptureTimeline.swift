@@ -16,7 +16,8 @@ public struct CaptureTimeline {
     public private(set) var messages: [String: Int] = [:]
     /// How often each carried message occurs.
     public private(set) var carried: [String: Int] = [:]
-    /// How often each dialect was recognised, and the kernel DLM under the name of its fields, which belongs to no dialect.
+    /// How often each dialect was recognised, and the kernel DLM under the name of its fields, which belongs to no
+    /// dialect.
     public private(set) var dialects: [String: Int] = [:]
     /// The addresses that each node sends from, by its id.
     public var addresses: [UInt32: Set<IPAddress>] { identities.addresses }
@@ -51,7 +52,9 @@ public struct CaptureTimeline {
         for carried in packet.carries { self.carried[carried.message.description, default: 0] += 1 }
         if !packet.problems.isEmpty {
             malformed += 1
-            if problems.count < 8 { problems.append("frame \(packet.frame): \(packet.problems.strings.joined(separator: "; "))") }
+            if problems.count < 8 {
+                problems.append("frame \(packet.frame): \(packet.problems.strings.joined(separator: "; "))")
+            }
         }
         if packet.upperProtocols.last?.description == DLMRecord.protocolName.description {
             dialects[DLMRecord.protocolName.description, default: 0] += 1
@@ -135,7 +138,9 @@ public struct CaptureTimeline {
         draft.messages = messages
         draft.views = cman.views
         for node in addresses.keys.sorted() { draft.formations += ringsInUse(by: node).map(\.formation) }
-        draft.departures = cman.leaves.map { Departure(at: $0.at, node: $0.node, manner: $0.reason & 0xF == 3 ? .removed : .left) }
+        draft.departures = cman.leaves.map {
+            Departure(at: $0.at, node: $0.node, manner: $0.reason & 0xF == 3 ? .removed : .left)
+        }
         // A LEAVE is captured once for each member that it is sent to.
         var lastLeaves: [UInt32: Double] = [:]
         for (at, node) in totemLeaves where at - (lastLeaves.updateValue(at, forKey: node) ?? -.infinity) > 1 {

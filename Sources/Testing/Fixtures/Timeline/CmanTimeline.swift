@@ -35,10 +35,13 @@ struct CmanTimeline {
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)
         switch packet.message.description {
         case "starttrans":
-            guard let generation = fields.number("generation"), transitions[node]?.generation != generation else { return }
+            guard let generation = fields.number("generation"), transitions[node]?.generation != generation else {
+                return
+            }
             transitions[node] = Transition(generation: generation)
         case "startack":
-            guard let master = fields.word("target_id"), transitions[master]?.generation == fields.number("generation") else { return }
+            guard let master = fields.word("target_id"), transitions[master]?.generation == fields.number("generation")
+            else { return }
             transitions[master]?.acknowledged.insert(node)
         case "endtrans":
             finish(master: node, fields, at: time)

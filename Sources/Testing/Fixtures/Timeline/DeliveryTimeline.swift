@@ -61,7 +61,9 @@ struct DeliveryTimeline {
 
     private mutating func recordData(_ packet: Dissection, at time: Double) {
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)
-        guard let node = packet.node, let content = fields.bytes("data"), let port = fields.number("target_port") else { return }
+        guard let node = packet.node, let content = fields.bytes("data"), let port = fields.number("target_port") else {
+            return
+        }
         // A retransmission, perhaps on another network, goes to those that did not get the first copy.
         let message = Sent(sender: node, sequence: fields.number("sequence") ?? 0, content: content)
         if let first = sent[message], time - first < Self.repetition { return }
@@ -124,7 +126,9 @@ struct DeliveryTimeline {
     func messages(for reception: Reception, isMember: (RingID) -> Bool) -> [Delivery] {
         var places = Set(reception.places)
         // Keys of EVS groups are bytes that only the joining program knows; it sends to the groups that it is in.
-        if reception.service == .evs { places = Set(events.filter { $0.sender == reception.node && $0.service == .evs }.map(\.place)) }
+        if reception.service == .evs {
+            places = Set(events.filter { $0.sender == reception.node && $0.service == .evs }.map(\.place))
+        }
         var known: [RingID: Bool] = [:]
         var result: [Delivery] = []
         for event in ordered() where event.service == reception.service {

@@ -123,7 +123,9 @@ package final class BridgeHost: SimulatedHost {
         let side: SideID = destination.port == RingTransport.port ? .totem : .legacy
         let arrival: BridgeArrival =
             viaGroup ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)
-        command { engine, now, effects in engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects) }
+        command { engine, now, effects in
+            engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
+        }
     }
 
     package func advance(on network: VirtualNetwork) {
@@ -135,11 +137,14 @@ package final class BridgeHost: SimulatedHost {
     private func carryOut(by engine: BridgeEngine) -> Bool {
         defer { effects.removeAll() }
         for effect in effects.effects {
-            if case .transmit(let range, let destination) = effect, isKilled(before: range, to: destination) { return false }
+            if case .transmit(let range, let destination) = effect, isKilled(before: range, to: destination) {
+                return false
+            }
             switch effect {
             case .transmit(let range, to: .legacy(let proxy, let destination)):
                 sendObserver(proxy, .legacy)
-                let target: Endpoint = if case .endpoint(let endpoint, _) = destination { endpoint } else { BridgedCluster.legacyGroup }
+                let target: Endpoint =
+                    if case .endpoint(let endpoint, _) = destination { endpoint } else { BridgedCluster.legacyGroup }
                 effects.withBytes(range) {
                     legacyObserver($0, target)
                     network.transmit($0, from: BridgedCluster.legacyEndpoint(proxy), host: number, to: target)
@@ -163,7 +168,8 @@ package final class BridgeHost: SimulatedHost {
     private func isKilled(before range: ByteRange, to destination: BridgeDestination) -> Bool {
         guard let rest = datagramLimit else { return false }
         switch (destination, rest.side) {
-        case (.legacy, .legacy): if case .listenResp = effects.withBytes(range, { CmanPacket(shapeOf: $0).body }) { return false }
+        case (.legacy, .legacy):
+            if case .listenResp = effects.withBytes(range, { CmanPacket(shapeOf: $0).body }) { return false }
         case (.totem, .totem): break
         default: return false
         }

@@ -18,9 +18,12 @@ package final class BridgedCluster {
     package static let legacyGroup = Endpoint(IPAddress(ipv4: 0x0A01_FFFF), 6809)
 
     /// The address of a node on the legacy side: 10.1.0.0 and its id.
-    package static func legacyEndpoint(_ node: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A01_0000 + node), 6809) }
+    package static func legacyEndpoint(_ node: UInt32) -> Endpoint {
+        Endpoint(IPAddress(ipv4: 0x0A01_0000 + node), 6809)
+    }
 
-    /// A node that moves is started on its new side this long after it left the old one, or later if the bridge still has its address.
+    /// A node that moves is started on its new side this long after it left the old one, or later if the bridge still
+    /// has its address.
     private static let moveTime = Interval.seconds(5)
 
     /// The longest time until the bridge has given up the address of a node that left the other side.
@@ -110,7 +113,10 @@ package final class BridgedCluster {
         ringHistory = RingHistory(nodeIDs: nodeIDs)
         staleAcknowledgements = StaleAcknowledgements(nodes: ids)
         let transport = RingTransport(kind: kind, nodeIDs: ids)
-        let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self, transport: transport, generation: generation))
+        let parts = (
+            legacy: LegacyPart(cluster: self),
+            totem: TotemPart(cluster: self, transport: transport, generation: generation)
+        )
         self.parts = parts
         legacyHosts = (0..<count).map { EngineHost(environment: parts.legacy, network: network, number: $0) }
         totemHosts = (0..<count).map { EngineHost(environment: parts.totem, network: network, number: count + $0) }
@@ -144,10 +150,13 @@ package final class BridgedCluster {
             configuration.totem.cman = BridgeEngineConfiguration.Cman(file: program.file)
         }
         let bridge = BridgeHost(on: network, configuration: configuration, transport: transport)
-        bridge.answer = { [unowned self] node, side, delay in schedule(.finishProbing(node, side), at: network.now + delay) }
+        bridge.answer = { [unowned self] node, side, delay in
+            schedule(.finishProbing(node, side), at: network.now + delay)
+        }
         bridge.observer = { [unowned self] event in
             switch event {
-            case .alarm, .note, .stopped: note(.state("bridge: \(event)"), of: ProcessID(host: 2 * count, incarnation: 1))
+            case .alarm, .note, .stopped:
+                note(.state("bridge: \(event)"), of: ProcessID(host: 2 * count, incarnation: 1))
             default: break
             }
         }
@@ -199,7 +208,8 @@ package final class BridgedCluster {
         return belongsToRing || totemHosts[index].engine != nil
     }
 
-    /// Makes the ring hold its token after two idle rotations instead of thirty, which spares runs about the legacy side most of their datagrams.
+    /// Makes the ring hold its token after two idle rotations instead of thirty, which spares runs about the legacy
+    /// side most of their datagrams.
     func quietenRing() {
         bridgeHost?.configuration.totem.timers.sequenceUnchanged = 2
         parts?.totem.timers = bridgeHost?.configuration.totem.timers
@@ -262,7 +272,8 @@ package final class BridgedCluster {
             network.apply(.pause(host: runningHost(of: machine)))
         case .resume(let machine):
             for host in hosts(of: machine) { network.apply(.resume(host: host)) }
-        case .isolate(let machines): network.apply(.isolate(hosts: machines.reduce(into: []) { $0.formUnion(hosts(of: $1)) }))
+        case .isolate(let machines):
+            network.apply(.isolate(hosts: machines.reduce(into: []) { $0.formUnion(hosts(of: $1)) }))
         case .block(let from, let to):
             for source in hosts(of: from) {
                 for target in hosts(of: to) where source != target { network.apply(.block(from: source, to: target)) }
@@ -286,7 +297,9 @@ package final class BridgedCluster {
             return
         }
         let node = nodeIDs[machine]
-        guard let parts, !moving.contains(machine), legacyHosts[machine].engine == nil, totemHosts[machine].engine == nil else { return }
+        guard let parts, !moving.contains(machine), legacyHosts[machine].engine == nil,
+            totemHosts[machine].engine == nil
+        else { return }
         if isLegacy[machine] {
             let host = legacyHosts[machine]
             claim(Self.legacyEndpoint(node), for: host.number)
@@ -307,7 +320,10 @@ package final class BridgedCluster {
     private func claim(_ endpoint: Endpoint, for host: Int) {
         if let holder = network.holder(of: endpoint), holder == 2 * count, network.isUp(holder) {
             violations.append(
-                Violation("no double identity", "the bridge holds \(endpoint) when its host starts at \(network.now.seconds)")
+                Violation(
+                    "no double identity",
+                    "the bridge holds \(endpoint) when its host starts at \(network.now.seconds)"
+                )
             )
         }
         network.bind(endpoint, to: host)
@@ -366,7 +382,9 @@ package final class BridgedCluster {
             return start(node)
         }
         if network.now - since > Self.releaseLimit {
-            violations.append(Violation("addresses are given up", "node \(nodeIDs[node]) on \(side) is held since \(since.seconds)"))
+            violations.append(
+                Violation("addresses are given up", "node \(nodeIDs[node]) on \(side) is held since \(since.seconds)")
+            )
         } else {
             schedule(.startNode(node, wasLegacy: wasLegacy, since: since), at: network.now + .seconds(1))
         }
@@ -374,7 +392,11 @@ package final class BridgedCluster {
 
     private func send(_ length: Int, from node: Int, to target: Int?) {
         let process = isLegacy[node] ? legacyHosts[node].process : totemHosts[node].process
-        let label = MessageLabel(host: process.host, incarnation: process.incarnation, number: sent[process, default: 0] + 1)
+        let label = MessageLabel(
+            host: process.host,
+            incarnation: process.incarnation,
+            number: sent[process, default: 0] + 1
+        )
         // Programs on the ring know nothing of the kernel's limit: the bridge has to refuse what they send.
         let isUnsafe = profile == .kernel && CmanNode.unsafePayloads.contains(length)
         let payload = label.payload(length: isUnsafe && isLegacy[node] ? MessageLabel.safeLength(length) : length)

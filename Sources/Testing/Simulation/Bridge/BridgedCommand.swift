@@ -7,7 +7,8 @@ public enum BridgedCommand: Sendable, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .send(let node, let target, let length): "node \(node) sends \(length) bytes to \(target.map { "node \($0)" } ?? "all")"
+        case .send(let node, let target, let length):
+            "node \(node) sends \(length) bytes to \(target.map { "node \($0)" } ?? "all")"
         case .move(let node): "node \(node) moves to the other side"
         }
     }

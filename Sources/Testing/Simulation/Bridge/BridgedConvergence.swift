@@ -27,7 +27,9 @@ extension BridgedCluster {
         let settled = legacyHosts.filter { $0.engine?.state == .member }
         let survivors = settled.max { left, right in rank(left) < rank(right) }.map { Set(members(of: $0)) } ?? []
         for (machine, host) in legacyHosts.enumerated() where host.engine != nil {
-            let belongs = host.engine?.state == .member && Set(members(of: host)) == survivors && survivors.contains(nodeIDs[machine])
+            let belongs =
+                host.engine?.state == .member && Set(members(of: host)) == survivors
+                && survivors.contains(nodeIDs[machine])
             guard !belongs else { continue }
             crash(machine)
             scheduleStart(of: machine, at: network.now + Self.reboot)
@@ -43,18 +45,23 @@ extension BridgedCluster {
 
     /// Whether every node runs, and all are one cluster.
     var isWhole: Bool {
-        (0..<count).allSatisfy { legacyHosts[$0].engine != nil || totemHosts[$0].engine != nil } && convergenceViolations().isEmpty
+        (0..<count).allSatisfy { legacyHosts[$0].engine != nil || totemHosts[$0].engine != nil }
+            && convergenceViolations().isEmpty
     }
 
     /// The reasons why the two sides are not one cluster of all nodes.
     func convergenceViolations() -> [Violation] {
-        if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
+        if let host = network.stalledHost {
+            return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")]
+        }
         var violations: [Violation] = []
         let expected = Array(nodeIDs.prefix(count))
         let votes = UInt32(count)
         for host in legacyHosts {
             guard let engine = host.engine else { continue }
-            guard engine.state == .member, members(of: host) == expected, engine.quorum.totalVotes == votes, engine.quorum.isQuorate else {
+            guard engine.state == .member, members(of: host) == expected, engine.quorum.totalVotes == votes,
+                engine.quorum.isQuorate
+            else {
                 violations.append(
                     Violation(
                         "both sides have all members",
@@ -81,9 +88,12 @@ extension BridgedCluster {
             }
         }
         for host in totemHosts {
-            guard let program = parts?.totem.program, !program.hasCman, violations.isEmpty, let engine = host.engine else { continue }
+            guard let program = parts?.totem.program, !program.hasCman, violations.isEmpty, let engine = host.engine
+            else { continue }
             let group = engine.processes(in: program.group).map(\.node)
-            if group != expected { violations.append(Violation("every listener is in the group", "\(host.process) sees \(group)")) }
+            if group != expected {
+                violations.append(Violation("every listener is in the group", "\(host.process) sees \(group)"))
+            }
         }
         if let status = bridge?.status(at: network.now), !status.isConverged || !status.doubleIdentities.isEmpty {
             violations.append(Violation("the bridge knows that all is well", "doubles \(status.doubleIdentities)"))

@@ -4,7 +4,8 @@ import EngineKit
 import VirtualNetworking
 import WireFormat
 
-/// A transition that admits a node. If a member dies during one, kernels disagree about the new node (docs/protocol/cman-membership.md#b6).
+/// A transition that admits a node. If a member dies during one, kernels disagree about the new node
+/// (docs/protocol/cman-membership.md#b6).
 struct Join {
     var began: Instant
     var ended: Instant?
@@ -30,7 +31,9 @@ struct Loss {
 /// Watches for native legacy members that lose their membership while they run.
 extension BridgedCluster {
     private func isRunningMember(_ node: UInt32) -> Bool {
-        guard let host = legacyHosts.first(where: { nodeIDs[$0.number] == node }), let engine = host.engine else { return false }
+        guard let host = legacyHosts.first(where: { nodeIDs[$0.number] == node }), let engine = host.engine else {
+            return false
+        }
         return engine.id == node && (engine.state == .member || engine.isInTransition)
     }
 
@@ -47,7 +50,8 @@ extension BridgedCluster {
         return "proxy \(packet.header.sourceID) sends \(packet.body.name) for node \(node) at \(network.now.seconds)"
     }
 
-    /// No scenario has an administrator kill a node, so a proxy has no reason to accuse one that runs, whatever the faults.
+    /// No scenario has an administrator kill a node, so a proxy has no reason to accuse one that runs, whatever the
+    /// faults.
     func checkProxy(sending datagram: UnsafeRawBufferPointer, to destination: Endpoint) {
         switch CmanPacket(shapeOf: datagram).body {
         case .listenReq, .nominate:
@@ -56,8 +60,11 @@ extension BridgedCluster {
             violations.append(Violation("a proxy endangers no starting kernel", detail))
         default: break
         }
-        if let detail = accusation(in: datagram) { violations.append(Violation("a proxy expels no native member", detail)) }
-        guard case .joinReq = CmanPacket(shapeOf: datagram).body, case .joinReq(let request)? = try? CmanPacket(reading: datagram).body
+        if let detail = accusation(in: datagram) {
+            violations.append(Violation("a proxy expels no native member", detail))
+        }
+        guard case .joinReq = CmanPacket(shapeOf: datagram).body,
+            case .joinReq(let request)? = try? CmanPacket(reading: datagram).body
         else { return }
         proxied.insert(request.wantedNodeID)
     }
@@ -65,26 +72,42 @@ extension BridgedCluster {
     /// Follows joins and acknowledgements in what the native member `source` sends.
     func note(_ datagram: UnsafeRawBufferPointer, from source: UInt32, to destination: Endpoint) {
         guard let packet = try? CmanPacket(reading: datagram) else { return }
-        let target = nodeIDs.first { Self.legacyEndpoint($0) == destination } ?? UInt32(bitPattern: packet.header.targetID)
+        let target =
+            nodeIDs.first { Self.legacyEndpoint($0) == destination } ?? UInt32(bitPattern: packet.header.targetID)
         staleAcknowledgements.note(packet.header, from: source, to: target, at: network.now)
         let isOpen = lastJoin != nil && lastJoin?.ended == nil
         switch packet.body {
         case .joinReq: proxied.remove(source)
-        case .joinAck(let answer) where answer.type == CmanJoinAnswer.ok.rawValue && !isOpen: lastJoin = Join(began: network.now)
+        case .joinAck(let answer) where answer.type == CmanJoinAnswer.ok.rawValue && !isOpen:
+            lastJoin = Join(began: network.now)
         case .endTrans where isOpen: lastJoin?.ended = network.now
         default: break
         }
     }
 
     private func lose(_ node: UInt32, _ manner: Loss.Manner, _ detail: String, isStale: Bool = false) {
-        losses.append(Loss(node: node, manner: manner, time: network.now, detail: detail, join: lastJoin, hasStaleAcknowledgement: isStale))
+        losses.append(
+            Loss(
+                node: node,
+                manner: manner,
+                time: network.now,
+                detail: detail,
+                join: lastJoin,
+                hasStaleAcknowledgement: isStale
+            )
+        )
     }
 
     /// Records that the native member on `host` has declared `node` dead.
     func noteLoss(of node: UInt32, by host: Int, _ reason: CmanLeaveReason) {
         guard isRunningMember(node) else { return }
         let isStale = reason == .noResponse && staleAcknowledgements.explainsLoss(of: node, by: nodeIDs[host])
-        lose(node, .dropped(reason), "node \(nodeIDs[host]) drops node \(node) at \(network.now.seconds): \(reason)", isStale: isStale)
+        lose(
+            node,
+            .dropped(reason),
+            "node \(nodeIDs[host]) drops node \(node) at \(network.now.seconds): \(reason)",
+            isStale: isStale
+        )
     }
 
     /// The native member on `host` has left the cluster, or given up joining it.
@@ -94,10 +117,12 @@ extension BridgedCluster {
         lose(nodeIDs[host], .left(reason), "node \(nodeIDs[host]) leaves at \(network.now.seconds): \(reason)")
     }
 
-    /// A member that is still in a transition long after the faults have ended has to be rebooted. A master holds up the rest, so it counts first.
+    /// A member that is still in a transition long after the faults have ended has to be rebooted. A master holds up
+    /// the rest, so it counts first.
     func noteHangingMembers() {
         for isMaster in [true, false] {
-            for host in legacyHosts where host.engine?.isInTransition == true && (host.engine?.state == .master) == isMaster {
+            for host in legacyHosts
+            where host.engine?.isInTransition == true && (host.engine?.state == .master) == isMaster {
                 let node = nodeIDs[host.number]
                 lose(node, .hangs(isMaster: isMaster), "node \(node) hangs in a transition at \(network.now.seconds)")
             }

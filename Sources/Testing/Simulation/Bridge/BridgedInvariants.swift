@@ -7,9 +7,12 @@ extension BridgedCluster {
     /// The invariants of extended virtual synchrony that hold for clients of one group, which may join after the ring
     /// has formed.
     private static let clientInvariants: Set<String> = [
-        "one total order", "nothing is delivered twice", "messages of a sender keep their order", "only what was sent is delivered",
-        "a configuration's id is unique", "ring sequences grow", "configurations alternate", "a process is in its own configurations",
-        "a transitional configuration is a subset of the one before", "a transitional configuration is a subset of the one behind",
+        "one total order", "nothing is delivered twice", "messages of a sender keep their order",
+        "only what was sent is delivered",
+        "a configuration's id is unique", "ring sequences grow", "configurations alternate",
+        "a process is in its own configurations",
+        "a transitional configuration is a subset of the one before",
+        "a transitional configuration is a subset of the one behind",
         "those that move together agree on who does", "those that move together deliver the same messages",
         "a message is delivered in one configuration",
     ]
@@ -22,16 +25,20 @@ extension BridgedCluster {
     func messageViolations(expectsDelivery: Bool) -> [Violation] {
         var violations = LegacyInvariants.deliveryViolations(of: history)
         let joins = parts?.totem.program.hasCman == true ? nil : groupJoins
-        violations += ExtendedVirtualSynchrony.violations(of: ringHistory, expectsSelfDelivery: false, groupJoins: joins).filter {
+        violations += ExtendedVirtualSynchrony.violations(
+            of: ringHistory,
+            expectsSelfDelivery: false,
+            groupJoins: joins
+        ).filter {
             Self.clientInvariants.contains($0.invariant)
         }
         if expectsDelivery { violations += lossViolations() }
         return violations
     }
 
-    /// Messages between processes that have been members together, without a break, since before it was sent, and have not arrived.
-    /// On the ring that time begins when the services are synchronised, and a CPG message is only for the nodes that its sender sees in the
-    /// group: a proxy joins it once the bridge knows that its node listens.
+    /// Messages between processes that have been members together, without a break, since before it was sent, and have
+    /// not arrived. On the ring that time begins when the services are synchronised, and a CPG message is only for the
+    /// nodes that its sender sees in the group: a proxy joins it once the bridge knows that its node listens.
     private func lossViolations() -> [Violation] {
         let living = history.processes.filter { $0.host < 2 * count && history.ends[$0] == nil }
         var togetherSince: [ProcessID: [UInt32: Instant]] = [:]
@@ -57,17 +64,23 @@ extension BridgedCluster {
         var violations: [Violation] = []
         for sender in living {
             let failed = Set(
-                (history.records[sender] ?? []).compactMap { if case .failed(let label, _) = $0.fact { label } else { nil } }
+                (history.records[sender] ?? []).compactMap {
+                    if case .failed(let label, _) = $0.fact { label } else { nil }
+                }
             )
             for record in history.records[sender] ?? [] {
                 guard case .sent(let label, _, let target, _) = record.fact, !failed.contains(label) else { continue }
                 for receiver in living where receiver != sender && (target == 0 || target == nodeIDs[receiver.host]) {
                     guard let there = togetherSince[sender]?[nodeIDs[receiver.host]], there < record.time,
                         let back = togetherSince[receiver]?[nodeIDs[sender.host]], back < record.time,
-                        audiences[label]?.contains(nodeIDs[receiver.host]) != false, delivered[receiver]?.contains(label) != true
+                        audiences[label]?.contains(nodeIDs[receiver.host]) != false,
+                        delivered[receiver]?.contains(label) != true
                     else { continue }
                     violations.append(
-                        Violation("nothing is lost", "\(label), sent at \(record.time.seconds), never reached \(receiver)")
+                        Violation(
+                            "nothing is lost",
+                            "\(label), sent at \(record.time.seconds), never reached \(receiver)"
+                        )
                     )
                 }
             }

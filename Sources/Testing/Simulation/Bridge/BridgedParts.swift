@@ -96,11 +96,16 @@ final class LegacyPart: EngineEnvironment {
                 of: process
             )
         case .sent(let tag):
-            if let label = labels[host.number]?.removeValue(forKey: tag) { cluster.note(.state("\(label) acknowledged"), of: process) }
+            if let label = labels[host.number]?.removeValue(forKey: tag) {
+                cluster.note(.state("\(label) acknowledged"), of: process)
+            }
         case .sendFailed(let tag, let error):
-            if let label = labels[host.number]?.removeValue(forKey: tag) { cluster.note(.failed(label, error), of: process) }
+            if let label = labels[host.number]?.removeValue(forKey: tag) {
+                cluster.note(.failed(label, error), of: process)
+            }
         case .state(let state): cluster.note(.state(state.rawValue), of: process)
-        case .barrier, .quorum, .heard, .transitionBegan, .unheard, .portClosed, .listener, .reconfigured, .refused: break
+        case .barrier, .quorum, .heard, .transitionBegan, .unheard, .portClosed, .listener, .reconfigured, .refused:
+            break
         }
     }
 
@@ -150,8 +155,18 @@ final class TotemPart: EngineEnvironment {
         host.command { engine, now, effects in
             let members = program.members(of: engine)
             do throws(TotemSendError) {
-                try program.send(payload, from: cluster.nodeIDs[host.number], to: target, by: &engine, at: now, into: &effects)
-                cluster.note(.sent(label, port: BridgedCluster.port, target: target, members: members), of: host.process)
+                try program.send(
+                    payload,
+                    from: cluster.nodeIDs[host.number],
+                    to: target,
+                    by: &engine,
+                    at: now,
+                    into: &effects
+                )
+                cluster.note(
+                    .sent(label, port: BridgedCluster.port, target: target, members: members),
+                    of: host.process
+                )
                 if !program.hasCman { cluster.audiences[label] = Set(engine.processes(in: program.group).map(\.node)) }
                 return true
             } catch {
@@ -185,20 +200,28 @@ final class TotemPart: EngineEnvironment {
         let process = host.process
         switch event {
         case .membership(let membership):
-            cluster.ringHistory.add(.configuration(qualified(program.named(membership))), of: process, at: cluster.network.now)
+            cluster.ringHistory.add(
+                .configuration(qualified(program.named(membership))),
+                of: process,
+                at: cluster.network.now
+            )
             if !membership.isTransitional { cluster.noteRing(program.named(membership).members, of: process) }
             if !program.hasCman {
                 for node in membership.left { cluster.note(.member(node, isUp: false), of: process) }
                 for node in membership.joined { cluster.note(.member(node, isUp: true), of: process) }
             }
             cluster.note(
-                .state("\(membership.isTransitional ? "transitional" : "regular") \(membership.ring) \(membership.members)"),
+                .state(
+                    "\(membership.isTransitional ? "transitional" : "regular") \(membership.ring) \(membership.members)"
+                ),
                 of: process
             )
         case .cman(.memberUp(let node)): cluster.note(.member(node, isUp: true), of: process)
         case .cman(.memberDown(let node, _)): cluster.note(.member(node, isUp: false), of: process)
-        case .message(_, let sender, _): receive(program.message(event, in: effects), from: sender.node, effects, process, host)
-        case .cman(.data(let sender, _, _, _, _)): receive(program.message(event, in: effects), from: sender, effects, process, host)
+        case .message(_, let sender, _):
+            receive(program.message(event, in: effects), from: sender.node, effects, process, host)
+        case .cman(.data(let sender, _, _, _, _)):
+            receive(program.message(event, in: effects), from: sender, effects, process, host)
         case .storeRingSequence(let sequence): storedRingSequences[cluster.nodeIDs[host.number]] = sequence
         case .killed where program.hasCman, .seesDisallowed where program.hasCman:
             cluster.note(.state("\(event)"), of: process)
@@ -207,7 +230,9 @@ final class TotemPart: EngineEnvironment {
             cluster.note(.state("\(event)"), of: process)
         case .synchronised: cluster.note(.state(BridgedCluster.synchronised), of: process)
         case .group(let group):
-            guard cluster.groupJoins[process] == nil, group.members.contains(where: { $0.node == cluster.nodeIDs[host.number] }) else {
+            guard cluster.groupJoins[process] == nil,
+                group.members.contains(where: { $0.node == cluster.nodeIDs[host.number] })
+            else {
                 return
             }
             cluster.groupJoins[process] = cluster.network.now
@@ -216,11 +241,14 @@ final class TotemPart: EngineEnvironment {
         }
     }
 
-    /// A ring's id is unique only as long as its representative keeps the last sequence number. A node and its proxy each keep their own, so a
-    /// node that has just moved can repeat an id of its proxy, as a reinstalled node repeats its own.
+    /// A ring's id is unique only as long as its representative keeps the last sequence number. A node and its proxy
+    /// each keep their own, so a node that has just moved can repeat an id of its proxy, as a reinstalled node repeats
+    /// its own.
     private func qualified(_ membership: TotemMembership) -> TotemMembership {
         var result = membership
-        if !cluster.livesOnRing(program.node(onRing: membership.ring.representative)) { result.ring.representative += Self.proxyOffset }
+        if !cluster.livesOnRing(program.node(onRing: membership.ring.representative)) {
+            result.ring.representative += Self.proxyOffset
+        }
         return result
     }
 
@@ -241,7 +269,9 @@ final class TotemPart: EngineEnvironment {
         }
         if label.process == process { cluster.orderedOnRing[label] = cluster.network.now }
         // A legacy member does not hear its own broadcast; here it does.
-        guard label.process != process, message.target == 0 || message.target == cluster.nodeIDs[host.number] else { return }
+        guard label.process != process, message.target == 0 || message.target == cluster.nodeIDs[host.number] else {
+            return
+        }
         cluster.note(.delivered(label, port: BridgedCluster.port, isUnicast: message.target != 0), of: process)
     }
 

@@ -81,7 +81,9 @@ public struct BridgedScenario: Scenario {
         let span = mix.span + mix.duration.upperBound
         var time = begin
         for _ in 0..<random.below(messages + 1) {
-            time = random.chance(0.7) ? time + random.interval(upTo: .milliseconds(20)) : begin + random.interval(upTo: span)
+            time =
+                random.chance(0.7)
+                ? time + random.interval(upTo: .milliseconds(20)) : begin + random.interval(upTo: span)
             let length = MessageLabel.size + random.below(random.chance(0.2) ? 1400 : 100)
             script.add(
                 .send(node: random.below(nodes), to: random.chance(0.3) ? random.below(nodes) : nil, length: length),
@@ -100,8 +102,12 @@ public struct BridgedScenario: Scenario {
     }
 
     /// Runs `script` to its last step, and ends the faults. With `control`, the bridge is replaced at that time.
-    func play(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?, control: (Control, Instant)? = nil) -> BridgedCluster
-    {
+    func play(
+        seed: UInt64,
+        script: Script<BridgedCommand>,
+        tap: VirtualNetwork.Tap?,
+        control: (Control, Instant)? = nil
+    ) -> BridgedCluster {
         let cluster = BridgedCluster(
             legacy: legacy,
             totem: totem,
@@ -127,7 +133,8 @@ public struct BridgedScenario: Scenario {
             cluster.fence()
             cluster.run(for: Self.convergenceLimit)
         } else {
-            // Nothing is decided before silent nodes have been noticed. A kernel master that cannot finish gives up after ten restarts.
+            // Nothing is decided before silent nodes have been noticed. A kernel master that cannot finish gives up
+            // after ten restarts.
             cluster.run(for: Self.stability)
             cluster.run(atMost: Self.aftermath * 2) { $0.isWhole }
             cluster.noteHangingMembers()

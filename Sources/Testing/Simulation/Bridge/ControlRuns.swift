@@ -20,7 +20,8 @@ enum Control {
     case powerFailure
     /// Kernels on the same host replace the proxies that are members.
     case kernels
-    /// Kernels replace all proxies. One that is about to accuse a healthy member, as any kernel behind a bad link does, is stopped instead.
+    /// Kernels replace all proxies. One that is about to accuse a healthy member, as any kernel behind a bad link does,
+    /// is stopped instead.
     case restrainedKernels
 }
 
@@ -30,7 +31,8 @@ extension BridgedCluster {
         switch fault {
         case .crash(count), .pause(count), .isolate([count]): outages.append(network.now)
         case .block(count, let machine): cutOff(machine)
-        case .link(let profile, count, let machine): if profile.loss < 1 { outOfReach.remove(machine) } else { cutOff(machine) }
+        case .link(let profile, count, let machine):
+            if profile.loss < 1 { outOfReach.remove(machine) } else { cutOff(machine) }
         case .heal: outOfReach.removeAll()
         default: break
         }
@@ -42,7 +44,8 @@ extension BridgedCluster {
         if members.allSatisfy({ outOfReach.contains($0.number) }) { outages.append(network.now) }
     }
 
-    /// Whether the native legacy members and the proxies in their view agree on it, and none of them is in a transition.
+    /// Whether the native legacy members and the proxies in their view agree on it, and none of them is in a
+    /// transition.
     var isSettled: Bool {
         func view(_ node: CmanNode) -> [UInt32] { node.members.filter { $0.state == .member }.map(\.id) }
         let natives = legacyHosts.compactMap(\.engine).filter { $0.state == .member || $0.isInTransition }
@@ -69,19 +72,22 @@ extension BridgedScenario {
             guard control == .restrainedKernels || cluster.wasSettledAtControl else { return false }
             cluster.run(atMost: Self.stability + Self.aftermath * 2) { !$0.losses.isEmpty }
             cluster.noteHangingMembers()
-            guard let first = cluster.losses.first, first.node == loss.node, first.manner == loss.manner, let began = first.join?.began
+            guard let first = cluster.losses.first, first.node == loss.node, first.manner == loss.manner,
+                let began = first.join?.began
             else { return false }
             return control == .restrainedKernels ? began == join.began : began > time
         }
 
         let faults = script.steps.compactMap { step in if case .fault = step.action { step.time } else { nil } }
-        let earlier = faults.filter { $0 < join.began && $0 > Instant.zero + Self.formation / 2 } + [join.began - .seconds(1)]
+        let earlier =
+            faults.filter { $0 < join.began && $0 > Instant.zero + Self.formation / 2 } + [join.began - .seconds(1)]
         if outages.contains(where: { $0 < join.began && repeats(.powerFailure, at: $0) })
             || Set(earlier).sorted(by: >).contains(where: { repeats(.kernels, at: $0) })
         {
             return .withoutBridge
         }
-        guard loss.manner == .hangs(isMaster: true) || join.ended.map({ loss.time - $0 < Self.wakeOfJoin }) ?? true else { return nil }
+        guard loss.manner == .hangs(isMaster: true) || join.ended.map({ loss.time - $0 < Self.wakeOfJoin }) ?? true
+        else { return nil }
         // The barrier takes a few round trips after ENDTRANS.
         let span = join.began...(join.ended.map { $0 + .milliseconds(50) } ?? join.began + Self.stability)
         let moments = Set([join.began] + faults.filter(span.contains)).sorted()

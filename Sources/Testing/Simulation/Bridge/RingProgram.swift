@@ -66,8 +66,14 @@ package struct RingProgram: Sendable {
     package func configuration(of node: UInt32, timers: TotemTimers? = nil, at now: Instant) -> ProcessorConfiguration {
         let nodes = transport.nodeIDs
         var configuration = ProcessorConfiguration(nodeID: ringID(of: node), nodes: nodes.map(ringID(of:)))
-        configuration.totem = TotemConfiguration(nodeID: ringID(of: node), nodes: nodes.map(ringID(of:)), generation: generation)
-        for other in nodes { configuration.totem.addresses[ringID(of: other)] = [transport.endpoint(of: other).address] }
+        configuration.totem = TotemConfiguration(
+            nodeID: ringID(of: node),
+            nodes: nodes.map(ringID(of:)),
+            generation: generation
+        )
+        for other in nodes {
+            configuration.totem.addresses[ringID(of: other)] = [transport.endpoint(of: other).address]
+        }
         if let timers { configuration.totem.timers = timers }
         guard hasCman else { return configuration }
         configuration.quorum = nil
@@ -91,7 +97,12 @@ package struct RingProgram: Sendable {
     }
 
     /// Starts a processor, and its program listens.
-    package func start(_ processor: inout ClusterProcessor, listens: Bool = true, at now: Instant, into effects: inout ProcessorEffects) {
+    package func start(
+        _ processor: inout ClusterProcessor,
+        listens: Bool = true,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) {
         processor.start(at: now, into: &effects)
         guard listens else { return }
         if hasCman {
@@ -112,7 +123,12 @@ package struct RingProgram: Sendable {
     ) throws(TotemSendError) {
         var bytes = payload
         if !hasCman {
-            var header = CmanOnTotemHeader(source: Int32(node), sourcePort: port, target: Int32(target), targetPort: port)
+            var header = CmanOnTotemHeader(
+                source: Int32(node),
+                sourcePort: port,
+                target: Int32(target),
+                targetPort: port
+            )
             var front = [UInt8](repeating: 0, count: CmanOnTotemHeader.byteCount)
             front.withUnsafeMutableBytes { buffer in
                 var writer = WireWriter(buffer)
@@ -137,7 +153,8 @@ package struct RingProgram: Sendable {
     /// The message that `event` delivers to the program; nil if there is none, or it is unreadable.
     package func message(_ event: ProcessorEvent, in effects: borrowing ProcessorEffects) -> Message? {
         switch event {
-        case .cman(.data(let node, _, let target, _, let payload)): return Message(source: node, target: target, payload: payload)
+        case .cman(.data(let node, _, let target, _, let payload)):
+            return Message(source: node, target: target, payload: payload)
         case .message(_, let sender, let payload):
             guard payload.count >= CmanOnTotemHeader.byteCount,
                 let header = effects.withBytes(payload, { try? CmanOnTotemHeader(reading: $0) }),
@@ -151,10 +168,14 @@ package struct RingProgram: Sendable {
     }
 
     /// The members as programs see them, ascending.
-    package func members(of processor: borrowing ClusterProcessor) -> [UInt32] { hasCman ? processor.cmanMembers : processor.members }
+    package func members(of processor: borrowing ClusterProcessor) -> [UInt32] {
+        hasCman ? processor.cmanMembers : processor.members
+    }
 
     /// The votes that are present, and whether they are enough; nil while nothing is known.
     package func quorum(of processor: borrowing ClusterProcessor) -> (votes: UInt32, isQuorate: Bool)? {
-        hasCman ? processor.cmanQuorum.map { ($0.totalVotes, $0.isQuorate) } : processor.quorum.map { ($0.totalVotes, $0.isQuorate) }
+        hasCman
+            ? processor.cmanQuorum.map { ($0.totalVotes, $0.isQuorate) }
+            : processor.quorum.map { ($0.totalVotes, $0.isQuorate) }
     }
 }

@@ -2,8 +2,9 @@ import CmanNode
 import CmanWire
 import EngineKit
 
-/// Finds, in the datagrams of native members, the evidence for the kernel's bug with stale acknowledgements (docs/protocol/cman.md#retransmission):
-/// a node acknowledges a sender's last message for it, then sends an older acknowledgement, and then a message of that sender times out.
+/// Finds, in the datagrams of native members, the evidence for the kernel's bug with stale acknowledgements
+/// (docs/protocol/cman.md#retransmission): a node acknowledges a sender's last message for it, then sends an older
+/// acknowledgement, and then a message of that sender times out.
 struct StaleAcknowledgements {
     private struct Exchange {
         /// The sender's last reliable message for this node.
@@ -22,11 +23,13 @@ struct StaleAcknowledgements {
         var sequence: UInt16 = 0
         var copies = 0
         var exchanges: [UInt32: Exchange] = [:]
-        /// Nodes whose acknowledgement was overwritten when an earlier message timed out. A blocked thread reports their deaths later.
+        /// Nodes whose acknowledgement was overwritten when an earlier message timed out. A blocked thread reports
+        /// their deaths later.
         var earlierVictims: Set<UInt32> = []
 
         var victims: Set<UInt32> {
-            copies > CmanTimers().maxRetries ? earlierVictims.union(exchanges.filter(\.value.isOverwritten).keys) : earlierVictims
+            copies > CmanTimers().maxRetries
+                ? earlierVictims.union(exchanges.filter(\.value.isOverwritten).keys) : earlierVictims
         }
     }
 
@@ -56,7 +59,9 @@ struct StaleAcknowledgements {
             sender.earlierVictims = sender.victims
             sender.sequence = header.sequence
             sender.copies = 0
-            for node in nodes where target == 0 || target == node { sender.exchanges[node] = Exchange(sequence: header.sequence) }
+            for node in nodes where target == 0 || target == node {
+                sender.exchanges[node] = Exchange(sequence: header.sequence)
+            }
         }
         sender.copies += 1
         senders[source] = sender

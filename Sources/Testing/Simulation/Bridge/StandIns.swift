@@ -3,14 +3,20 @@ import EngineKit
 import VirtualNetworking
 import WireFormat
 
-/// Kernel nodes that take the places of the legacy proxies in a control run. They live on the bridge's host, and so suffer its faults.
+/// Kernel nodes that take the places of the legacy proxies in a control run. They live on the bridge's host, and so
+/// suffer its faults.
 struct StandIns {
     private var nodes: [CmanNode]
     private let host: Int
     private let isAccusation: (UnsafeRawBufferPointer) -> Bool
 
     /// Kernels with the views of `proxies`. One that is about to send an accusation is stopped.
-    init(for proxies: [CmanNode], host: Int, on network: VirtualNetwork, isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
+    init(
+        for proxies: [CmanNode],
+        host: Int,
+        on network: VirtualNetwork,
+        isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool
+    ) {
         nodes = proxies
         self.host = host
         self.isAccusation = isAccusation
@@ -27,7 +33,9 @@ struct StandIns {
         on network: VirtualNetwork
     ) {
         run(on: network) { node, effects in
-            guard destination == BridgedCluster.legacyGroup || node.configuration.addresses.contains(destination) else { return }
+            guard destination == BridgedCluster.legacyGroup || node.configuration.addresses.contains(destination) else {
+                return
+            }
             node.receive(datagram, from: source, arrival: Arrival(viaGroup: viaGroup), at: network.now, into: &effects)
         }
     }
@@ -44,7 +52,8 @@ struct StandIns {
                     nodes.remove(at: index)
                     break
                 }
-                let target: Endpoint = if case .endpoint(let endpoint, _) = destination { endpoint } else { BridgedCluster.legacyGroup }
+                let target: Endpoint =
+                    if case .endpoint(let endpoint, _) = destination { endpoint } else { BridgedCluster.legacyGroup }
                 effects.withBytes(range) { network.transmit($0, from: source, host: host, to: target) }
             }
         }

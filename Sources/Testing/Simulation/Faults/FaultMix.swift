@@ -25,7 +25,8 @@ public struct FaultMix: Sendable, Hashable {
     /// The highest fraction of datagrams that a bad link corrupts, 0...1.
     public var damage = 0.0
 
-    /// Whether a host loses the others one after another, in one direction or in both, and regains them in another order.
+    /// Whether a host loses the others one after another, in one direction or in both, and regains them in another
+    /// order.
     public var staggeredCuts = false
 
     /// The host that every fault hits, so that the others keep their links to each other; nil for any host.
@@ -42,7 +43,9 @@ public struct FaultMix: Sendable, Hashable {
     }
 
     /// Draws a schedule for `hosts` that begins at `start`. Every fault ends; some hosts are hit several times.
-    public func schedule(hosts: Range<Int>, from start: Instant, random: inout RandomSource) -> [(time: Instant, fault: Fault)] {
+    public func schedule(hosts: Range<Int>, from start: Instant, random: inout RandomSource) -> [(
+        time: Instant, fault: Fault
+    )] {
         var kinds: [Kind] = []
         if crashes { kinds.append(.crash) }
         if pauses { kinds.append(.pause) }
@@ -72,7 +75,9 @@ public struct FaultMix: Sendable, Hashable {
             case .isolation:
                 schedule += [(begin, .isolate(hosts: Set(hosts.filter { _ in random.chance(0.5) }))), (end, .heal)]
             case .oneWay:
-                schedule += [(begin, .block(from: host, to: hosts.lowerBound + random.below(hosts.count))), (end, .heal)]
+                schedule += [
+                    (begin, .block(from: host, to: hosts.lowerBound + random.below(hosts.count))), (end, .heal),
+                ]
             case .cut: schedule += [(begin, .cut(network: failing)), (end, .heal)]
             case .badNetwork: schedule += [(begin, .links(badLink(&random))), (end, .heal)]
             case .badLink:
@@ -87,21 +92,25 @@ public struct FaultMix: Sendable, Hashable {
         case crash, pause, isolation, oneWay, cut, badNetwork, badLink, badLinks, staggeredCut
     }
 
-    /// Half of these cuts last about as long as a sender waits for acknowledgements, where the order of events matters most.
+    /// Half of these cuts last about as long as a sender waits for acknowledgements, where the order of events matters
+    /// most.
     private func staggeredCut(
         of host: Int,
         from hosts: Range<Int>,
         during time: ClosedRange<Instant>,
         random: inout RandomSource
     ) -> [(time: Instant, fault: Fault)] {
-        let end = random.chance(0.5) ? time.upperBound : time.lowerBound + random.interval(in: .seconds(2)...(.seconds(8)))
+        let end =
+            random.chance(0.5) ? time.upperBound : time.lowerBound + random.interval(in: .seconds(2)...(.seconds(8)))
         let (outward, inward) = random.choice([(true, true), (true, true), (true, false), (false, true)])
         var schedule: [(time: Instant, fault: Fault)] = []
         for other in hosts where other != host && random.chance(0.8) {
             let cut = time.lowerBound + random.interval(upTo: Self.stagger)
             let healed = max(cut, end) + random.interval(upTo: Self.stagger)
             for (from, to, isCut) in [(host, other, outward), (other, host, inward)] where isCut {
-                schedule += [(cut, .link(LinkProfile(loss: 1), from: from, to: to)), (healed, .link(.local, from: from, to: to))]
+                schedule += [
+                    (cut, .link(LinkProfile(loss: 1), from: from, to: to)), (healed, .link(.local, from: from, to: to)),
+                ]
             }
         }
         return schedule

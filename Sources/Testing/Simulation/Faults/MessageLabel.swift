@@ -33,7 +33,8 @@ public struct MessageLabel: Hashable, Sendable, Comparable {
         return bytes
     }
 
-    /// `length`, or a smaller one if a kernel would not survive it: a program in a cluster with kernels has to avoid those sizes.
+    /// `length`, or a smaller one if a kernel would not survive it: a program in a cluster with kernels has to avoid
+    /// those sizes.
     static func safeLength(_ length: Int) -> Int { CmanNode.unsafePayloads.contains(length) ? length / 2 : length }
 
     /// The label of a received payload; nil when the payload is not one of the workload or is damaged.

@@ -39,7 +39,9 @@ public struct Script<Command: Sendable & CustomStringConvertible>: Sendable {
     /// Sorts the steps by time. Simultaneous steps keep the order in which they were added.
     public func sorted() -> Script {
         var copy = self
-        copy.steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
+        copy.steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(
+            \.element
+        )
         return copy
     }
 
@@ -50,7 +52,8 @@ public struct Script<Command: Sendable & CustomStringConvertible>: Sendable {
         return copy
     }
 
-    /// The shortest script found from this one that still `fails`, within `attempts` runs: ever smaller pieces are left out.
+    /// The shortest script found from this one that still `fails`, within `attempts` runs: ever smaller pieces are left
+    /// out.
     public func minimised(attempts: Int, fails: (Script) -> Bool) -> Script {
         var best = self
         var left = attempts

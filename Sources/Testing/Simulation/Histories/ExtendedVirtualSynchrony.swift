@@ -1,8 +1,8 @@
 import EngineKit
 import TotemNode
 
-/// Checks a history against extended virtual synchrony (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, 1994), with
-/// agreed delivery. It looks at what processes saw and knows nothing of how a ring works.
+/// Checks a history against extended virtual synchrony (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual
+/// Synchrony, 1994), with agreed delivery. It looks at what processes saw and knows nothing of how a ring works.
 public struct ExtendedVirtualSynchrony {
     /// A process's history between two regular configurations.
     private struct Segment {
@@ -38,7 +38,9 @@ public struct ExtendedVirtualSynchrony {
     }
 
     /// The same for clients of a group, which get no message before the time in `groupJoins`.
-    static func violations(of history: RingHistory, expectsSelfDelivery: Bool, groupJoins: [ProcessID: Instant]?) -> [Violation] {
+    static func violations(of history: RingHistory, expectsSelfDelivery: Bool, groupJoins: [ProcessID: Instant]?)
+        -> [Violation]
+    {
         var checker = ExtendedVirtualSynchrony(history)
         checker.groupJoins = groupJoins
         for process in history.processes { checker.split(process) }
@@ -77,7 +79,9 @@ public struct ExtendedVirtualSynchrony {
                 }
                 if pending == nil { current?.regular.append(label) } else { current?.transitional.append(label) }
             case .configuration(let configuration) where configuration.isTransitional:
-                if pending != nil { report("configurations alternate", "process \(process) got two transitional ones in a row") }
+                if pending != nil {
+                    report("configurations alternate", "process \(process) got two transitional ones in a row")
+                }
                 checkTransitional(configuration, after: current, of: process)
                 pending = configuration
                 current?.transition = configuration
@@ -95,11 +99,18 @@ public struct ExtendedVirtualSynchrony {
         segments[process] = done
     }
 
-    private mutating func checkTransitional(_ transitional: TotemMembership, after segment: Segment?, of process: ProcessID) {
+    private mutating func checkTransitional(
+        _ transitional: TotemMembership,
+        after segment: Segment?,
+        of process: ProcessID
+    ) {
         let members = Set(transitional.members)
         guard let segment else {
             if !members.isEmpty && members != [nodeID(process)] {
-                report("the first transitional configuration has no other members", "process \(process): \(transitional.members)")
+                report(
+                    "the first transitional configuration has no other members",
+                    "process \(process): \(transitional.members)"
+                )
             }
             return
         }
@@ -113,7 +124,10 @@ public struct ExtendedVirtualSynchrony {
             report("a process is in its own configurations", "process \(process): transitional \(transitional.members)")
         }
         if Set(transitional.left) != Set(segment.members).subtracting(members) {
-            report("joined and left tell the difference", "process \(process): left \(transitional.left) at \(transitional.ring)")
+            report(
+                "joined and left tell the difference",
+                "process \(process): left \(transitional.left) at \(transitional.ring)"
+            )
         }
     }
 
@@ -128,17 +142,26 @@ public struct ExtendedVirtualSynchrony {
             report("members are told in order", "process \(process): \(regular.members)")
         }
         if !members.contains(nodeID(process)) {
-            report("a process is in its own configurations", "process \(process): regular \(regular.ring) \(regular.members)")
+            report(
+                "a process is in its own configurations",
+                "process \(process): regular \(regular.ring) \(regular.members)"
+            )
         }
         if regular.members.first != regular.ring.representative {
-            report("the first member is the representative", "process \(process): \(regular.ring) of \(regular.members)")
+            report(
+                "the first member is the representative",
+                "process \(process): \(regular.ring) of \(regular.members)"
+            )
         }
         guard let transitional else {
             report("configurations alternate", "process \(process) got \(regular.ring) without a transitional one")
             return
         }
         if transitional.ring != regular.ring {
-            report("configurations alternate", "process \(process): transitional to \(transitional.ring), then regular \(regular.ring)")
+            report(
+                "configurations alternate",
+                "process \(process): transitional to \(transitional.ring), then regular \(regular.ring)"
+            )
         }
         if !members.isSuperset(of: transitional.members) {
             report(
@@ -147,7 +170,10 @@ public struct ExtendedVirtualSynchrony {
             )
         }
         if Set(regular.joined) != members.subtracting(transitional.members) {
-            report("joined and left tell the difference", "process \(process): joined \(regular.joined) at \(regular.ring)")
+            report(
+                "joined and left tell the difference",
+                "process \(process): joined \(regular.joined) at \(regular.ring)"
+            )
         }
     }
 
@@ -191,7 +217,9 @@ public struct ExtendedVirtualSynchrony {
             var seen: Set<MessageLabel> = []
             for record in history.records[process] ?? [] {
                 guard case .delivered(let label) = record.fact else { continue }
-                if !seen.insert(label).inserted { report("nothing is delivered twice", "process \(process) got \(label) again") }
+                if !seen.insert(label).inserted {
+                    report("nothing is delivered twice", "process \(process) got \(label) again")
+                }
                 if sent[label].map({ $0 > record.time }) ?? true {
                     report("only what was sent is delivered", "process \(process) got \(label)")
                 }
@@ -217,7 +245,10 @@ public struct ExtendedVirtualSynchrony {
                     }
                     home[label] = (segment.ring, process)
                     if !segment.members.contains(history.nodeIDs[Int(label.host)]) {
-                        report("senders are members", "process \(process) got \(label) in \(segment.ring) \(segment.members)")
+                        report(
+                            "senders are members",
+                            "process \(process) got \(label) in \(segment.ring) \(segment.members)"
+                        )
                     }
                 }
             }
@@ -232,7 +263,10 @@ public struct ExtendedVirtualSynchrony {
                 var lastHere: [ProcessID: UInt32] = [:]
                 for label in segment.regular + segment.transitional {
                     if let before = last[label.process], before >= label.number {
-                        report("messages of a sender keep their order", "process \(process) got \(label) after number \(before)")
+                        report(
+                            "messages of a sender keep their order",
+                            "process \(process) got \(label) after number \(before)"
+                        )
                     }
                     if let before = lastHere[label.process], before + 1 < label.number {
                         report(
@@ -271,7 +305,9 @@ public struct ExtendedVirtualSynchrony {
                 cameFrom[next, default: [:]][nodeID(process)] = segment.ring
             }
         }
-        for (move, group) in moves.sorted(by: { ($0.key.to.sequence, $0.key.from.sequence) < ($1.key.to.sequence, $1.key.from.sequence) }) {
+        for (move, group) in moves.sorted(by: {
+            ($0.key.to.sequence, $0.key.from.sequence) < ($1.key.to.sequence, $1.key.from.sequence)
+        }) {
             for (process, index) in group {
                 for member in segments[process]?[index].transition?.members ?? [] {
                     if let other = cameFrom[move.to]?[member], other != move.from {
@@ -293,7 +329,8 @@ public struct ExtendedVirtualSynchrony {
         movingTo ring: TotemRingID,
         sent: [MessageLabel: Instant]
     ) {
-        guard let reference = segments[first.process]?[first.index], let segment = segments[other.process]?[other.index] else { return }
+        guard let reference = segments[first.process]?[first.index], let segment = segments[other.process]?[other.index]
+        else { return }
         if segment.transition?.members != reference.transition?.members {
             report(
                 "those that move together agree on who does",
@@ -320,7 +357,9 @@ public struct ExtendedVirtualSynchrony {
     }
 
     /// Since when two processes have been on the same rings, up to the segments given.
-    private func togetherSince(_ first: (process: ProcessID, index: Int), _ other: (process: ProcessID, index: Int)) -> Instant {
+    private func togetherSince(_ first: (process: ProcessID, index: Int), _ other: (process: ProcessID, index: Int))
+        -> Instant
+    {
         guard let these = segments[first.process], let those = segments[other.process] else { return .zero }
         var here = first.index
         var there = other.index
@@ -331,8 +370,8 @@ public struct ExtendedVirtualSynchrony {
         return max(these[here].installed, those[there].installed)
     }
 
-    /// There is one order of all messages that every process agrees with: following each process from one message to the next
-    /// never leads back to where it began.
+    /// There is one order of all messages that every process agrees with: following each process from one message to
+    /// the next never leads back to where it began.
     private mutating func checkTotalOrder() {
         var numbers: [MessageLabel: Int] = [:]
         var labels: [MessageLabel] = []
@@ -368,6 +407,9 @@ public struct ExtendedVirtualSynchrony {
         }
         guard ordered < labels.count else { return }
         let stuck = labels.indices.filter { predecessors[$0] > 0 }.map { labels[$0] }.sorted().prefix(8)
-        report("one total order", "\(labels.count - ordered) messages are in no common order, among them \(Array(stuck))")
+        report(
+            "one total order",
+            "\(labels.count - ordered) messages are in no common order, among them \(Array(stuck))"
+        )
     }
 }

@@ -10,7 +10,9 @@ public struct ProcessID: Hashable, Sendable, Comparable, CustomStringConvertible
         self.incarnation = incarnation
     }
 
-    public static func < (left: ProcessID, right: ProcessID) -> Bool { (left.host, left.incarnation) < (right.host, right.incarnation) }
+    public static func < (left: ProcessID, right: ProcessID) -> Bool {
+        (left.host, left.incarnation) < (right.host, right.incarnation)
+    }
 
     public var description: String { "\(host).\(incarnation)" }
 }

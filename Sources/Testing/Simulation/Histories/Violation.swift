@@ -25,7 +25,8 @@ public struct RunResult: Sendable {
     public var violations: [Violation]
     /// The known violations by original implementations that occurred, sorted.
     public var exceptions: [HistoricalException]
-    /// Why the loss of a healthy kernel beside a failing bridge is no violation; nil if there was no such loss, or if it is one.
+    /// Why the loss of a healthy kernel beside a failing bridge is no violation; nil if there was no such loss, or if
+    /// it is one.
     public var kernelLoss: KernelLoss?
     /// Hash over everything that happened.
     public var digest: Digest

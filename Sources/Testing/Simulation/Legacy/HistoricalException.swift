@@ -9,11 +9,11 @@ public enum HistoricalException: String, Sendable, Hashable, CaseIterable {
     /// An original delivers the messages of a node that it has declared dead, every copy and in order of arrival
     /// (docs/protocol/cman.md#acknowledgements).
     case messageOfStranger
-    /// An original counts an acknowledgement that comes late, or again, for the message that it waits for, which is then lost for some, or
-    /// comes late for others (docs/protocol/cman-membership.md#b7).
+    /// An original counts an acknowledgement that comes late, or again, for the message that it waits for, which is
+    /// then lost for some, or comes late for others (docs/protocol/cman-membership.md#b7).
     case staleAcknowledgement
-    /// An original obeys a NODEDOWN of a node that is no member, and misses the named one in a view that others agree on
-    /// (docs/protocol/cman-membership.md#b15).
+    /// An original obeys a NODEDOWN of a node that is no member, and misses the named one in a view that others agree
+    /// on (docs/protocol/cman-membership.md#b15).
     case nodeDownOfStranger
     /// An original forgets the joiner of a restarted transition, and misses it in a view that the other members agree
     /// on (docs/protocol/cman-membership.md#b6).
@@ -24,7 +24,8 @@ public enum HistoricalException: String, Sendable, Hashable, CaseIterable {
     /// An original mistakes the end of another node's transition for its own, and becomes a member without an id
     /// (docs/protocol/cman-membership.md#joining).
     case memberWithoutID
-    /// An original lets quorum go down for a node that is removed even where quorum is lost (docs/protocol/cman-membership.md#quorum).
+    /// An original lets quorum go down for a node that is removed even where quorum is lost
+    /// (docs/protocol/cman-membership.md#quorum).
     case decreasedQuorum
     /// To a kernel CHECK loses against another transition; to a daemon the lowest id wins. Two such masters both give
     /// way, or neither does, and the cluster stays in transition (docs/protocol/cman-membership.md#election).

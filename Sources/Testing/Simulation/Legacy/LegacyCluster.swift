@@ -15,7 +15,8 @@ final class LegacyCluster: EngineEnvironment {
         }
     }
 
-    /// Ports of the workload: one that is never blocked, one that waits for quorum, one whose acknowledgements are held.
+    /// Ports of the workload: one that is never blocked, one that waits for quorum, one whose acknowledgements are
+    /// held.
     static let ports: [UInt8] = [5, 11, 12]
     private static let heldPort: UInt8 = 12
 
@@ -127,7 +128,9 @@ final class LegacyCluster: EngineEnvironment {
     func apply(_ fault: Fault) {
         let before = hosts.map { network.isPaused($0.number) }
         network.apply(fault)
-        for host in hosts where network.isPaused(host.number) != before[host.number] { note(.runs(before[host.number]), of: host) }
+        for host in hosts where network.isPaused(host.number) != before[host.number] {
+            note(.runs(before[host.number]), of: host)
+        }
     }
 
     func perform(_ command: LegacyCommand) {
@@ -142,7 +145,9 @@ final class LegacyCluster: EngineEnvironment {
             end(hosts[host])
             start(hosts[host])
         case .kill(let host, let target):
-            hosts[host].command { engine, now, effects in engine.kill(node: history.nodeIDs[target], at: now, into: &effects) }
+            hosts[host].command { engine, now, effects in
+                engine.kill(node: history.nodeIDs[target], at: now, into: &effects)
+            }
         case .probe(let host, let target, let port):
             hosts[host].command { engine, now, effects in
                 engine.probeListener(node: history.nodeIDs[target], port: port, at: now, into: &effects)
@@ -218,7 +223,12 @@ final class LegacyCluster: EngineEnvironment {
     ) {
         switch destination {
         case .group(let interface):
-            network.transmit(datagram, from: endpoint(host.number, on: interface), host: host.number, to: group(interface))
+            network.transmit(
+                datagram,
+                from: endpoint(host.number, on: interface),
+                host: host.number,
+                to: group(interface)
+            )
         case .endpoint(let target, let interface):
             network.transmit(datagram, from: endpoint(host.number, on: interface), host: host.number, to: target)
         }
@@ -241,9 +251,12 @@ final class LegacyCluster: EngineEnvironment {
             hasNewView = false
             note(.state("reason \(reason)"), of: host)
         case .transitionEnded: hasNewView = true
-        case .message(let message): receive(message, effects.withBytes(message.payload) { MessageLabel(payload: $0) }, on: host)
+        case .message(let message):
+            receive(message, effects.withBytes(message.payload) { MessageLabel(payload: $0) }, on: host)
         case .sent(let tag):
-            if let label = labels[host.number].removeValue(forKey: tag) { note(.acknowledged(label, members: members(of: host)), of: host) }
+            if let label = labels[host.number].removeValue(forKey: tag) {
+                note(.acknowledged(label, members: members(of: host)), of: host)
+            }
         case .sendFailed(let tag, let error):
             if let label = labels[host.number].removeValue(forKey: tag) { note(.failed(label, error), of: host) }
         case .barrier(let name, let result): note(.barrier(name, result), of: host)
@@ -274,7 +287,9 @@ final class LegacyCluster: EngineEnvironment {
     }
 
     func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<LegacyCluster>) -> Arrival {
-        let interface = (0..<networks).first { destination == group($0) || destination == endpoint(host.number, on: $0) }
+        let interface = (0..<networks).first {
+            destination == group($0) || destination == endpoint(host.number, on: $0)
+        }
         return Arrival(interface: interface ?? 0, viaGroup: viaGroup)
     }
 }

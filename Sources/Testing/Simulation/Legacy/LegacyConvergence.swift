@@ -22,7 +22,8 @@ extension LegacyCluster {
         var isFirst = cluster == nil
         for host in hosts {
             let belongs =
-                isSettled(host) && survivors.contains(history.nodeIDs[host.number]) && Set(members(of: host)) == survivors
+                isSettled(host) && survivors.contains(history.nodeIDs[host.number])
+                && Set(members(of: host)) == survivors
                 && host.engine?.generation == generation
             guard !belongs else { continue }
             end(host)
@@ -46,14 +47,18 @@ extension LegacyCluster {
     /// The reasons why the running nodes are not one cluster.
     /// - Parameter trustsQuorum: whether the quorum in an ENDTRANS can be trusted; members accept it unchecked.
     func convergenceViolations(trustsQuorum: Bool = true) -> [Violation] {
-        if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
+        if let host = network.stalledHost {
+            return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")]
+        }
         let running = hosts.filter { $0.engine != nil }
         let expected = running.map { history.nodeIDs[$0.number] }
         return running.compactMap { host in
             guard let engine = host.engine else { return nil }
-            if engine.state == .member, members(of: host) == expected, engine.generation == running.first?.engine?.generation,
+            if engine.state == .member, members(of: host) == expected,
+                engine.generation == running.first?.engine?.generation,
                 !trustsQuorum
-                    || engine.quorum.quorum == running.first?.engine?.quorum.quorum && engine.quorum.totalVotes == UInt32(running.count)
+                    || engine.quorum.quorum == running.first?.engine?.quorum.quorum
+                        && engine.quorum.totalVotes == UInt32(running.count)
             {
                 return nil
             }
@@ -69,7 +74,8 @@ extension LegacyCluster {
     /// A kernel and a daemon are both in a transition that does not end, after both were masters at once.
     var disputedElection: HistoricalException? {
         let stuck = Set(hosts.filter { $0.engine?.isInTransition == true }.map { history.profiles[$0.number] })
-        return stuck.isSuperset(of: [.kernel, .daemon]) && history.mastersMeet(.kernel, .daemon) ? .disputedElection : nil
+        return stuck.isSuperset(of: [.kernel, .daemon]) && history.mastersMeet(.kernel, .daemon)
+            ? .disputedElection : nil
     }
 
     /// Members that were declared dead in a run in which no node died.
@@ -87,9 +93,13 @@ extension LegacyCluster {
         hosts.compactMap { host in
             guard host.engine != nil else { return nil }
             let process = ProcessID(host: host.number, incarnation: host.incarnation)
-            let result = history.records[process]?.last { if case .barrier(name, _) = $0.fact { true } else { false } }?.fact
+            let result = history.records[process]?.last { if case .barrier(name, _) = $0.fact { true } else { false } }?
+                .fact
             guard result != .barrier(name, .completed) else { return nil }
-            return Violation("barriers complete", "process \(process): \(result.map { "\($0)" } ?? "no end") of barrier \(name)")
+            return Violation(
+                "barriers complete",
+                "process \(process): \(result.map { "\($0)" } ?? "no end") of barrier \(name)"
+            )
         }
     }
 }

@@ -28,7 +28,12 @@ public enum LegacyFamilies {
                 $0.jitter = .milliseconds(20)
             }
         ),
-        LegacyScenario(name: "legacy-crashes", hosts: 4...4, mix: faults(5) { $0.crashes = true }, hasAdministration: true),
+        LegacyScenario(
+            name: "legacy-crashes",
+            hosts: 4...4,
+            mix: faults(5) { $0.crashes = true },
+            hasAdministration: true
+        ),
         LegacyScenario(name: "legacy-pauses", hosts: 3...3, mix: faults(5) { $0.pauses = true }),
         LegacyScenario(name: "legacy-partitions", hosts: 5...5, mix: faults(5) { $0.partitions = true }),
         LegacyScenario(name: "legacy-everything", hosts: 5...5, mix: faults(8, everything), hasAdministration: true),
@@ -53,7 +58,13 @@ public enum LegacyFamilies {
             },
             hasAdministration: true
         ),
-        LegacyScenario(name: "legacy-large", hosts: 32...32, mix: faults(8, everything), messages: 400, hasAdministration: true),
+        LegacyScenario(
+            name: "legacy-large",
+            hosts: 32...32,
+            mix: faults(8, everything),
+            messages: 400,
+            hasAdministration: true
+        ),
     ]
 
     /// The profiles of the original implementations.
@@ -88,7 +99,12 @@ public enum LegacyFamilies {
                 hasAdministration: true,
                 hasReturns: true
             ),
-            LegacyScenario(name: "\(name)-partitions", hosts: 3...7, profiles: profiles, mix: faults(5) { $0.partitions = true }),
+            LegacyScenario(
+                name: "\(name)-partitions",
+                hosts: 3...7,
+                profiles: profiles,
+                mix: faults(5) { $0.partitions = true }
+            ),
             LegacyScenario(
                 name: "\(name)-ipv6",
                 hosts: 3...6,

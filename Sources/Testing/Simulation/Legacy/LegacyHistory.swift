@@ -5,7 +5,8 @@ import EngineKit
 public struct LegacyHistory: Sendable {
     /// An event or action of a process.
     public enum Fact: Sendable, Hashable {
-        /// It handed this message to its node, for port `port` of `target` (0 for all), when `members` were its members.
+        /// It handed this message to its node, for port `port` of `target` (0 for all), when `members` were its
+        /// members.
         case sent(MessageLabel, port: UInt8, target: UInt32, members: [UInt32])
         /// Every node that the message was for and that is one of `members` has it.
         case acknowledged(MessageLabel, members: [UInt32])
@@ -100,10 +101,12 @@ public struct LegacyHistory: Sendable {
 extension LegacyHistory.Fact: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .sent(let label, let port, let target, let members): "sends \(label) to port \(port) of \(target) among \(members)"
+        case .sent(let label, let port, let target, let members):
+            "sends \(label) to port \(port) of \(target) among \(members)"
         case .acknowledged(let label, _): "\(label) is acknowledged"
         case .failed(let label, let error): "\(label) failed: \(error)"
-        case .delivered(let label, let port, let isUnicast): "gets \(label) on port \(port)\(isUnicast ? " as unicast" : "")"
+        case .delivered(let label, let port, let isUnicast):
+            "gets \(label) on port \(port)\(isUnicast ? " as unicast" : "")"
         case .deliveredDamaged(let node): "gets a damaged message of node \(node)"
         case .joined(let id): "joined as \(id)"
         case .left(let reason): "left: \(reason)"

@@ -67,21 +67,31 @@ public struct LegacyInvariants {
             for record in history.records[process] ?? [] {
                 switch record.fact {
                 case .deliveredDamaged(let node):
-                    report("only what was sent is delivered", "process \(name(process)) got a damaged message of node \(node)")
+                    report(
+                        "only what was sent is delivered",
+                        "process \(name(process)) got a damaged message of node \(node)"
+                    )
                 case .delivered(let label, let port, let isUnicast):
                     guard let (sentPort, target) = sent[label], sentPort == port else {
-                        report("only what was sent is delivered", "process \(name(process)) got \(label) on port \(port)")
+                        report(
+                            "only what was sent is delivered",
+                            "process \(name(process)) got \(label) on port \(port)"
+                        )
                         continue
                     }
                     if target != 0 && target != nodeID(process) || isUnicast != (target != 0) {
-                        report("a unicast is for its target only", "process \(name(process)) got \(label), which was for \(target)")
+                        report(
+                            "a unicast is for its target only",
+                            "process \(name(process)) got \(label), which was for \(target)"
+                        )
                     }
                     let copyDelay = firstDeliveries[label].map { record.time - $0 }
                     if copyDelay == nil { firstDeliveries[label] = record.time }
                     let stream = Stream(sender: label.process, port: port)
                     if let before = last[stream], before >= label.number {
                         report(
-                            before == label.number ? "nothing is delivered twice" : "messages of a sender keep their order",
+                            before == label.number
+                                ? "nothing is delivered twice" : "messages of a sender keep their order",
                             "process \(name(process)) got \(label) of \(name(label.process)) on port \(port) after number \(before) "
                                 + "at \(record.time.seconds)",
                             exception: exception(
@@ -176,7 +186,10 @@ public struct LegacyInvariants {
                 }
             }
             if let first = open.min() {
-                report("what is sent comes to an end", "process \(process) still waits for \(open.count) messages, the first is \(first)")
+                report(
+                    "what is sent comes to an end",
+                    "process \(process) still waits for \(open.count) messages, the first is \(first)"
+                )
             }
         }
     }
@@ -211,7 +224,8 @@ public struct LegacyInvariants {
                 )
             }
             for other in views[..<index] where view.overlaps(other) && view.process != other.process {
-                if view.generation == other.generation, view.members.contains(other.node), other.members.contains(view.node),
+                if view.generation == other.generation, view.members.contains(other.node),
+                    other.members.contains(view.node),
                     view.members != other.members || view.quorum.quorum != other.quorum.quorum
                         || view.quorum.totalVotes != other.quorum.totalVotes
                 {
@@ -251,16 +265,20 @@ public struct LegacyInvariants {
         return missing.isSubset(of: view.lost) ? .nodeDownOfStranger : .forgottenJoiner
     }
 
-    /// Whether the quorum of a view with an original in it, which may have been its master, is less than half of all there are.
+    /// Whether the quorum of a view with an original in it, which may have been its master, is less than half of all
+    /// there are.
     private func isDecreased(_ view: View) -> Bool {
         Int(view.quorum.quorum) <= Set(history.nodeIDs).count / 2 && hasOriginal(view)
     }
 
-    /// Whether a view with an original in it, which may have been its master, has votes of nodes that are not in it. Every node has one.
+    /// Whether a view with an original in it, which may have been its master, has votes of nodes that are not in it.
+    /// Every node has one.
     private func countsAbsent(_ view: View) -> Bool { view.quorum.totalVotes > view.members.count && hasOriginal(view) }
 
     private func hasOriginal(_ view: View) -> Bool {
-        history.nodeIDs.indices.contains { history.profiles[$0] != .ringbridge && view.members.contains(history.nodeIDs[$0]) }
+        history.nodeIDs.indices.contains {
+            history.profiles[$0] != .ringbridge && view.members.contains(history.nodeIDs[$0])
+        }
     }
 
     private func views(of process: ProcessID) -> [View] {

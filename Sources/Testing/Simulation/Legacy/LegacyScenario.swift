@@ -92,7 +92,9 @@ public struct LegacyScenario: Scenario {
         let span = mix.span + mix.duration.upperBound
         var time = begin
         for _ in 0..<random.below(messages + 1) {
-            time = random.chance(0.7) ? time + random.interval(upTo: .milliseconds(20)) : begin + random.interval(upTo: span)
+            time =
+                random.chance(0.7)
+                ? time + random.interval(upTo: .milliseconds(20)) : begin + random.interval(upTo: span)
             let target = random.chance(0.3) ? random.below(hosts) : nil
             script.add(
                 .send(
@@ -123,7 +125,9 @@ public struct LegacyScenario: Scenario {
             switch random.below(4) {
             case 0:
                 script.add(.leave(host: host, removed: random.chance(0.5)), at: time)
-                if hasReturns, random.chance(0.7) { script.add(.rejoin(host: host), at: time + random.interval(upTo: Self.absence)) }
+                if hasReturns, random.chance(0.7) {
+                    script.add(.rejoin(host: host), at: time + random.interval(upTo: Self.absence))
+                }
             case 1: script.add(.kill(host: host, target: other), at: time)
             default: script.add(.probe(host: host, target: other, port: random.choice([5, 77])), at: time)
             }
@@ -148,18 +152,26 @@ public struct LegacyScenario: Scenario {
             cluster.enterBarrier("quiet")
             cluster.run(for: Self.stability)
             if cluster.generations != views {
-                violations.append(Violation("a healthy cluster stays", "generations \(views) became \(cluster.generations)"))
+                violations.append(
+                    Violation("a healthy cluster stays", "generations \(views) became \(cluster.generations)")
+                )
             }
             violations += cluster.barrierViolations("quiet")
         }
         if cluster.network.deliveries > deliveryLimit(hosts) {
-            let exception: HistoricalException? = cluster.history.mastersMeet(.kernel, .daemon) ? .disputedElection : nil
-            violations.append(Violation("traffic is bounded", "\(cluster.network.deliveries) datagrams", exception: exception))
+            let exception: HistoricalException? =
+                cluster.history.mastersMeet(.kernel, .daemon) ? .disputedElection : nil
+            violations.append(
+                Violation("traffic is bounded", "\(cluster.network.deliveries) datagrams", exception: exception)
+            )
         }
         if isHarmless { violations += cluster.deathViolations }
         // There are no guarantees on a network that corrupts datagrams.
         if mix.damage == 0 {
-            violations += LegacyInvariants.violations(of: cluster.history, expectsCompletion: violations.isEmpty && cluster.isQuorate)
+            violations += LegacyInvariants.violations(
+                of: cluster.history,
+                expectsCompletion: violations.isEmpty && cluster.isQuorate
+            )
         }
         let exceptions = Set(violations.compactMap(\.exception))
         violations.removeAll { $0.exception != nil }

@@ -39,8 +39,8 @@ public struct LegacyTransition: Sendable, Hashable {
     /// Longer than it takes from the command to join until a node is a member.
     private static let pause = Interval.seconds(12)
 
-    /// Measures one transition of `members` nodes that all show the same behaviour, the one that joins or leaves included. Nil when they
-    /// do not get that far.
+    /// Measures one transition of `members` nodes that all show the same behaviour, the one that joins or leaves
+    /// included. Nil when they do not get that far.
     public init?(_ kind: Kind, members: Int, profile: CmanConfiguration.Profile, delay: Interval = .microseconds(200)) {
         let cluster = LegacyCluster(profiles: Array(repeating: profile, count: members), networks: 1, seed: 1)
         cluster.network.setProfile(LinkProfile(delay: delay, jitter: .zero))
@@ -64,7 +64,9 @@ public struct LegacyTransition: Sendable, Hashable {
         }
         let remaining = kind == .join ? members : members - 1
         let ends = (0..<remaining).compactMap { host in
-            cluster.records(of: host).last { if case .view(_, let nodes, _) = $0.fact { nodes.count == remaining } else { false } }?.time
+            cluster.records(of: host).last {
+                if case .view(_, let nodes, _) = $0.fact { nodes.count == remaining } else { false }
+            }?.time
         }
         guard let start, ends.count == remaining, let end = ends.max(), end > start else { return nil }
         self.kind = kind
@@ -75,5 +77,7 @@ public struct LegacyTransition: Sendable, Hashable {
 
 extension LegacyCluster {
     /// The history of a host's first process.
-    fileprivate func records(of host: Int) -> [LegacyHistory.Record] { history.records[ProcessID(host: host, incarnation: 1)] ?? [] }
+    fileprivate func records(of host: Int) -> [LegacyHistory.Record] {
+        history.records[ProcessID(host: host, incarnation: 1)] ?? []
+    }
 }

@@ -19,7 +19,8 @@ public enum RelayedCommand: Sendable, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .send(let host, let length): "host \(host) sends \(length) bytes"
-        case .change(let host, let isUpgraded, let pause): "host \(host) is \(isUpgraded ? "upgraded" : "taken back") within \(pause)"
+        case .change(let host, let isUpgraded, let pause):
+            "host \(host) is \(isUpgraded ? "upgraded" : "taken back") within \(pause)"
         case .replaceRelay(let host): "host \(host) gets a new relay"
         case .unplug(let host, let network): "host \(host) is unplugged from network \(network)"
         }
@@ -74,7 +75,11 @@ final class RelayedCluster: EngineEnvironment {
 
     /// Ring of each host that runs.
     var rings: [RingID?] {
-        hosts.map { $0.engine.map { RingID(representative: $0.processor.ring.representative, sequence: $0.processor.ring.sequence) } }
+        hosts.map {
+            $0.engine.map {
+                RingID(representative: $0.processor.ring.representative, sequence: $0.processor.ring.sequence)
+            }
+        }
     }
 
     /// How many hosts are upgraded.
@@ -117,7 +122,11 @@ final class RelayedCluster: EngineEnvironment {
         case .script(.command(.replaceRelay(let host))):
             let hangs = !completions[host].isBypassed && random.chance(0.5)
             hosts[host].command { engine, now, effects in
-                if hangs { engine.hangRelay(isReplaceable: true, at: now) } else { engine.replaceRelay(at: now, into: &effects) }
+                if hangs {
+                    engine.hangRelay(isReplaceable: true, at: now)
+                } else {
+                    engine.replaceRelay(at: now, into: &effects)
+                }
             }
         case .script(.command(.unplug(let host, let network))): self.network.disconnect([host], from: network)
         case .script(.command(.change(let host, let isUpgraded, let pause))):
@@ -132,7 +141,11 @@ final class RelayedCluster: EngineEnvironment {
         let node = networks.nodes[host.number]
         let isUpgraded = isUpgraded[host.number]
         if !isUpgraded { reopen() }
-        var configuration = TotemConfiguration(nodeID: node, nodes: networks.nodes, generation: isUpgraded ? .corosync3 : .corosync2)
+        var configuration = TotemConfiguration(
+            nodeID: node,
+            nodes: networks.nodes,
+            generation: isUpgraded ? .corosync3 : .corosync2
+        )
         // Both generations must have the same token timeout.
         configuration.timers = TotemTimers(token: .milliseconds(1000))
         for id in networks.nodes { configuration.addresses[id] = networks.addresses(of: id) }
@@ -153,7 +166,11 @@ final class RelayedCluster: EngineEnvironment {
             )
         )
         sent[host.number] = 0
-        history.add(.state(isUpgraded ? "started as corosync 3" : "started as corosync 2"), of: process(host), at: network.now)
+        history.add(
+            .state(isUpgraded ? "started as corosync 3" : "started as corosync 2"),
+            of: process(host),
+            at: network.now
+        )
         host.command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
 
@@ -213,7 +230,11 @@ final class RelayedCluster: EngineEnvironment {
             configuration.ring.representativeAddress = nil
             history.add(.configuration(configuration), of: process(host), at: network.now)
         case .processor(.message(let sender, _, _, _), let label):
-            history.add(label.map { .delivered($0) } ?? .deliveredDamaged(from: sender), of: process(host), at: network.now)
+            history.add(
+                label.map { .delivered($0) } ?? .deliveredDamaged(from: sender),
+                of: process(host),
+                at: network.now
+            )
         case .processor(.storeRingSequence(let sequence), _): storedRingSequences[host.number] = sequence
         case .processor(.duplicateIdentity, _), .processor(.refused, _):
             history.add(.state("\(event)"), of: process(host), at: network.now)
@@ -230,13 +251,21 @@ final class RelayedCluster: EngineEnvironment {
 
     /// The reasons why the cluster is not one ring of all hosts.
     func convergenceViolations() -> [Violation] {
-        if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
+        if let host = network.stalledHost {
+            return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")]
+        }
         let nodes = networks.nodes
         let rings = rings
         return hosts.compactMap { host in
-            guard let processor = host.engine?.processor else { return Violation("one ring of all", "host \(host.number) is down") }
-            if host.engine?.hasFailed == true { return Violation("a hung relay is replaced", "the guard has failed host \(host.number)") }
-            if processor.state == .operational, processor.members.sorted() == nodes, rings[host.number] == rings[0] { return nil }
+            guard let processor = host.engine?.processor else {
+                return Violation("one ring of all", "host \(host.number) is down")
+            }
+            if host.engine?.hasFailed == true {
+                return Violation("a hung relay is replaced", "the guard has failed host \(host.number)")
+            }
+            if processor.state == .operational, processor.members.sorted() == nodes, rings[host.number] == rings[0] {
+                return nil
+            }
             return Violation(
                 "one ring of all",
                 "host \(host.number) is \(processor.state) in \(processor.ring) \(processor.members) of \(nodes)"

@@ -3,7 +3,8 @@ import KnetNode
 import RingRelay
 import WireFormat
 
-/// knet on an upgraded host: below its processor, and in the relay, which plays every other host towards it, as `ringbridge relay` does.
+/// knet on an upgraded host: below its processor, and in the relay, which plays every other host towards it, as
+/// `ringbridge relay` does.
 struct RelayedKnet {
     /// A packet's arrival on this host.
     enum Event: Sendable {
@@ -61,7 +62,14 @@ struct RelayedKnet {
         let ends = (0..<networks.links).map { networks.endpoint(of: node, .new, on: $0) }
         let links = ends.map { _ in KnetLinkSettings(timers: KnetTimers(token: token), interfaceMTU: 1500) }
         parts = others.compactMap {
-            try? EmulatedKnetPeer(node: $0, daemon: node, ends: ends, links: links, isSilent: !isIntercepted, salts: RandomSource(seed: 0))
+            try? EmulatedKnetPeer(
+                node: $0,
+                daemon: node,
+                ends: ends,
+                links: links,
+                isSilent: !isIntercepted,
+                salts: RandomSource(seed: 0)
+            )
         }
         hasRelay = true
     }
@@ -86,13 +94,23 @@ struct RelayedKnet {
     }
 
     /// Sends a packet of the processor.
-    mutating func send(_ packet: UnsafeRawBufferPointer, to target: KnetTarget, at now: Instant, into output: inout Output) {
+    mutating func send(
+        _ packet: UnsafeRawBufferPointer,
+        to target: KnetTarget,
+        at now: Instant,
+        into output: inout Output
+    ) {
         daemon.send(packet, to: target, at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
     /// Gives the processor a packet of the relay in the name of `other`.
-    mutating func deliver(_ packet: UnsafeRawBufferPointer, inNameOf other: UInt32, at now: Instant, into output: inout Output) {
+    mutating func deliver(
+        _ packet: UnsafeRawBufferPointer,
+        inNameOf other: UInt32,
+        at now: Instant,
+        into output: inout Output
+    ) {
         guard let index = others.firstIndex(of: other) else { return }
         parts[index].deliver(packet, at: now, into: &partEffects)
         carryOutPart(index, at: now, into: &output)
@@ -100,7 +118,12 @@ struct RelayedKnet {
     }
 
     /// Handles a datagram from another host.
-    mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant, into output: inout Output) {
+    mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        at now: Instant,
+        into output: inout Output
+    ) {
         daemon.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
         settle(at: now, into: &output)
     }
@@ -146,7 +169,9 @@ struct RelayedKnet {
     ) {
         guard isIntercepted else { return output.transmit(output.keep(datagram), to: destination) }
         let link = Int(destination.link)
-        guard hasRelay, let index = others.firstIndex(where: { networks.endpoint(of: $0, .new, on: link) == destination.endpoint }) else {
+        guard hasRelay,
+            let index = others.firstIndex(where: { networks.endpoint(of: $0, .new, on: link) == destination.endpoint })
+        else {
             return
         }
         let source = networks.endpoint(of: node, .new, on: link)
@@ -163,7 +188,9 @@ struct RelayedKnet {
             switch effect {
             case .transmit(let range, let destination):
                 let source = networks.endpoint(of: others[index], .new, on: Int(destination.link))
-                wanted.withBytes(range) { daemon.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
+                wanted.withBytes(range) {
+                    daemon.receive($0, from: source, arrival: Arrival(), at: now, into: &effects)
+                }
             case .event(.received(let range, _)):
                 output.report(.intercepted(wanted.withBytes(range) { output.keep($0) }, to: others[index]))
             case .event: break

@@ -56,7 +56,8 @@ package struct RelayedNetworks: Sendable {
         )
     }
 
-    /// Networks of `nodes`, which are ascending by id and all have as many addresses: one, or two unless `mode` is `none`.
+    /// Networks of `nodes`, which are ascending by id and all have as many addresses: one, or two unless `mode` is
+    /// `none`.
     package init(nodes: [(id: UInt32, addresses: [IPAddress])], mode: RedundantRingMode, links: Int) {
         self.nodes = nodes.map(\.id)
         table = nodes.map(\.addresses)
@@ -89,7 +90,10 @@ package struct RelayedNetworks: Sendable {
         let configuration = KnetConfiguration(
             hostID: UInt16(truncatingIfNeeded: node),
             peers: nodes.filter { $0 != node }.map { peer in
-                KnetConfiguration.Peer(id: UInt16(truncatingIfNeeded: peer), links: (0..<links).map { endpoint(of: peer, .new, on: $0) })
+                KnetConfiguration.Peer(
+                    id: UInt16(truncatingIfNeeded: peer),
+                    links: (0..<links).map { endpoint(of: peer, .new, on: $0) }
+                )
             },
             timers: KnetTimers(token: token)
         )

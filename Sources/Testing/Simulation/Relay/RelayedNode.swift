@@ -50,7 +50,8 @@ package struct RelayedNode: NodeEngine {
     private var spareRelayEffects = RelayEffects(capacity: 4096)
     private var spareKnetEffects = RelayedKnet.Output(capacity: 4096)
 
-    /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`, and its disk has `completion`.
+    /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`, and its disk
+    /// has `completion`.
     package init(
         _ processor: RelayedProcessor,
         isUpgraded: Bool,
@@ -133,7 +134,9 @@ package struct RelayedNode: NodeEngine {
     }
 
     /// Sends a message; false when there is no room for it.
-    package mutating func send(_ payload: [UInt8], group: StaticString, at now: Instant, into output: inout Output) -> Bool {
+    package mutating func send(_ payload: [UInt8], group: StaticString, at now: Instant, into output: inout Output)
+        -> Bool
+    {
         let isSent = payload.withUnsafeBytes { bytes in
             do throws(TotemSendError) {
                 try processor.send(bytes, group: group, at: now, into: &effects)
@@ -150,7 +153,10 @@ package struct RelayedNode: NodeEngine {
 
     package var nextDeadline: Instant? {
         mutating get {
-            [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline, relayGuard.nextDeadline].compactMap { $0 }
+            [
+                processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline,
+                relayGuard.nextDeadline,
+            ].compactMap { $0 }
                 .min()
         }
     }
@@ -177,7 +183,9 @@ package struct RelayedNode: NodeEngine {
         switch entrance.port {
         case .old where !isUpgraded:
             let reception = ring.receive(datagram, from: source, over: entrance.network, at: now, into: &ringEffects)
-            if reception.passesUp { processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects) }
+            if reception.passesUp {
+                processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
+            }
             settle(at: now, into: &output)
             ring.monitor(reception, at: now, into: &ringEffects)
         case .old where completion.phase == .committed: break
@@ -186,7 +194,11 @@ package struct RelayedNode: NodeEngine {
         case .old: relay?.receiveOld(datagram, from: source, at: now, into: &relayEffects)
         case .relay: relay?.receiveFromRelay(datagram, from: source.address, at: now, into: &relayEffects)
         case .new where isFromRelay:
-            guard let sender = networks.nodes.first(where: { networks.address(of: $0, on: entrance.network) == source.address }) else {
+            guard
+                let sender = networks.nodes.first(where: {
+                    networks.address(of: $0, on: entrance.network) == source.address
+                })
+            else {
                 break
             }
             relay?.receiveProbe(datagram, from: sender, link: entrance.network, at: now, into: &relayEffects)
@@ -209,7 +221,9 @@ package struct RelayedNode: NodeEngine {
     private mutating func settle(at now: Instant, into output: inout Output) {
         while true {
             relay?.finishTurn(at: now, into: &relayEffects)
-            guard !effects.isEmpty || !relayEffects.isEmpty || !ringEffects.isEmpty || !knetEffects.isEmpty else { return }
+            guard !effects.isEmpty || !relayEffects.isEmpty || !ringEffects.isEmpty || !knetEffects.isEmpty else {
+                return
+            }
             carryOutProcessor(at: now, into: &output)
             // There are no services, so synchronisation completes at the regular configuration.
             if processor.state == .operational { processor.completeSynchronisation() }
@@ -229,7 +243,8 @@ package struct RelayedNode: NodeEngine {
         }
         for effect in wanted.effects {
             switch effect {
-            case .transmit(let range, let destination): wanted.withBytes(range) { send($0, to: destination, at: now, into: &output) }
+            case .transmit(let range, let destination):
+                wanted.withBytes(range) { send($0, to: destination, at: now, into: &output) }
             case .event(let event):
                 if case .membership(let configuration) = event, !configuration.isTransitional {
                     ring.membersChanged(to: configuration.members)
@@ -251,7 +266,8 @@ package struct RelayedNode: NodeEngine {
         into output: inout Output
     ) {
         if knet != nil {
-            let target: KnetTarget = if case .node(let id) = destination { .host(UInt16(truncatingIfNeeded: id)) } else { .all }
+            let target: KnetTarget =
+                if case .node(let id) = destination { .host(UInt16(truncatingIfNeeded: id)) } else { .all }
             knet?.send(datagram, to: target, at: now, into: &knetEffects)
         } else if isUpgraded {
             for target in targets(of: destination) { send(datagram, overUDPUTo: target, at: now, into: &output) }
@@ -259,7 +275,9 @@ package struct RelayedNode: NodeEngine {
             let interfaces = ring.interfaces(for: destination, at: now, into: &ringEffects)
             let packet = output.keep(datagram)
             for network in 0..<networks.count where interfaces.contains(number: network) {
-                for target in targets(of: destination) { transmit(packet, from: .old, to: target, .old, over: network, into: &output) }
+                for target in targets(of: destination) {
+                    transmit(packet, from: .old, to: target, .old, over: network, into: &output)
+                }
             }
         }
     }
@@ -272,7 +290,12 @@ package struct RelayedNode: NodeEngine {
         }
     }
 
-    private mutating func send(_ datagram: UnsafeRawBufferPointer, overUDPUTo target: UInt32, at now: Instant, into output: inout Output) {
+    private mutating func send(
+        _ datagram: UnsafeRawBufferPointer,
+        overUDPUTo target: UInt32,
+        at now: Instant,
+        into output: inout Output
+    ) {
         if isIntercepted {
             relay?.receiveFromDaemon(datagram, to: target, at: now, into: &relayEffects)
         } else {
@@ -291,7 +314,11 @@ package struct RelayedNode: NodeEngine {
     ) {
         output.transmit(
             packet,
-            to: Destination(port: source.rawValue, network: network, target: networks.endpoint(of: target, port, on: network))
+            to: Destination(
+                port: source.rawValue,
+                network: network,
+                target: networks.endpoint(of: target, port, on: network)
+            )
         )
     }
 
@@ -305,7 +332,9 @@ package struct RelayedNode: NodeEngine {
                 let packet = wanted.withBytes(range) { output.keep($0) }
                 transmit(packet, from: .old, to: destination.node, .old, over: destination.interface, into: &output)
             case .event(.token(let range, let source, _)):
-                wanted.withBytes(range) { processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
+                wanted.withBytes(range) {
+                    processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects)
+                }
             case .event(let event): output.report(.network(event))
             }
         }
@@ -323,17 +352,29 @@ package struct RelayedNode: NodeEngine {
             switch effect {
             case .transmit(let range, .old(let target)):
                 let packet = wanted.withBytes(range) { output.keep($0) }
-                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, .old, over: network, into: &output) }
+                for network in 0..<networks.count {
+                    transmit(packet, from: .relay, to: target, .old, over: network, into: &output)
+                }
             case .transmit(let range, .relay(let target, .direct(let link))):
-                transmit(wanted.withBytes(range) { output.keep($0) }, from: .relay, to: target, .new, over: link, into: &output)
+                transmit(
+                    wanted.withBytes(range) { output.keep($0) },
+                    from: .relay,
+                    to: target,
+                    .new,
+                    over: link,
+                    into: &output
+                )
             case .transmit(let range, .relay(let target, let path)):
                 let packet = wanted.withBytes(range) { output.keep($0) }
                 let port = path == .oldPort ? RelayedNetworks.Port.old : .relay
-                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, port, over: network, into: &output) }
+                for network in 0..<networks.count {
+                    transmit(packet, from: .relay, to: target, port, over: network, into: &output)
+                }
             case .transmit(let range, .successor(let target, let isOld, let network)):
                 let packet = wanted.withBytes(range) { output.keep($0) }
                 transmit(packet, from: .relay, to: target, isOld ? .old : .relay, over: network, into: &output)
-            case .transmit(let range, .daemon(let source)): wanted.withBytes(range) { deliver($0, inNameOf: source, at: now) }
+            case .transmit(let range, .daemon(let source)):
+                wanted.withBytes(range) { deliver($0, inNameOf: source, at: now) }
             case .event(let event):
                 if case .intercepts(let intercepts) = event { setIntercepted(intercepts, at: now) }
                 if case .completion(let completion) = event { self.completion = completion }
@@ -374,7 +415,9 @@ package struct RelayedNode: NodeEngine {
                 output.transmit(wanted.withBytes(range) { output.keep($0) }, to: target)
             case .event(.received(let range, let source)):
                 let source = networks.endpoint(of: source, .new, on: 0)
-                wanted.withBytes(range) { processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
+                wanted.withBytes(range) {
+                    processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects)
+                }
             case .event(.intercepted(let range, let target)):
                 wanted.withBytes(range) { relay?.receiveFromDaemon($0, to: target, at: now, into: &relayEffects) }
             }

@@ -3,7 +3,8 @@ import EngineKit
 import TotemNode
 import WireFormat
 
-/// The corosync of a simulated host: a bare Totem processor, or one with the daemon's services above it, which then counts votes.
+/// The corosync of a simulated host: a bare Totem processor, or one with the daemon's services above it, which then
+/// counts votes.
 package struct RelayedProcessor: Sendable {
     /// The process that sends and hears messages where there are services.
     private static let pid: UInt32 = 100
@@ -112,7 +113,9 @@ package struct RelayedProcessor: Sendable {
         case .storeRingSequence(let sequence): effects.report(.storeRingSequence(sequence))
         case .duplicateIdentity(let source): effects.report(.duplicateIdentity(from: source))
         case .refused(.ring(let refusal)): effects.report(.refused(refusal))
-        case .synchronised, .group, .unheard, .killed, .outdatedConfiguration, .seesDisallowed, .configuration, .cman, .refused: break
+        case .synchronised, .group, .unheard, .killed, .outdatedConfiguration, .seesDisallowed, .configuration, .cman,
+            .refused:
+            break
         }
     }
 }

@@ -47,12 +47,20 @@ public struct RelayedScenario: Scenario {
             script.add(.change(host: host, isUpgraded: true, pause: random.interval(upTo: .seconds(2))), at: time)
             guard isRestless else { continue }
             if random.chance(0.2) {
-                script.add(.change(host: host, isUpgraded: false, pause: random.interval(upTo: .seconds(2))), at: time + .seconds(5))
+                script.add(
+                    .change(host: host, isUpgraded: false, pause: random.interval(upTo: .seconds(2))),
+                    at: time + .seconds(5)
+                )
             }
-            if random.chance(0.5) { script.add(.replaceRelay(host: host), at: time + random.interval(upTo: .seconds(10))) }
+            if random.chance(0.5) {
+                script.add(.replaceRelay(host: host), at: time + random.interval(upTo: .seconds(10)))
+            }
         }
         for _ in 0..<random.below(messages + 1) {
-            script.add(.send(host: random.below(hosts), length: length(&random)), at: start + random.interval(upTo: span))
+            script.add(
+                .send(host: random.below(hosts), length: length(&random)),
+                at: start + random.interval(upTo: span)
+            )
         }
         script.add(mix.schedule(hosts: 0..<hosts, from: start + RingScenario.quietStart, random: &faults))
         if mode != .none { addFailuresOfNetworks(to: &script, from: start + RingScenario.quietStart, span, &faults) }
@@ -164,7 +172,8 @@ public enum RelayedFamilies {
         scenario.isRestless = true
     }
 
-    private static func family(_ name: String, hosts: Int, _ adjust: (inout RelayedScenario) -> Void) -> RelayedScenario {
+    private static func family(_ name: String, hosts: Int, _ adjust: (inout RelayedScenario) -> Void) -> RelayedScenario
+    {
         var scenario = RelayedScenario(
             name: name,
             hosts: hosts,

@@ -23,7 +23,8 @@ struct SimulatedGuard: Sendable {
 
     mutating func noteReplacement() { hang = nil }
 
-    /// True when a stand-in starts. The worse case is simulated: the relay that was killed does not exit, so systemd starts none.
+    /// True when a stand-in starts. The worse case is simulated: the relay that was killed does not exit, so systemd
+    /// starts none.
     mutating func advance(to now: Instant) -> Bool {
         guard let (sighting, isReplaceable) = hang, rules.nextLook <= now else { return false }
         let action = rules.look(sighting, at: now) { true }

@@ -172,7 +172,11 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
             history.add(.configuration(configuration), of: process(host), at: network.now)
         case .message(let sender, _, let payload, _):
             let label = effects.withBytes(payload) { MessageLabel(payload: $0) }
-            history.add(label.map { .delivered($0) } ?? .deliveredDamaged(from: sender), of: process(host), at: network.now)
+            history.add(
+                label.map { .delivered($0) } ?? .deliveredDamaged(from: sender),
+                of: process(host),
+                at: network.now
+            )
         case .storeRingSequence(let sequence): storedRingSequences[host.number] = sequence
         case .duplicateIdentity, .refused: history.add(.state("\(event)"), of: process(host), at: network.now)
         case .tokenSent: break
@@ -192,13 +196,22 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
 
     /// The reasons why the cluster is not one ring of all running hosts.
     func convergenceViolations() -> [Violation] {
-        if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
+        if let host = network.stalledHost {
+            return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")]
+        }
         let running = hosts.filter { $0.engine != nil }
         let expected = running.map { transport.nodeIDs[$0.number] }
         return running.compactMap { host in
             guard let engine = host.engine else { return nil }
-            if engine.state == .operational, engine.members.sorted() == expected, engine.ring == running.first?.engine?.ring { return nil }
-            return Violation("one ring of all", "host \(host.number) is \(engine.state) in \(engine.ring) \(engine.members) of \(expected)")
+            if engine.state == .operational, engine.members.sorted() == expected,
+                engine.ring == running.first?.engine?.ring
+            {
+                return nil
+            }
+            return Violation(
+                "one ring of all",
+                "host \(host.number) is \(engine.state) in \(engine.ring) \(engine.members) of \(expected)"
+            )
         }
     }
 }

@@ -10,7 +10,8 @@ public enum RingFamilies {
         return mix
     }
 
-    /// Every family: those of corosync 3, the worst of them for each of the other generations, and rings of many or of unlike hosts.
+    /// Every family: those of corosync 3, the worst of them for each of the other generations, and rings of many or of
+    /// unlike hosts.
     public static let all: [RingScenario] = corosync3 + older + special
 
     private static let corosync3: [RingScenario] = [
@@ -24,7 +25,13 @@ public enum RingFamilies {
                 $0.jitter = .milliseconds(3)
             }
         ),
-        RingScenario(name: "ring-crashes", hosts: 4, transport: .udpu, mix: faults(6) { $0.crashes = true }, leaves: true),
+        RingScenario(
+            name: "ring-crashes",
+            hosts: 4,
+            transport: .udpu,
+            mix: faults(6) { $0.crashes = true },
+            leaves: true
+        ),
         RingScenario(name: "ring-pauses", hosts: 3, transport: .udp, mix: faults(6) { $0.pauses = true }),
         RingScenario(name: "ring-partitions", hosts: 5, transport: .udpu, mix: faults(6) { $0.partitions = true }),
         RingScenario(name: "ring-two", hosts: 2, transport: .udpu, mix: everything(), leaves: true),
@@ -48,7 +55,8 @@ public enum RingFamilies {
     }
 
     /// The transports and dialects that existed: udpu came with corosync 1.
-    private static let older: [RingScenario] = [.totem2005, .openais080, .corosync1, .corosync2].flatMap { (generation: TotemGeneration) in
+    private static let older: [RingScenario] = [.totem2005, .openais080, .corosync1, .corosync2].flatMap {
+        (generation: TotemGeneration) in
         [
             RingScenario(
                 name: "ring-loss-\(generation.name)",

@@ -72,7 +72,9 @@ public struct RingScenario: Scenario {
         var time = start
         for _ in 0..<count {
             // Bursts and pauses: the window, the holding of the token and its cancelling all get their turn.
-            time = random.chance(0.7) ? time + random.interval(upTo: .milliseconds(2)) : start + random.interval(upTo: span)
+            time =
+                random.chance(0.7)
+                ? time + random.interval(upTo: .milliseconds(2)) : start + random.interval(upTo: span)
             script.add(.send(host: random.below(hosts), length: length(&random)), at: time)
         }
         if leaves, random.chance(0.3) {
@@ -106,7 +108,12 @@ public struct RingScenario: Scenario {
         _ script: Script<RingCommand>,
         _ tap: VirtualNetwork.Tap?
     ) -> RunResult {
-        let cluster = RingCluster<Dialect>(hosts: hosts, transport: transport, hasForeignHosts: hasForeignHosts, seed: seed)
+        let cluster = RingCluster<Dialect>(
+            hosts: hosts,
+            transport: transport,
+            hasForeignHosts: hasForeignHosts,
+            seed: seed
+        )
         cluster.network.tap = tap
         cluster.run(script)
         cluster.repair()

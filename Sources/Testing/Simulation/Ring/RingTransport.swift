@@ -3,7 +3,8 @@ import TotemNode
 import VirtualNetworking
 import WireFormat
 
-/// How the processors of a ring reach each other: which address each has, and what a Totem destination means in datagrams.
+/// How the processors of a ring reach each other: which address each has, and what a Totem destination means in
+/// datagrams.
 public struct RingTransport: Sendable, Hashable {
     /// The transports of corosync that are simulated.
     public enum Kind: String, Sendable, Hashable, CaseIterable {
@@ -74,7 +75,12 @@ public struct RingTransport: Sendable, Hashable {
     }
 
     /// The same without an array: simulations send hundreds of thousands of datagrams a second.
-    private func forEachTarget(of destination: TotemDestination, from nodeID: UInt32, members: [UInt32], _ body: (Endpoint) -> Void) {
+    private func forEachTarget(
+        of destination: TotemDestination,
+        from nodeID: UInt32,
+        members: [UInt32],
+        _ body: (Endpoint) -> Void
+    ) {
         switch (destination, kind) {
         case (.node(let target), _): body(endpoint(of: target))
         case (.everyone, .udp), (.members, .udp): body(Self.group)

@@ -1,4 +1,5 @@
-/// The name/value sets of a CIB as they are written. An `id-ref` may point forward, so they are resolved when all have been read.
+/// The name/value sets of a CIB as they are written. An `id-ref` may point forward, so they are resolved when all have
+/// been read.
 struct AttributeSets {
     enum Owner {
         case cluster, resourceDefaults
@@ -36,12 +37,21 @@ struct AttributeSets {
     mutating func beginSet(_ attributes: [String: String], of owner: Owner) {
         let score = attributes["id"] == Self.bootstrapOptions ? .max : attributes["score"].flatMap(CIBValue.score) ?? 0
         if let id = attributes["id"] { setsByID[id] = sets.count }
-        sets.append(WrittenSet(owner: owner, reference: attributes["id-ref"], score: score, pairs: pairs.count..<pairs.count))
+        sets.append(
+            WrittenSet(owner: owner, reference: attributes["id-ref"], score: score, pairs: pairs.count..<pairs.count)
+        )
     }
 
     /// Adds an `<nvpair>` to the latest set.
     mutating func addPair(_ attributes: [String: String]) {
-        pairs.append(Pair(id: attributes["id"], reference: attributes["id-ref"], name: attributes["name"], value: attributes["value"]))
+        pairs.append(
+            Pair(
+                id: attributes["id"],
+                reference: attributes["id-ref"],
+                name: attributes["name"],
+                value: attributes["value"]
+            )
+        )
         sets[sets.count - 1].pairs = sets[sets.count - 1].pairs.lowerBound..<pairs.count
     }
 

@@ -16,7 +16,8 @@ enum Setting: Sendable, Hashable {
 
 /// The effective name/value pairs of a resource, a node or the cluster.
 struct Attributes: Sendable, Hashable {
-    /// The names that the checks read. All others are dropped, which bounds the cost of inheritance and keeps passwords out of the model.
+    /// The names that the checks read. All others are dropped, which bounds the cost of inheritance and keeps passwords
+    /// out of the model.
     enum Name: String, CaseIterable {
         // Cluster properties.
         case dcVersion = "dc-version"
@@ -75,7 +76,8 @@ struct Attributes: Sendable, Hashable {
         if entries[name] == nil { entries[name] = Entry(setting: setting, score: score) }
     }
 
-    /// Adds a set that follows in the file. The higher score wins, and of equal scores the later set, as in Pacemaker 2.1.5 and 3.0.0.
+    /// Adds a set that follows in the file. The higher score wins, and of equal scores the later set, as in Pacemaker
+    /// 2.1.5 and 3.0.0.
     mutating func add(_ later: Attributes) {
         if entries.isEmpty { return self = later }
         entries.merge(later.entries) { $0.score > $1.score ? $0 : $1 }

@@ -54,15 +54,25 @@ final class CIBParser: XMLElementHandler {
     func parse() throws(ConfigurationError) -> PacemakerCIB {
         // These declarations let a small file expand into a huge one.
         for declaration in ["<!ENTITY", "<!ATTLIST"] where cib.text.withCString({ strstr($0, declaration) != nil }) {
-            throw ConfigurationError(cib.place, "has a \(declaration)> declaration, which Pacemaker never writes", remedy: Self.remedy)
+            throw ConfigurationError(
+                cib.place,
+                "has a \(declaration)> declaration, which Pacemaker never writes",
+                remedy: Self.remedy
+            )
         }
         do throws(XMLProblem) {
             try XMLElements.read(cib.text, self)
         } catch {
-            throw ConfigurationError(ConfigurationPlace(file: cib.place.file, line: error.line), error.reason, remedy: Self.remedy)
+            throw ConfigurationError(
+                ConfigurationPlace(file: cib.place.file, line: error.line),
+                error.reason,
+                remedy: Self.remedy
+            )
         }
         if let failure { throw failure }
-        guard hasConfiguration else { throw ConfigurationError(cib.place, "has no <configuration> element", remedy: Self.remedy) }
+        guard hasConfiguration else {
+            throw ConfigurationError(cib.place, "has no <configuration> element", remedy: Self.remedy)
+        }
         try resolve()
         return cib
     }
@@ -75,7 +85,9 @@ final class CIBParser: XMLElementHandler {
         let place = ConfigurationPlace(file: cib.place.file, line: line)
         if !element.hasPrefix("lrm") { elements += 1 }
         open.append(context(of: element, attributes, place))
-        if elements > Self.elementLimit { refuse(place, "has more than \(Self.elementLimit) elements besides the operation history") }
+        if elements > Self.elementLimit {
+            refuse(place, "has more than \(Self.elementLimit) elements besides the operation history")
+        }
         if cib.nodes.count > Self.nodeLimit { refuse(place, "has more than \(Self.nodeLimit) cluster nodes") }
         if targetAttributes.count > Self.targetAttributeLimit {
             refuse(place, "has fencing levels for more than \(Self.targetAttributeLimit) different node attributes")
@@ -129,7 +141,8 @@ final class CIBParser: XMLElementHandler {
         case (.set, _): break
 
         case (.location, "resource_set"): return .location
-        case (.location, "resource_ref"): cib.locations[cib.locations.count - 1].subjects += attributes["id"].map { [$0] } ?? []
+        case (.location, "resource_ref"):
+            cib.locations[cib.locations.count - 1].subjects += attributes["id"].map { [$0] } ?? []
         case (.location, "rule"): return beginRule(attributes)
         case (.rule, _): addCondition(element, attributes)
         case (.location, _): break
@@ -187,7 +200,8 @@ final class CIBParser: XMLElementHandler {
         guard let name = attributes["name"], ReplicatedService.isStateAttribute(name) else { return }
         switch open.dropLast().last {
         case .properties: cib.replication.properties[name] = attributes["value"]
-        case .node(let index): cib.replication.attributes[name, default: [:]][cib.nodes[index].name] = attributes["value"]
+        case .node(let index):
+            cib.replication.attributes[name, default: [:]][cib.nodes[index].name] = attributes["value"]
         case .remoteNode(let node): cib.replication.attributes[name, default: [:]][node] = attributes["value"]
         default: break
         }
@@ -209,14 +223,21 @@ final class CIBParser: XMLElementHandler {
 
     private func beginNode(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
         // Remote nodes have their name as their id, and nodes that last ran on heartbeat or cman have no number either.
-        guard attributes["type"] != "remote", let id = attributes["id"].flatMap({ UInt32($0) }), let name = attributes["uname"] else {
+        guard attributes["type"] != "remote", let id = attributes["id"].flatMap({ UInt32($0) }),
+            let name = attributes["uname"]
+        else {
             return .remoteNode(attributes["uname"] ?? "")
         }
         cib.nodes.append(PacemakerCIB.Node(id: id, name: name, place: place))
         return .node(cib.nodes.count - 1)
     }
 
-    private func beginResource(_ element: String, _ attributes: [String: String], _ place: ConfigurationPlace, parent: Int?) -> Context {
+    private func beginResource(
+        _ element: String,
+        _ attributes: [String: String],
+        _ place: ConfigurationPlace,
+        parent: Int?
+    ) -> Context {
         let kind: Resource.Kind
         switch element {
         case "primitive": kind = .primitive
@@ -253,7 +274,12 @@ final class CIBParser: XMLElementHandler {
         location.subjects = attributes["rsc"].map { [$0] } ?? []
         location.isForPromotedRole = Self.isPromoted(attributes["role"])
         if let node = attributes["node"] {
-            location.rules = [Location.Rule(score: attributes["score"].flatMap(CIBValue.score), comparisons: [(node.lowercased(), true)])]
+            location.rules = [
+                Location.Rule(
+                    score: attributes["score"].flatMap(CIBValue.score),
+                    comparisons: [(node.lowercased(), true)]
+                )
+            ]
         }
         cib.locations.append(location)
         return .location
@@ -263,7 +289,10 @@ final class CIBParser: XMLElementHandler {
 
     private func beginRule(_ attributes: [String: String]) -> Context {
         guard !Self.isPromoted(attributes["role"]) else { return .ignored }
-        var rule = Location.Rule(score: attributes["score"].flatMap(CIBValue.score), isOr: attributes["boolean-op"] == "or")
+        var rule = Location.Rule(
+            score: attributes["score"].flatMap(CIBValue.score),
+            isOr: attributes["boolean-op"] == "or"
+        )
         rule.hasOtherConditions = attributes["id-ref"] != nil
         cib.locations[cib.locations.count - 1].rules.append(rule)
         return .rule
@@ -272,8 +301,10 @@ final class CIBParser: XMLElementHandler {
     private func addCondition(_ element: String, _ attributes: [String: String]) {
         let location = cib.locations.count - 1
         let rule = cib.locations[location].rules.count - 1
-        if element == "expression", attributes["attribute"] == "#uname", attributes["value-source", default: "literal"] == "literal",
-            let operation = attributes["operation"], operation == "eq" || operation == "ne", let name = attributes["value"]
+        if element == "expression", attributes["attribute"] == "#uname",
+            attributes["value-source", default: "literal"] == "literal",
+            let operation = attributes["operation"], operation == "eq" || operation == "ne",
+            let name = attributes["value"]
         {
             cib.locations[location].rules[rule].comparisons.append((name.lowercased(), operation == "eq"))
         } else {
@@ -288,10 +319,14 @@ final class CIBParser: XMLElementHandler {
             targetAttributes.insert(name)
             target = .attribute(name: name, value: attributes["target-value"] ?? "")
         } else {
-            target = attributes["target-pattern"].map { .pattern($0) } ?? .node(attributes["target", default: ""].lowercased())
+            target =
+                attributes["target-pattern"].map { .pattern($0) }
+                ?? .node(attributes["target", default: ""].lowercased())
         }
         let devices = attributes["devices", default: ""].split { $0 == "," || $0 == " " }.map(String.init)
-        cib.fencingLevels.append(.init(target: target, index: attributes["index"].flatMap { Int($0) } ?? 0, devices: devices))
+        cib.fencingLevels.append(
+            .init(target: target, index: attributes["index"].flatMap { Int($0) } ?? 0, devices: devices)
+        )
     }
 
     private func beginNodeState(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
@@ -302,7 +337,13 @@ final class CIBParser: XMLElementHandler {
             return value == "online" || (CIBValue.boolean(value) ?? isTimestamp)
         }
         let isOnline = isSet("in_ccm") && isSet("crmd") && attributes["join"] == "member"
-        cib.nodeStates.append(PacemakerCIB.NodeState(name: attributes["uname"] ?? attributes["id"] ?? "", isOnline: isOnline, place: place))
+        cib.nodeStates.append(
+            PacemakerCIB.NodeState(
+                name: attributes["uname"] ?? attributes["id"] ?? "",
+                isOnline: isOnline,
+                place: place
+            )
+        )
         return .nodeState
     }
 
@@ -313,7 +354,8 @@ final class CIBParser: XMLElementHandler {
         if name == "standby" { cib.nodeStates[last].isInStandby = CIBValue.boolean(value) == true }
         if ReplicatedService.isStateAttribute(name) {
             // Pacemaker 1.1 can add the number of the instance to the name of a score.
-            cib.replication.attributes[String(name.prefix { $0 != ":" }), default: [:]][cib.nodeStates[last].name] = value
+            cib.replication.attributes[String(name.prefix { $0 != ":" }), default: [:]][cib.nodeStates[last].name] =
+                value
         }
         // fail-count-RESOURCE#OPERATION_INTERVAL
         if name.hasPrefix(prefix), CIBValue.score(value) ?? 0 > 0 {
@@ -321,7 +363,8 @@ final class CIBParser: XMLElementHandler {
         }
     }
 
-    /// Applies references, templates and inheritance (`unpack_template` and `get_meta_attributes` in Pacemaker's lib/pengine/complex.c).
+    /// Applies references, templates and inheritance (`unpack_template` and `get_meta_attributes` in Pacemaker's
+    /// lib/pengine/complex.c).
     private func resolve() throws(ConfigurationError) {
         var defaults = Attributes()
         let options = Attributes.Name.allCases.map(\.rawValue) + CloneOption.allCases.map(\.rawValue)

@@ -26,7 +26,8 @@ extension PacemakerCIB {
         try self.init(text: try ConfigurationFile.text(of: path, limit: Self.sizeLimit, ifLarger: remedy), file: path)
     }
 
-    /// Reads the file at `path`. Without a path it reads the live CIB, or else this node's cib.xml; nil if neither can be read.
+    /// Reads the file at `path`. Without a path it reads the live CIB, or else this node's cib.xml; nil if neither can
+    /// be read.
     public static func named(_ path: String?) throws(ConfigurationError) -> PacemakerCIB? {
         if let path { return try PacemakerCIB(contentsOf: path) }
         return try local(file: standardPath) { () throws(ClusterTool.Failure) in
@@ -34,7 +35,9 @@ extension PacemakerCIB {
         }
     }
 
-    static func local(file: String, query: () throws(ClusterTool.Failure) -> ClusterTool.Answer) throws(ConfigurationError) -> Self? {
+    static func local(file: String, query: () throws(ClusterTool.Failure) -> ClusterTool.Answer)
+        throws(ConfigurationError) -> Self?
+    {
         let answer = Result(catching: query)
         let reason: String
         switch answer {

@@ -9,8 +9,12 @@ final class NamePattern {
     init?(_ text: String) {
         let bytes = Array(text.utf8.prefix(257))
         let repetitions = bytes.count { "+*?".utf8.contains($0) }
-        let hasBackReference = zip(bytes, bytes.dropFirst()).contains { $0 == UInt8(ascii: "\\") && "123456789".utf8.contains($1) }
-        guard bytes.count <= 256, repetitions <= 6, !hasBackReference, !bytes.contains(UInt8(ascii: "{")) else { return nil }
+        let hasBackReference = zip(bytes, bytes.dropFirst()).contains {
+            $0 == UInt8(ascii: "\\") && "123456789".utf8.contains($1)
+        }
+        guard bytes.count <= 256, repetitions <= 6, !hasBackReference, !bytes.contains(UInt8(ascii: "{")) else {
+            return nil
+        }
         let expression = UnsafeMutablePointer<regex_t>.allocate(capacity: 1)
         guard regcomp(expression, text, REG_EXTENDED | REG_NOSUB) == 0 else {
             expression.deallocate()

@@ -89,7 +89,8 @@ public struct PacemakerCIB: Sendable {
     /// The first resource that starts the DLM or needs it; nil if there is none.
     public var whereDLMIs: ConfigurationPlace? { resources.first(where: \.needsDLM)?.place }
 
-    /// The remote and guest nodes that are meant to run, each with the resource that provides it. Those of bundles come from images.
+    /// The remote and guest nodes that are meant to run, each with the resource that provides it. Those of bundles come
+    /// from images.
     package var remoteNodes: [(name: String, resource: String, isGuest: Bool)] {
         resources.filter { !$0.isStopped }.compactMap { resource in
             if resource.isRemoteNode { return (resource.id, resource.id, false) }

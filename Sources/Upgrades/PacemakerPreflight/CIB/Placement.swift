@@ -18,7 +18,8 @@ struct Placement {
         }
     }
 
-    /// Each pattern is tried on every resource, so their number is limited. Further ones count as rules that cannot be evaluated.
+    /// Each pattern is tried on every resource, so their number is limited. Further ones count as rules that cannot be
+    /// evaluated.
     private static let patternLimit = 100
 
     private let cib: PacemakerCIB
@@ -41,7 +42,9 @@ struct Placement {
             for subject in location.subjects { byID[subject] = Self.sum(preferences, byID[subject]) }
             guard let text = location.pattern else { continue }
             let isInverted = text.hasPrefix("!")
-            if byPattern.count < Self.patternLimit, let pattern = NamePattern(String(text.dropFirst(isInverted ? 1 : 0))) {
+            if byPattern.count < Self.patternLimit,
+                let pattern = NamePattern(String(text.dropFirst(isInverted ? 1 : 0)))
+            {
                 byPattern.append((pattern, isInverted, preferences))
             } else {
                 let uncertain = preferences.map {
@@ -67,11 +70,14 @@ struct Placement {
             current = cib.resources[parent]
         }
         // Pacemaker tries patterns on top-level resources only.
-        for entry in byPattern where entry.pattern.matches(current.id) != entry.isInverted { total = Self.sum(total, entry.preferences) }
+        for entry in byPattern where entry.pattern.matches(current.id) != entry.isInverted {
+            total = Self.sum(total, entry.preferences)
+        }
         return total
     }
 
-    /// For each node, whether `resource` may run there; nil if a rule decides. No node with a negative score runs a resource.
+    /// For each node, whether `resource` may run there; nil if a rule decides. No node with a negative score runs a
+    /// resource.
     func permissions(of resource: Resource) -> [Bool?] { preferences(of: resource).map(permits) }
 
     func permits(_ preference: Preference) -> Bool? {

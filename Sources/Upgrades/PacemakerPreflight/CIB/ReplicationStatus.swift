@@ -44,7 +44,8 @@ struct ReplicationStatus: Sendable {
     mutating func add(_ operation: Operation, of resource: String, on node: String) {
         // The failure of a recurring monitor has the call id of its last success.
         let known = operations[resource]?[node]
-        guard known.map({ operation.call > $0.call || operation.call == $0.call && operation.role == .stopped }) != false
+        guard
+            known.map({ operation.call > $0.call || operation.call == $0.call && operation.role == .stopped }) != false
         else { return }
         operations[resource, default: [:]][node] = operation
     }

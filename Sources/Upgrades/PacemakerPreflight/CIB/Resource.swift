@@ -12,7 +12,8 @@ struct Resource: Sendable {
     /// The index of the enclosing resource.
     var parent: Int?
     var template: String?
-    /// For a primitive, e.g. `ocf:heartbeat:IPaddr2` or `stonith:fence_sbd`. For a bundle, its kind of container, e.g. `podman`.
+    /// For a primitive, e.g. `ocf:heartbeat:IPaddr2` or `stonith:fence_sbd`. For a bundle, its kind of container, e.g.
+    /// `podman`.
     var agent = ""
     /// Includes the values inherited from its parents and from `rsc_defaults`.
     var meta = Attributes()
@@ -52,7 +53,8 @@ struct Resource: Sendable {
     var label: String { "\(id) (\(agent))" }
 
     private static let dlmAgents: Set = [
-        "ocf:pacemaker:controld", "systemd:dlm", "systemd:dlm.service", "service:dlm", "lsb:dlm", "ocf:heartbeat:lvmlockd",
+        "ocf:pacemaker:controld", "systemd:dlm", "systemd:dlm.service", "service:dlm", "lsb:dlm",
+        "ocf:heartbeat:lvmlockd",
         "ocf:heartbeat:clvm", "ocf:lvm2:clvmd",
     ]
 }

@@ -10,7 +10,9 @@ extension PacemakerUpgrade {
         // The agent of a bundle's primitive is in the container.
         let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle && mayRunOnExaminedNode($0) }
         guard let tools = target.new else { return droppedAgents(among: primitives) }
-        let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted { $0.key < $1.key }
+        let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted {
+            $0.key < $1.key
+        }
         var missing: [Resource] = []
         var unchecked: [Resource] = []
         var asked = 0
@@ -36,13 +38,21 @@ extension PacemakerUpgrade {
                 }
             } catch {
                 let summary = "the agents \(tools.location) could not be listed: \(error)"
-                return [.warn(nil, summary, remedy: "make sure that `crm_resource --list-agents \(provider)` works there")]
+                return [
+                    .warn(nil, summary, remedy: "make sure that `crm_resource --list-agents \(provider)` works there")
+                ]
             }
         }
         var findings = missing.isEmpty ? [] : [finding(missing: missing, tools)]
         if !unchecked.isEmpty {
             let names = Phrase.shortList(Set(unchecked.map(\.agent)).sorted())
-            findings.append(.note(nil, "not checked \(tools.location): \(names)", remedy: "run `check` again on the first upgraded node"))
+            findings.append(
+                .note(
+                    nil,
+                    "not checked \(tools.location): \(names)",
+                    remedy: "run `check` again on the first upgraded node"
+                )
+            )
         }
         return findings.isEmpty ? [.ok("every agent is installed \(tools.location)")] : findings
     }
@@ -60,7 +70,8 @@ extension PacemakerUpgrade {
     }
 
     private func finding(missing: [Resource], _ tools: PacemakerTools) -> Finding {
-        // A root directory may just lack a package that the nodes will get, and an agent may be needed on other nodes only.
+        // A root directory may just lack a package that the nodes will get, and an agent may be needed on other nodes
+        // only.
         let hasRemoteNodes = cib.resources.contains { $0.isRemoteNode || $0.isGuestNode }
         let isNeededHere =
             tools.root == nil && !hasRemoteNodes

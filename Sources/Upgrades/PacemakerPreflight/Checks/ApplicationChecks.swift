@@ -6,7 +6,8 @@ extension PacemakerUpgrade {
     var replicas: [Finding] {
         let services = cib.replicatedServices
         let faults = services.flatMap { $0.faults(since: nil) }.map { Finding.warn(nil, $0.summary, remedy: $0.remedy) }
-        return faults.isEmpty && services.contains(where: \.isRedundant) ? [.ok("the CIB shows no replica that is behind")] : faults
+        return faults.isEmpty && services.contains(where: \.isRedundant)
+            ? [.ok("the CIB shows no replica that is behind")] : faults
     }
 
     var applications: [Finding] {
@@ -36,7 +37,9 @@ extension PacemakerUpgrade {
     }
 
     private var db2cm: [Finding] {
-        guard let resource = cib.resources.first(where: { Db2.db2cmAgents.contains(String($0.type)) }) else { return [] }
+        guard let resource = cib.resources.first(where: { Db2.db2cmAgents.contains(String($0.type)) }) else {
+            return []
+        }
         let summary = "\(resource.label) belongs to a cluster made by db2cm, whose Pacemaker Db2's installer updates"
         return [.fail(resource.place, summary, remedy: "follow IBM's procedure for rolling updates")]
     }
@@ -61,7 +64,9 @@ extension PacemakerCIB {
     static let nfsStateParameter = "nfs_shared_infodir"
 
     package var servesNFS: Bool {
-        resources.contains { $0.isService && (["nfsserver", "exportfs"].contains($0.type) || $0.type.hasPrefix("nfs-")) }
+        resources.contains {
+            $0.isService && (["nfsserver", "exportfs"].contains($0.type) || $0.type.hasPrefix("nfs-"))
+        }
     }
 
     /// The features that make a forecast by crm_simulate unreliable.

@@ -6,20 +6,29 @@ extension PacemakerUpgrade {
     var sbd: [Finding] {
         let device = cib.resources.first { $0.agent == "stonith:fence_sbd" || $0.agent == "stonith:external/sbd" }
         guard device != nil || cib.properties[.haveWatchdog].boolean == true else { return [] }
-        // sbd distrusts quorum when one of two nodes is left, and then needs a disk to keep running (sbd_cpg_membership_health_update).
+        // sbd distrusts quorum when one of two nodes is left, and then needs a disk to keep running
+        // (sbd_cpg_membership_health_update).
         guard device != nil || !isTwoNode else {
             let summary = "with two_node, SBD without a disk resets the remaining node when the other one leaves"
-            return [.fail(cib.place, summary, remedy: "add an SBD disk with its fence device, or replace two_node with a quorum device")]
+            return [
+                .fail(
+                    cib.place,
+                    summary,
+                    remedy: "add an SBD disk with its fence device, or replace two_node with a quorum device"
+                )
+            ]
         }
-        return (device == nil ? withoutQuorum("the watchdog does not reset a node that is cut off", needs: "stop") : []) + [
-            .note(
-                device?.place ?? cib.place,
-                device == nil
-                    ? "the cluster uses SBD with a watchdog only, which was tested with relay failures, but not through a whole upgrade"
-                    : "the cluster uses SBD with a disk, which was tested through a whole upgrade of virtual machines",
-                remedy: "copy its configuration to each upgraded node, and enable sbd.service there (\(Documentation.path("docs/upgrade/shared-storage.md#sbd")))"
-            )
-        ]
+        return (device == nil ? withoutQuorum("the watchdog does not reset a node that is cut off", needs: "stop") : [])
+            + [
+                .note(
+                    device?.place ?? cib.place,
+                    device == nil
+                        ? "the cluster uses SBD with a watchdog only, which was tested with relay failures, but not through a whole upgrade"
+                        : "the cluster uses SBD with a disk, which was tested through a whole upgrade of virtual machines",
+                    remedy:
+                        "copy its configuration to each upgraded node, and enable sbd.service there (\(Documentation.path("docs/upgrade/shared-storage.md#sbd")))"
+                )
+            ]
     }
 
     var dlm: [Finding] {

@@ -1,7 +1,7 @@
 import Reporting
 
-/// Two nodes that lose contact fence each other, and the one whose fencing is delayed longer survives. That must be the node that is
-/// upgraded last, because it cannot rejoin a newer Pacemaker.
+/// Two nodes that lose contact fence each other, and the one whose fencing is delayed longer survives. That must be the
+/// node that is upgraded last, because it cannot rejoin a newer Pacemaker.
 struct FenceRace {
     private let fencing: Fencing
     private var cib: PacemakerCIB { fencing.upgrade.cib }
@@ -14,7 +14,9 @@ struct FenceRace {
 
     /// For each node, the devices that a delay can be set on.
     private var devices: [[Fencing.Device]] {
-        fencing.methods.map { $0.attempts.filter(\.ability.isPossible).flatMap(\.devices).filter { !$0.isWatchdog && !$0.isPassive } }
+        fencing.methods.map {
+            $0.attempts.filter(\.ability.isPossible).flatMap(\.devices).filter { !$0.isWatchdog && !$0.isPassive }
+        }
     }
 
     /// The changes that make the last node win: only its fencing is delayed. Empty if the devices do not allow that.
@@ -35,19 +37,28 @@ struct FenceRace {
                 PacemakerUpgrade.DelayChange(device: device.id, name: $0.rawValue, value: $1)
             }
         }
-        if cib.properties[.priorityFencingDelay] != .unset { changes.append(.init(name: Attributes.Name.priorityFencingDelay.rawValue)) }
+        if cib.properties[.priorityFencingDelay] != .unset {
+            changes.append(.init(name: Attributes.Name.priorityFencingDelay.rawValue))
+        }
         return changes
     }
 
     var findings: [Finding] {
         let nodes = fencing.upgrade.nodes
         let methods = fencing.methods
-        guard nodes.count == 2, fencing.disablingOption == nil, methods.allSatisfy(\.ability.isPossible) else { return [] }
+        guard nodes.count == 2, fencing.disablingOption == nil, methods.allSatisfy(\.ability.isPossible) else {
+            return []
+        }
         let first = nodes[0].name
         let last = nodes[1].name
         let devices = devices
         if devices.allSatisfy(\.isEmpty), methods.allSatisfy({ !$0.attempts.isEmpty }) {
-            return [.note(cib.place, "both nodes are fenced by their watchdogs only, so quorum decides which survives, not a delay")]
+            return [
+                .note(
+                    cib.place,
+                    "both nodes are fenced by their watchdogs only, so quorum decides which survives, not a delay"
+                )
+            ]
         }
         var ofFirst = FenceDelays.Delay()
         var ofLast = FenceDelays.Delay()
@@ -60,7 +71,8 @@ struct FenceRace {
                 .warn(
                     cib.place,
                     "it is unknown whether \(last) wins a fence race, because \(error.reason)",
-                    remedy: "use plain values for the upgrade (\(Documentation.path("docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race")))"
+                    remedy:
+                        "use plain values for the upgrade (\(Documentation.path("docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race")))"
                 )
             ]
         }
@@ -68,14 +80,18 @@ struct FenceRace {
         let causes = ofLast.causes.map { "against \(last): \($0)" } + ofFirst.causes.map { "against \(first): \($0)" }
         let place = devices[1].first?.resource.place ?? cib.place
         guard ofLast.most <= Self.longestDelay else {
-            let summary = "the fencing of \(last) is delayed by more than \(Self.longestDelay) s, and all recovery waits for it"
+            let summary =
+                "the fencing of \(last) is delayed by more than \(Self.longestDelay) s, and all recovery waits for it"
             return [.warn(place, summary, remedy: "use a delay of a few seconds").listing(causes)]
         }
-        guard ofLast.least <= ofFirst.most else { return [.ok("\(found), so \(last), the old node, wins a fence race")] }
+        guard ofLast.least <= ofFirst.most else {
+            return [.ok("\(found), so \(last), the old node, wins a fence race")]
+        }
         let summary = "\(found), so \(last), the old node, can lose a fence race and could not rejoin"
         let advice =
             ofLast.least > 0
-            ? "remove the delays against \(first) for the upgrade" : remedy(devices, last: last, hasOthers: ofFirst.most > 0)
+            ? "remove the delays against \(first) for the upgrade"
+            : remedy(devices, last: last, hasOthers: ofFirst.most > 0)
         return [.warn(place, summary, remedy: advice).listing(causes)]
     }
 

@@ -1,7 +1,8 @@
 import Reporting
 
-/// Before 2.1.6, fence delays count against the fence timeout (fixed by commits cdbfab0858 and a6eef30076 of Pacemaker). A request that
-/// times out is repeated, and each one is still carried out when its delay ends, even if the node has rejoined by then.
+/// Before 2.1.6, fence delays count against the fence timeout (fixed by commits cdbfab0858 and a6eef30076 of
+/// Pacemaker). A request that times out is repeated, and each one is still carried out when its delay ends, even if the
+/// node has rejoined by then.
 struct FenceTimeouts {
     let fencing: Fencing
 
@@ -15,15 +16,20 @@ struct FenceTimeouts {
         var details = [String]()
         var longest = 0
         for (node, method) in zip(fencing.upgrade.nodes, fencing.methods) {
-            for device in method.attempts.filter(\.ability.isPossible).flatMap(\.devices) where !device.isWatchdog && !device.isPassive {
-                guard var delay = try? delays.delay(of: device, against: node.name), let (name, timeout) = timeout(of: device) else {
+            for device in method.attempts.filter(\.ability.isPossible).flatMap(\.devices)
+            where !device.isWatchdog && !device.isPassive {
+                guard var delay = try? delays.delay(of: device, against: node.name),
+                    let (name, timeout) = timeout(of: device)
+                else {
                     continue
                 }
                 delay.add((try? delays.priorityDelay()) ?? FenceDelays.Delay())
                 guard delay.most >= timeout, delay.most > 0 else { continue }
                 longest = max(longest, delay.most)
                 let causes = delay.causes.joined(separator: "; ")
-                details.append("\(node.name) is fenced after \(delay.text) (\(causes)), but \(name.rawValue) is \(timeout) s")
+                details.append(
+                    "\(node.name) is fenced after \(delay.text) (\(causes)), but \(name.rawValue) is \(timeout) s"
+                )
             }
         }
         guard !details.isEmpty else { return [] }
@@ -43,6 +49,7 @@ struct FenceTimeouts {
         let general: Attributes.Name = properties[.fencingTimeout] == .unset ? .stonithTimeout : .fencingTimeout
         let name = own == .unset ? general : .rebootTimeout
         let setting = own.or(properties[general])
-        return setting == .unset ? (name, Self.defaultTimeout) : setting.value.flatMap { CIBValue.seconds($0) }.map { (name, $0) }
+        return setting == .unset
+            ? (name, Self.defaultTimeout) : setting.value.flatMap { CIBValue.seconds($0) }.map { (name, $0) }
     }
 }

@@ -71,7 +71,9 @@ struct Fencing {
     }
 
     /// The option that turns fencing off, on old or on upgraded nodes.
-    var disablingOption: Attributes.Name? { readings(.stonithEnabled, .fencingEnabled).first { cib.properties[$0].boolean == false } }
+    var disablingOption: Attributes.Name? {
+        readings(.stonithEnabled, .fencingEnabled).first { cib.properties[$0].boolean == false }
+    }
 
     var findings: [Finding] {
         if let option = disablingOption?.rawValue {
@@ -79,7 +81,8 @@ struct Fencing {
                 .fail(
                     cib.place,
                     "fencing is disabled (\(option) is false), so a node that fails during the upgrade is not cut off",
-                    remedy: "configure and test fencing for every node, then run `crm_attribute --name \(option) --update true`"
+                    remedy:
+                        "configure and test fencing for every node, then run `crm_attribute --name \(option) --update true`"
                 )
             ]
         }
@@ -107,7 +110,11 @@ struct Fencing {
         }
         if let ruled = readings(.stonithEnabled, .fencingEnabled).first(where: { cib.properties[$0] == .conditional }) {
             findings.append(
-                .warn(cib.place, "a rule decides \(ruled.rawValue), and was not evaluated", remedy: "set it to true without a rule")
+                .warn(
+                    cib.place,
+                    "a rule decides \(ruled.rawValue), and was not evaluated",
+                    remedy: "set it to true without a rule"
+                )
             )
         }
         guard findings.isEmpty else { return findings }
@@ -130,7 +137,8 @@ struct Fencing {
             if cib.properties[name] == .conditional { return .unknown(reason: "a rule decides \(name.rawValue)") }
             // A negative value is derived from SBD's own timeout.
             let value = cib.properties[name].value ?? "0"
-            return CIBValue.seconds(value.trimmingPrefix("-")) ?? 0 > 0 ? .yes : .no(reason: "\(name.rawValue) is not set")
+            return CIBValue.seconds(value.trimmingPrefix("-")) ?? 0 > 0
+                ? .yes : .no(reason: "\(name.rawValue) is not set")
         }
         let timeout = timeouts.min() ?? .yes
         guard timeout.isPossible, cib.properties[.haveWatchdog].boolean != true else { return timeout }
@@ -152,7 +160,9 @@ struct Fencing {
             case .unknown(let reason): if !isWatchdog { conditions.append(.unknown(reason: "\(id) \(reason)")) }
             }
             if resource.isStopped { return .no(reason: "\(id) is stopped (target-role)") }
-            if resource.meta[.targetRole] == .conditional { conditions.append(.unknown(reason: "a rule decides the target-role of \(id)")) }
+            if resource.meta[.targetRole] == .conditional {
+                conditions.append(.unknown(reason: "a rule decides the target-role of \(id)"))
+            }
             // A node that is lost cannot fence itself, except by its watchdog.
             let executors = permissions.indices.filter { $0 != index || permissions.count == 1 }.map { permissions[$0] }
             if !isWatchdog, !executors.contains(true) {
@@ -185,14 +195,19 @@ struct Fencing {
         let list = device.parameters[.hostList]
         let map = device.parameters[.hostMap]
         let check = device.parameters[.hostCheck]
-        if [list, map, check].contains(.conditional) { return .unknown(reason: "has its targets in a set with a rule") }
+        if [list, map, check].contains(.conditional) {
+            return .unknown(reason: "has its targets in a set with a rule")
+        }
         let defaultCheck = list == .unset && map == .unset ? "dynamic-list" : "static-list"
         switch check.value?.lowercased() ?? defaultCheck {
         case "none": return .all
         case "static-list":
-            let listed: [Substring] = (list.value ?? "").lowercased().split { $0 == "," || $0 == ";" || $0.isWhitespace }
+            let listed: [Substring] = (list.value ?? "").lowercased().split {
+                $0 == "," || $0 == ";" || $0.isWhitespace
+            }
             let entries: [Substring] = (map.value ?? "").lowercased().split { $0 == ";" || $0.isWhitespace }
-            let mapped = entries.compactMap { entry in entry.firstIndex { $0 == ":" || $0 == "=" }.map { entry[..<$0] } }
+            let mapped = entries.compactMap { entry in entry.firstIndex { $0 == ":" || $0 == "=" }.map { entry[..<$0] }
+            }
             return .listed(Set((listed + mapped).map(String.init)))
         default: return .unknown(reason: "asks its agent which nodes it can fence")
         }
@@ -217,11 +232,17 @@ struct Fencing {
             isUncertain = isUncertain || matches == nil
         }
         guard !isUncertain, matching.count <= 1 else {
-            return Method(attempts: [], ability: .unknown(reason: "the fencing topology does not show which levels apply to it"))
+            return Method(
+                attempts: [],
+                ability: .unknown(reason: "the fencing topology does not show which levels apply to it")
+            )
         }
         guard let levels = matching.first else {
-            let attempts = devices.filter { $0.abilities[index] != .no(reason: Self.notListed) }.map { attempt([$0], on: index) }
-            let watchdogHint = cib.properties[.stonithWatchdogTimeout].or(cib.properties[.fencingWatchdogTimeout]) != .unset
+            let attempts = devices.filter { $0.abilities[index] != .no(reason: Self.notListed) }.map {
+                attempt([$0], on: index)
+            }
+            let watchdogHint =
+                cib.properties[.stonithWatchdogTimeout].or(cib.properties[.fencingWatchdogTimeout]) != .unset
             let watchdogReason = watchdogHint ? watchdog.reason : nil
             let reason = devices.isEmpty ? (watchdogReason ?? "the CIB has no fence device") : Self.notListed
             return Method(attempts: attempts, ability: attempts.map(\.ability).max() ?? .no(reason: reason))
@@ -233,7 +254,10 @@ struct Fencing {
                 })
             else { return attempt(level.devices.compactMap { byID[$0] }, on: index) }
             let problem = byID[missing] == nil ? "does not exist" : "does not list this node"
-            return Attempt(devices: [], ability: .no(reason: "fencing level \(level.index) needs \(missing), which \(problem)"))
+            return Attempt(
+                devices: [],
+                ability: .no(reason: "fencing level \(level.index) needs \(missing), which \(problem)")
+            )
         }
         let best = attempts.map(\.ability).max() ?? .yes
         let reasons = attempts.compactMap(\.ability.reason).joined(separator: "; ")

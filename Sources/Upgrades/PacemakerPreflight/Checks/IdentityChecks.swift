@@ -3,18 +3,22 @@ import Reporting
 /// Which CIB this is, and whether it belongs to the cluster of corosync.conf.
 extension PacemakerUpgrade {
     var source: [Finding] {
-        let size = "\(Phrase.count(cib.nodes.count, "node")), \(Phrase.count(cib.resources.count { $0.kind == .primitive }, "resource"))"
+        let size =
+            "\(Phrase.count(cib.nodes.count, "node")), \(Phrase.count(cib.resources.count { $0.kind == .primitive }, "resource"))"
         switch cib.origin {
         case .file: return [.ok("read \(cib.place.file): \(size)")]
         case .live: return [.ok("read the live CIB with `cibadmin --query`: \(size)")]
-        case .disk(let reason): return [.note(nil, "read \(cib.place.file), which may be out of date, because \(reason): \(size)")]
+        case .disk(let reason):
+            return [.note(nil, "read \(cib.place.file), which may be out of date, because \(reason): \(size)")]
         }
     }
 
     var names: [Finding] {
         guard !members.isEmpty else { return [] }
         guard !nodes.isEmpty else {
-            let found = cib.nodes.isEmpty ? "no cluster nodes" : "the nodes \(Phrase.shortList(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
+            let found =
+                cib.nodes.isEmpty
+                ? "no cluster nodes" : "the nodes \(Phrase.shortList(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
             return [
                 .fail(
                     cib.place,
@@ -40,11 +44,13 @@ extension PacemakerUpgrade {
                 .warn(
                     cib.place,
                     "cluster-name is \(name) in the CIB, but cluster_name is \(clusterName) in corosync.conf",
-                    remedy: "pass the CIB of this cluster, or correct the property with `crm_attribute --name cluster-name --update NAME`"
+                    remedy:
+                        "pass the CIB of this cluster, or correct the property with `crm_attribute --name cluster-name --update NAME`"
                 )
             )
         }
-        return findings.isEmpty ? [.ok("Pacemaker and corosync.conf agree on the names and ids of all nodes")] : findings
+        return findings.isEmpty
+            ? [.ok("Pacemaker and corosync.conf agree on the names and ids of all nodes")] : findings
     }
 
     private func mismatch(_ member: Member) -> Finding? {
@@ -53,7 +59,8 @@ extension PacemakerUpgrade {
             return .fail(
                 member.place,
                 "Pacemaker knows node \(member.id) as \(known.name), not as \(name)",
-                remedy: "set name: \(known.name), or pass the CIB of this cluster; under another name Pacemaker sees a new node"
+                remedy:
+                    "set name: \(known.name), or pass the CIB of this cluster; under another name Pacemaker sees a new node"
             )
         }
         if let known = cib.nodes.first(where: { $0.name == member.name }) {

@@ -13,7 +13,8 @@ extension PacemakerUpgrade {
                 )
             ]
         }
-        return findings.isEmpty ? [.ok("all nodes are online, none is in standby or maintenance, and no resource has failed")] : findings
+        return findings.isEmpty
+            ? [.ok("all nodes are online, none is in standby or maintenance, and no resource has failed")] : findings
     }
 
     func status(of node: PacemakerCIB.Node) -> PacemakerCIB.NodeState? {
@@ -31,9 +32,17 @@ extension PacemakerUpgrade {
             )
         }
         if cib.hasQuorum == false, cib.noQuorumPolicy != "ignore" {
-            findings.append(.fail(cib.place, "the cluster has no quorum", remedy: "find the missing votes with `corosync-quorumtool`"))
+            findings.append(
+                .fail(
+                    cib.place,
+                    "the cluster has no quorum",
+                    remedy: "find the missing votes with `corosync-quorumtool`"
+                )
+            )
         }
-        let failures = cib.nodeStates.flatMap { state in Set(state.failedResources).sorted().map { "\($0) on \(state.name)" } }
+        let failures = cib.nodeStates.flatMap { state in
+            Set(state.failedResources).sorted().map { "\($0) on \(state.name)" }
+        }
         if !failures.isEmpty {
             findings.append(
                 .warn(
@@ -81,8 +90,11 @@ extension PacemakerUpgrade {
         }
         let ruled =
             (cib.properties[.maintenanceMode] == .conditional ? ["the cluster"] : [])
-            + nodes.filter { $0.attributes[.maintenance] == .conditional || $0.attributes[.standby] == .conditional }.map(\.name)
-            + cib.resources.filter { $0.isService && ($0.meta[.isManaged] == .conditional || $0.meta[.maintenance] == .conditional) }.map(
+            + nodes.filter { $0.attributes[.maintenance] == .conditional || $0.attributes[.standby] == .conditional }
+            .map(\.name)
+            + cib.resources.filter {
+                $0.isService && ($0.meta[.isManaged] == .conditional || $0.meta[.maintenance] == .conditional)
+            }.map(
                 \.id
             )
         if !ruled.isEmpty {
@@ -126,18 +138,24 @@ extension PacemakerUpgrade {
             let preferences = placement.preferences(of: resource)
             let allowed = nodes.indices.filter { placement.permits(preferences[$0]) != false }
             guard allowed.count == 1 else { continue }
-            let line = "\(resource.id) can run only on \(nodes[allowed[0]].name)\(hasRemoteNodes ? ", unless a remote node takes it" : "")"
+            let line =
+                "\(resource.id) can run only on \(nodes[allowed[0]].name)\(hasRemoteNodes ? ", unless a remote node takes it" : "")"
             if preferences.contains(where: \.isBannedByCommand) { stranded.append(line) } else { pinned.append(line) }
         }
         var findings: [Finding] = []
         let leftovers = cib.locations.filter(\.isFromCommand)
         if let first = leftovers.first {
-            let summary = "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.shortList(leftovers.map(\.id)))"
+            let summary =
+                "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.shortList(leftovers.map(\.id)))"
             let remedy = "remove each with `crm_resource --clear --resource RESOURCE`"
             findings.append(
                 stranded.isEmpty || hasRemoteNodes
                     ? .warn(first.place, summary, remedy: remedy).listing(stranded)
-                    : .fail(first.place, "\(summary), and would stop \(Phrase.count(stranded.count, "resource"))", remedy: remedy).listing(
+                    : .fail(
+                        first.place,
+                        "\(summary), and would stop \(Phrase.count(stranded.count, "resource"))",
+                        remedy: remedy
+                    ).listing(
                         stranded
                     )
             )
@@ -162,8 +180,12 @@ extension PacemakerUpgrade {
             } else if score <= 0 {
                 loose.append(resource)
             } else if !resource.isInstance, !cib.locations.isEmpty {
-                let scores = placement.preferences(of: resource).filter { placement.permits($0) != false }.map { $0.score ?? 0 }
-                if let best = scores.max(), let worst = scores.min(), best > CIBValue.sum(worst, score) { returning.append(resource.id) }
+                let scores = placement.preferences(of: resource).filter { placement.permits($0) != false }.map {
+                    $0.score ?? 0
+                }
+                if let best = scores.max(), let worst = scores.min(), best > CIBValue.sum(worst, score) {
+                    returning.append(resource.id)
+                }
             }
         }
         var findings: [Finding] = []
@@ -178,10 +200,13 @@ extension PacemakerUpgrade {
             )
         }
         if !ruled.isEmpty {
-            findings.append(.note(cib.place, "rules decide the stickiness of \(Phrase.shortList(ruled)), and were not evaluated"))
+            findings.append(
+                .note(cib.place, "rules decide the stickiness of \(Phrase.shortList(ruled)), and were not evaluated")
+            )
         }
         if !returning.isEmpty {
-            let summary = "location scores outweigh the stickiness of \(Phrase.shortList(returning)), which may move back after a node's upgrade"
+            let summary =
+                "location scores outweigh the stickiness of \(Phrase.shortList(returning)), which may move back after a node's upgrade"
             findings.append(.note(cib.place, summary))
         }
         return findings.isEmpty ? [.ok("no resource lacks a positive resource-stickiness")] : findings

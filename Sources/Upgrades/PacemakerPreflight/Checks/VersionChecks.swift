@@ -20,7 +20,8 @@ extension PacemakerUpgrade {
                 .fail(
                     cib.place,
                     "the cluster runs Pacemaker \(running), and the target \(new) is older",
-                    remedy: "install \(running) or later on upgraded nodes; a node with an older feature set cannot join"
+                    remedy:
+                        "install \(running) or later on upgraded nodes; a node with an older feature set cannot join"
                 )
             ]
         }
@@ -39,7 +40,9 @@ extension PacemakerUpgrade {
     }
 
     private func versions(from running: PacemakerVersion, _ features: String) -> Finding {
-        if running.major >= 2 { return .ok("\(running) in the cluster (\(features)) can share a cluster with later versions up to 3.y.z") }
+        if running.major >= 2 {
+            return .ok("\(running) in the cluster (\(features)) can share a cluster with later versions up to 3.y.z")
+        }
         guard let oldest = PacemakerVersion(2, 0, 0).oldestPeer, running < oldest else {
             return .warn(
                 cib.place,
@@ -58,7 +61,9 @@ extension PacemakerUpgrade {
         let name = cib.schema ?? ""
         let number = name.hasPrefix("pacemaker-") ? PacemakerVersion(String(name.dropFirst("pacemaker-".count))) : nil
         let isRemovedIn2 = name == "transitional-0.6" || name == "pacemaker-1.1" || number?.major == 0
-        guard isRemovedIn2 || (name != "none" && number.map { "pacemaker-\($0)" } != name) else { return [.ok("validate-with is \(name)")] }
+        guard isRemovedIn2 || (name != "none" && number.map { "pacemaker-\($0)" } != name) else {
+            return [.ok("validate-with is \(name)")]
+        }
         let found = cib.schema.map { "validate-with is \($0)" } ?? "validate-with is not set"
         let remedy =
             "while all nodes are old, set the latest schema that they have in /usr/share/pacemaker: "
@@ -66,7 +71,9 @@ extension PacemakerUpgrade {
         if isRemovedIn2, target.version?.major ?? 2 >= 2 {
             return [.fail(cib.place, "\(found), which Pacemaker 2 and 3 reject", remedy: remedy)]
         }
-        return forPacemaker3(cib.place, "\(found), which Pacemaker 3 rejects", remedy: remedy).map { [$0] } ?? [.ok(found)]
+        return forPacemaker3(cib.place, "\(found), which Pacemaker 3 rejects", remedy: remedy).map { [$0] } ?? [
+            .ok(found)
+        ]
     }
 
     /// `isSimulated` means that both schedulers were run, so their result decides about restarts.
@@ -96,7 +103,8 @@ extension PacemakerUpgrade {
                 clone.place,
                 "\(clone.id) has \(value.map { "clone-node-max=\($0)" } ?? "a rule for clone-node-max") and no globally-unique; "
                     + "above 1, Pacemaker 3 makes the clone unique and restarts all its instances",
-                remedy: "run `crm_resource --resource \(clone.id) --meta --set-parameter globally-unique --parameter-value false`"
+                remedy:
+                    "run `crm_resource --resource \(clone.id) --meta --set-parameter globally-unique --parameter-value false`"
             )
             if isSimulated || value == nil { finding?.severity = .warning }
             findings.append(finding)

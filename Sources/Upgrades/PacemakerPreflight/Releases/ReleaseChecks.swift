@@ -40,7 +40,13 @@ extension SystemRelease {
         let keepVersion = "keep the same major version on all nodes: a physical replica cannot follow another"
         guard let before = SystemRelease(named: old), let after = SystemRelease(named: new) else {
             let summary = "it is unknown whether \(new) changes PostgreSQL's major version or glibc's collation"
-            return [.warn(nil, "\(summary) under \(resource)", remedy: "compare them; see \(Documentation.path("docs/upgrade/applications.md"))")]
+            return [
+                .warn(
+                    nil,
+                    "\(summary) under \(resource)",
+                    remedy: "compare them; see \(Documentation.path("docs/upgrade/applications.md"))"
+                )
+            ]
         }
         var findings: [Finding] = []
         if let was = before.postgreSQL, let becomes = after.postgreSQL, was != becomes {

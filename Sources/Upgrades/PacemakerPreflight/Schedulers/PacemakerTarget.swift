@@ -18,7 +18,9 @@ public struct PacemakerTarget: Sendable {
     public init(version: PacemakerVersion? = nil) { self.version = version }
 
     /// Finds the tools in the root directories that the administrator has named, and on this host.
-    public init(version: PacemakerVersion?, oldRoot: String?, newRoot: String?, for cib: PacemakerCIB) throws(ConfigurationError) {
+    public init(version: PacemakerVersion?, oldRoot: String?, newRoot: String?, for cib: PacemakerCIB)
+        throws(ConfigurationError)
+    {
         var host: PacemakerTools?
         var hostFailure: String?
         if oldRoot == nil || newRoot == nil {
@@ -32,8 +34,15 @@ public struct PacemakerTarget: Sendable {
         self.hostFailure = hostFailure
     }
 
-    /// The host's tools are the old ones if they have the cluster's version, and the new ones if they are later and fit `version`.
-    init(version: PacemakerVersion?, running: PacemakerVersion?, old: PacemakerTools?, new: PacemakerTools?, host: PacemakerTools?)
+    /// The host's tools are the old ones if they have the cluster's version, and the new ones if they are later and fit
+    /// `version`.
+    init(
+        version: PacemakerVersion?,
+        running: PacemakerVersion?,
+        old: PacemakerTools?,
+        new: PacemakerTools?,
+        host: PacemakerTools?
+    )
         throws(ConfigurationError)
     {
         if let version, let new, !version.includes(new.version) {

@@ -36,7 +36,9 @@ struct PacemakerTools: Sendable {
         // "Pacemaker 2.1.5", and more.
         let words = result.output.split(whereSeparator: \.isWhitespace).prefix(2).map(String.init)
         guard result.status == 0, words.count == 2, let version = PacemakerVersion(words[1]) else {
-            throw ClusterTool.Failure("`crm_simulate --version` \(result.status == 0 ? "printed no version" : result.failure)")
+            throw ClusterTool.Failure(
+                "`crm_simulate --version` \(result.status == 0 ? "printed no version" : result.failure)"
+            )
         }
         self.version = version
         self.root = root
@@ -56,13 +58,16 @@ struct PacemakerTools: Sendable {
 extension PacemakerTools.Result {
     /// How the tool failed, for a message.
     var failure: String {
-        guard let line = errors.split(separator: "\n").first?.prefix(200) else { return "failed with exit status \(status)" }
+        guard let line = errors.split(separator: "\n").first?.prefix(200) else {
+            return "failed with exit status \(status)"
+        }
         return "failed with exit status \(status): \(line.dropLast(line.hasSuffix(".") ? 1 : 0))"
     }
 }
 
 extension PacemakerTools {
-    /// Opens the private files, and clears the environment, in which `CIB_file` or `CIB_shadow` would select another CIB.
+    /// Opens the private files, and clears the environment, in which `CIB_file` or `CIB_shadow` would select another
+    /// CIB.
     private static let prepare = #"exec 3<>"$1" 4<>"$2" 2>"$3" 5<>"$4"; shift 4; exec env -i LC_ALL=C "$@""#
 
     /// Runs in a mount namespace of its own. The root is read-only there, and /proc leads to the private files.
@@ -76,7 +81,9 @@ extension PacemakerTools {
         { (command, input) throws(ClusterTool.Failure) -> Result in
             var command = command
             if let root {
-                command = ["unshare"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + ["--mount", "sh", "-c", enter, root] + command
+                command =
+                    ["unshare"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + ["--mount", "sh", "-c", enter, root]
+                    + command
             } else {
                 guard let path = ClusterTool.path(of: command[0]) else {
                     throw ClusterTool.Failure("\(command[0]) is not installed", isMissing: true)
@@ -86,7 +93,8 @@ extension PacemakerTools {
             let files = [try PrivateFile(input), try PrivateFile(), try PrivateFile(), try PrivateFile()]
             // The scheduler's time grows with the CIB.
             let timeout = Interval.seconds(60 + Int64(input.utf8.count / 50_000))
-            let arguments = ["-c", prepare, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"] + command
+            let arguments =
+                ["-c", prepare, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"] + command
             let answer: ClusterTool.Answer
             do throws(ClusterTool.Failure) {
                 answer = try ClusterTool.run("sh", arguments, until: MonotonicClock.now() + timeout)

@@ -51,7 +51,8 @@ struct SchedulerComparison {
             nil,
             "not checked: what a newer Pacemaker would stop or move, and which agents it lacks"
                 + (target.hostFailure.map { " (on this host, \($0))" } ?? ""),
-            remedy: "pass the root directory of the new system with --new-root, or run `check` again on the first upgraded node"
+            remedy:
+                "pass the root directory of the new system with --new-root, or run `check` again on the first upgraded node"
         )
     }
 
@@ -66,9 +67,15 @@ struct SchedulerComparison {
             let (state, pending) = try settle(original, with: old)
             let planned = try state.map { (state) throws(Failure) in try simulate(new, state, ["--run"]) } ?? converted
             extra = planned.transition.actions(beyond: pending)
-            baseline = "beyond what \(old.version) plans" + (cib.hasStatus ? "" : " after a simulated start of all nodes")
+            baseline =
+                "beyond what \(old.version) plans" + (cib.hasStatus ? "" : " after a simulated start of all nodes")
             if let running = cib.runningVersion, running != old.version {
-                findings.append(.note(nil, "the old tools \(old.location) are Pacemaker \(old.version), but the cluster runs \(running)"))
+                findings.append(
+                    .note(
+                        nil,
+                        "the old tools \(old.location) are Pacemaker \(old.version), but the cluster runs \(running)"
+                    )
+                )
             }
         } else if cib.hasStatus {
             extra = converted.transition.actions
@@ -79,12 +86,15 @@ struct SchedulerComparison {
         findings.insert(verdict(disruptions, new, baseline: isComplete ? baseline : nil), at: 0)
         let harmless = extra.filter { !$0.isDisruptive }.map(\.text)
         if disruptions.isEmpty, !harmless.isEmpty {
-            let summary = "Pacemaker \(new.version) also plans \(Phrase.count(harmless.count, "action")) without interrupting anything"
+            let summary =
+                "Pacemaker \(new.version) also plans \(Phrase.count(harmless.count, "action")) without interrupting anything"
             findings.append(.note(nil, summary).listing(harmless))
         }
         if !converted.warnings.isEmpty {
             findings.append(
-                .note(cib.place, "Pacemaker \(new.version) changes the configuration as it reads it").listing(converted.warnings)
+                .note(cib.place, "Pacemaker \(new.version) changes the configuration as it reads it").listing(
+                    converted.warnings
+                )
             )
         }
         return Outcome(findings: findings, isComplete: isComplete)
@@ -123,7 +133,9 @@ struct SchedulerComparison {
     }
 
     /// The CIB after the old scheduler has settled (nil if it had nothing to do), and the actions that it still plans.
-    private func settle(_ original: String, with old: PacemakerTools) throws(Failure) -> (cib: String?, pending: Transition) {
+    private func settle(_ original: String, with old: PacemakerTools) throws(Failure) -> (
+        cib: String?, pending: Transition
+    ) {
         var state: String?
         if !cib.hasStatus {
             state = try simulate(old, original, ["--simulate", "--quorum=true"] + nodes.map { "--node-up=\($0)" }).cib
@@ -139,7 +151,8 @@ struct SchedulerComparison {
 
     private func simulate(_ tools: PacemakerTools, _ input: String, _ options: [String]) throws(Failure) -> Simulation {
         let command = [
-            "crm_simulate", "--xml-file", PacemakerTools.inputFile, "--save-output", PacemakerTools.outputFile, "--save-graph",
+            "crm_simulate", "--xml-file", PacemakerTools.inputFile, "--save-output", PacemakerTools.outputFile,
+            "--save-graph",
             PacemakerTools.graphFile,
         ]
         let (result, control): (PacemakerTools.Result, PacemakerTools.Result?)
@@ -151,7 +164,9 @@ struct SchedulerComparison {
         }
         let messages = result.errors.split(separator: "\n")
         guard result.status == 0 else {
-            guard control?.status == 0, result.status < 126 else { throw .broken(tools, reason: "it \(result.failure)") }
+            guard control?.status == 0, result.status < 126 else {
+                throw .broken(tools, reason: "it \(result.failure)")
+            }
             // These lines name elements and attributes, but no values. Others could quote a password.
             let reasons = messages.filter { $0.contains("Relax-NG validity error") || $0.hasPrefix("Cannot upgrade") }
             throw .rejected(tools, details: Self.distinct(reasons, limit: 10))
@@ -188,7 +203,9 @@ struct SchedulerComparison {
 
     /// The text is UTF-8 by now, whatever its XML declaration says.
     private static func withoutDeclaration(_ text: String) -> String {
-        guard text.trimmingPrefix("\u{FEFF}").hasPrefix("<?xml"), let end = text.firstIndex(of: ">") else { return text }
+        guard text.trimmingPrefix("\u{FEFF}").hasPrefix("<?xml"), let end = text.firstIndex(of: ">") else {
+            return text
+        }
         return String(text[end...].dropFirst())
     }
 }

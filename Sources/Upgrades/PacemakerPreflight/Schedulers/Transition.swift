@@ -14,7 +14,9 @@ public struct Transition: Sendable {
 
         /// The resource that it stops and the node where it does so, or the node that it fences.
         var victim: String? {
-            let words = key.split(separator: " ").map(String.init).filter { !["Started", "Promoted", "Unpromoted", "->"].contains($0) }
+            let words = key.split(separator: " ").map(String.init).filter {
+                !["Started", "Promoted", "Unpromoted", "->"].contains($0)
+            }
             guard words.count > 2 else { return nil }
             if words[0] == "Fence" { return words[2] }
             return ["Stop", "Move", "Restart", "Recover"].contains(words[0]) ? "\(words[1]) \(words[2])" : nil
@@ -33,7 +35,9 @@ public struct Transition: Sendable {
             guard let verb = words.first, let last = words.last else { continue }
             guard !["blocked", "(blocked)", "blocked)"].contains(last) || words.count < 4 else { continue }
             // The reason is worded differently by each version.
-            let essence = words.prefix { $0 != "due" && !$0.hasPrefix("'") }.flatMap { $0.split { $0 == "(" || $0 == ")" } }
+            let essence = words.prefix { $0 != "due" && !$0.hasPrefix("'") }.flatMap {
+                $0.split { $0 == "(" || $0 == ")" }
+            }
             actions.append(
                 Action(
                     text: words.joined(separator: " "),
@@ -52,8 +56,8 @@ public struct Transition: Sendable {
         }
     }
 
-    /// The actions that `other` does not have too. If `other` already stops a resource on a node, or fences a node, a different way of
-    /// recovering from that does not count.
+    /// The actions that `other` does not have too. If `other` already stops a resource on a node, or fences a node, a
+    /// different way of recovering from that does not count.
     func actions(beyond other: Transition) -> [Action] {
         var same = Dictionary(other.actions.map { ($0.key, 1) }, uniquingKeysWith: +)
         var interrupted = Dictionary(other.actions.compactMap(\.victim).map { ($0, 1) }, uniquingKeysWith: +)
@@ -64,7 +68,9 @@ public struct Transition: Sendable {
             return false
         }
         return different.filter { action in
-            guard !action.key.hasPrefix("Stop "), let victim = action.victim, interrupted[victim, default: 0] > 0 else { return true }
+            guard !action.key.hasPrefix("Stop "), let victim = action.victim, interrupted[victim, default: 0] > 0 else {
+                return true
+            }
             interrupted[victim, default: 0] -= 1
             return false
         }

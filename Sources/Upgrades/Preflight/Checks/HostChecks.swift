@@ -14,13 +14,22 @@ extension UpgradeCheck {
         var results: [Finding] = paths.sorted().compactMap { path in
             var status = stat()
             guard plan.readsKeys, stat(path, &status) == 0 else { return nil }
-            guard status.st_mode & 0o077 != 0 else { return .ok("\(path) has \(status.st_size) bytes, and only its owner can read it") }
-            let summary = "the key file has mode 0\(String(status.st_mode & 0o777, radix: 8)), so other users can access it"
+            guard status.st_mode & 0o077 != 0 else {
+                return .ok("\(path) has \(status.st_size) bytes, and only its owner can read it")
+            }
+            let summary =
+                "the key file has mode 0\(String(status.st_mode & 0o777, radix: 8)), so other users can access it"
             return .fail(ConfigurationPlace(file: path), summary, remedy: "run `chmod 0400 \(path)` on all nodes")
         }
         if plan.new.protection == nil, plan.new.transport == .knet {
             let summary = "upgraded nodes would neither authenticate nor encrypt packets"
-            results.append(.warn(plan.new.place, summary, remedy: "set crypto_cipher: aes256 and crypto_hash: sha256 in the new file"))
+            results.append(
+                .warn(
+                    plan.new.place,
+                    summary,
+                    remedy: "set crypto_cipher: aes256 and crypto_hash: sha256 in the new file"
+                )
+            )
         }
         return paths.isEmpty && results.isEmpty ? [.ok("not needed: neither file enables encryption")] : results
     }

@@ -34,7 +34,9 @@ public struct PreflightInput: Sendable {
     }
 
     /// With `isRehearsal`, no key is read and no name is resolved.
-    package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, isRehearsal: Bool) throws(ConfigurationError) {
+    package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, isRehearsal: Bool)
+        throws(ConfigurationError)
+    {
         var inputs = try RelayInputs(old: old, new: new)
         let files = try RelayFiles(&inputs, isRehearsal: isRehearsal)
         let nodes = files.old.nodes(namedBy: pacemaker).sorted { $0.id < $1.id }

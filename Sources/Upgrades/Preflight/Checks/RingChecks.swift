@@ -6,8 +6,11 @@ import TotemNode
 extension UpgradeCheck {
     /// The checks that the nodes of the two files can form one ring: each of the relay's own rules, plus stricter ones.
     static let ringChecks = [
-        UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")] },
-        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) }) { [.ok("uses \($0.new.transport.rawValue)")] },
+        UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")]
+        },
+        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) }) {
+            [.ok("uses \($0.new.transport.rawValue)")]
+        },
         UpgradeCheck(.nodes, passing: nodes),
         UpgradeCheck(.token) { [.ok("\($0.old.timers.token.milliseconds) ms in both files")] },
         UpgradeCheck(subject: "consensus", run: consensus),
@@ -18,15 +21,17 @@ extension UpgradeCheck {
         UpgradeCheck(.relay) { $0.relay == nil ? [] : [.ok("starts with these files")] },
     ]
 
-    /// Fails with the relay's objections about `subject` and with those of `also`. If there are none, and the subject could be examined,
-    /// the results are those of `passing`.
+    /// Fails with the relay's objections about `subject` and with those of `also`. If there are none, and the subject
+    /// could be examined, the results are those of `passing`.
     private init(
         _ subject: RelayFiles.Subject,
         also: @escaping @Sendable (PreflightInput) -> [ConfigurationError] = { _ in [] },
         passing: @escaping @Sendable (PreflightInput) -> [Finding]
     ) {
         self.init(subject: subject.rawValue) { plan in
-            if let error = ConfigurationError((plan.files.objections[subject] ?? []) + also(plan)) { return error.all.map(\.finding) }
+            if let error = ConfigurationError((plan.files.objections[subject] ?? []) + also(plan)) {
+                return error.all.map(\.finding)
+            }
             let needsOneFile = subject == .oldRing || subject == .newRing
             return plan.files.areComparable || needsOneFile ? passing(plan) : []
         }
@@ -47,7 +52,8 @@ extension UpgradeCheck {
 
     private static func knetObstacles(_ new: CorosyncConf) -> [ConfigurationError] {
         guard new.transport == .knet else { return [] }
-        return new.idsTooLargeForKnet + (new.networks.count > 1 ? new.nodes.filter { $0.givenName == nil }.map(\.missingNameForLinks) : [])
+        return new.idsTooLargeForKnet
+            + (new.networks.count > 1 ? new.nodes.filter { $0.givenName == nil }.map(\.missingNameForLinks) : [])
     }
 
     /// Differences that the relay accepts, but that can change a node's identity.
@@ -58,12 +64,18 @@ extension UpgradeCheck {
             guard let new = upgraded[old.id] else { continue }
             if let name = old.givenName, new.pacemakerName == nil {
                 let remedy = "add name: \(name); under another name it is a new node to Pacemaker"
-                results.append(.fail(new.place, "node \(new.id) has no name, but Pacemaker knows it as \(name)", remedy: remedy))
+                results.append(
+                    .fail(new.place, "node \(new.id) has no name, but Pacemaker knows it as \(name)", remedy: remedy)
+                )
             } else if plan.pacemaker == nil, let name = old.pacemakerName, name != new.pacemakerName {
                 let summary =
                     "node \(new.id) is named \(new.name), but \(name) in the old file, and there is no CIB to show which name Pacemaker uses"
                 results.append(
-                    .warn(new.place, summary, remedy: "pass cib.xml with --cib; under another name it is a new node to Pacemaker")
+                    .warn(
+                        new.place,
+                        summary,
+                        remedy: "pass cib.xml with --cib; under another name it is a new node to Pacemaker"
+                    )
                 )
             }
             if old.address != new.address, old.hostName != nil || new.hostName != nil {
@@ -78,7 +90,9 @@ extension UpgradeCheck {
 
     private static func consensus(_ plan: PreflightInput) -> [Finding] {
         // Unless it is set, it follows the token timeout, whose difference is reported already.
-        guard plan.files.areComparable, plan.old.timers.token == plan.new.timers.token || plan.new["totem.consensus"] != nil else {
+        guard plan.files.areComparable,
+            plan.old.timers.token == plan.new.timers.token || plan.new["totem.consensus"] != nil
+        else {
             return []
         }
         let old = plan.old.timers.consensus.milliseconds
@@ -86,8 +100,15 @@ extension UpgradeCheck {
         guard old != new else {
             let least = plan.old.timers.token.milliseconds * 6 / 5
             guard old < least else { return [.ok("\(old) ms in both files")] }
-            let summary = "consensus is \(old) ms, but corosync.conf(5) requires at least 1.2 times the token timeout, \(least) ms"
-            return [.warn(plan.old.place(of: "totem.consensus"), summary, remedy: "remove consensus from both files, and reload corosync")]
+            let summary =
+                "consensus is \(old) ms, but corosync.conf(5) requires at least 1.2 times the token timeout, \(least) ms"
+            return [
+                .warn(
+                    plan.old.place(of: "totem.consensus"),
+                    summary,
+                    remedy: "remove consensus from both files, and reload corosync"
+                )
+            ]
         }
         let summary = "the effective consensus timeout is \(new) ms, but \(old) ms on the old nodes"
         return [.fail(plan.new.place(of: "totem.consensus"), summary, remedy: "set consensus: \(old) in the new file")]
@@ -97,9 +118,14 @@ extension UpgradeCheck {
         let size = plan.new.networkMTU
         let limit = plan.old.unfragmentedMTU
         guard size > limit else { return [.ok("\(size): no packet is larger than those of the old nodes")] }
-        let summary = "with netmtu \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
+        let summary =
+            "with netmtu \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
         return [
-            .warn(plan.new.place(of: "totem.netmtu"), summary, remedy: "set netmtu: \(limit) in the new file until all nodes are upgraded")
+            .warn(
+                plan.new.place(of: "totem.netmtu"),
+                summary,
+                remedy: "set netmtu: \(limit) in the new file until all nodes are upgraded"
+            )
         ]
     }
 
@@ -109,7 +135,8 @@ extension UpgradeCheck {
         let summary =
             "\(ClusterPorts.list(plan.old.networks)) for old nodes, \(ClusterPorts.list(new)) for upgraded nodes, \(relay) for the relay"
         guard !(new.map(\.port) + [relay]).allSatisfy(ClusterPorts.open.contains) else { return [.ok(summary)] }
-        let usual = "firewalls usually open only \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound) for corosync"
+        let usual =
+            "firewalls usually open only \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound) for corosync"
         return [
             .note(
                 plan.new.placeOfPort,

@@ -3,8 +3,8 @@ import PacemakerPreflight
 import Reporting
 
 extension UpgradeCheck {
-    /// Settings that the ring itself does not compare, but that votequorum and the programs above corosync must find equal on all nodes
-    /// (docs/reference/preflight.md#settings-that-other-programs-read).
+    /// Settings that the ring itself does not compare, but that votequorum and the programs above corosync must find
+    /// equal on all nodes (docs/reference/preflight.md#settings-that-other-programs-read).
     static let sharedSettingChecks = [
         UpgradeCheck(subject: "quorum", run: QuorumComparison.results),
         UpgradeCheck(subject: "cluster_name", run: clusterName),
@@ -21,13 +21,21 @@ extension UpgradeCheck {
     }
 
     private static func lockProtocol(_ plan: PreflightInput) -> [Finding] {
-        func transport(_ conf: CorosyncConf) -> String { (conf["totem.rrp_mode"]?.value ?? "none") == "none" ? "TCP" : "SCTP" }
+        func transport(_ conf: CorosyncConf) -> String {
+            (conf["totem.rrp_mode"]?.value ?? "none") == "none" ? "TCP" : "SCTP"
+        }
         let old = transport(plan.old)
         let new = transport(plan.new)
         guard old != new else { return [] }
         let consequence = "the DLM would use \(new) on upgraded nodes and \(old) on old nodes, and hang on all of them"
         guard !plan.mayUseDLM else { return [plan.difference(in: "totem.rrp_mode", .critical, consequence)] }
-        return [plan.difference(in: "totem.rrp_mode", .warning, "\(consequence) (the CIB has no DLM, but dlm.service can start one)")]
+        return [
+            plan.difference(
+                in: "totem.rrp_mode",
+                .warning,
+                "\(consequence) (the CIB has no DLM, but dlm.service can start one)"
+            )
+        ]
     }
 
     private static func links(_ plan: PreflightInput) -> [Finding] {
@@ -58,7 +66,9 @@ extension UpgradeCheck {
         let new = plan.new.addressOrder.rawValue
         guard plan.new.hasHostNames, !new.hasPrefix(old) else { return [] }
         let summary = "upgraded nodes would resolve host names with ip_version \(new), but the old nodes use \(old)"
-        return [.warn(plan.new.place(of: "totem.ip_version"), summary, remedy: "set ip_version: \(old) in the new file")]
+        return [
+            .warn(plan.new.place(of: "totem.ip_version"), summary, remedy: "set ip_version: \(old) in the new file")
+        ]
     }
 }
 

@@ -23,9 +23,12 @@ extension PreflightInput {
         let isReported = quorum.contains { $0.subject == "quorum" && $0.severity == .critical }
         let repeated = Set(isReported ? (old.quorumConflicts + new.quorumConflicts).map(\.finding) : [])
         return UpgradeReport(
-            results: results(of: UpgradeCheck.all).filter { !repeated.contains($0.about("")) } + pacemakerFindings + quorum
+            results: results(of: UpgradeCheck.all).filter { !repeated.contains($0.about("")) } + pacemakerFindings
+                + quorum
         )
     }
 
-    func results(of checks: [UpgradeCheck]) -> [Finding] { checks.flatMap { check in check.run(self).map { $0.about(check.subject) } } }
+    func results(of checks: [UpgradeCheck]) -> [Finding] {
+        checks.flatMap { check in check.run(self).map { $0.about(check.subject) } }
+    }
 }

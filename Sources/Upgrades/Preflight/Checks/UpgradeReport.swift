@@ -10,7 +10,9 @@ public struct UpgradeReport: Sendable {
 
     /// A line for each result and each of its details, and a summary.
     public var text: String {
-        let rows = results.flatMap { [[$0.verdict, $0.subject, $0.sentence]] + $0.details.map { ["", "", "  \($0)"] } }
+        let rows = results.flatMap {
+            [[$0.verdict, $0.subject, $0.sentence]] + $0.details.map { ["", "", "  \($0)"] }
+        }
         let failures = results.count { $0.severity == .critical }
         let warnings = results.count { $0.severity == .warning }
         let end =

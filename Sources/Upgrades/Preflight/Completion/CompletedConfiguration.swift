@@ -8,12 +8,16 @@ public struct CompletedConfiguration: Sendable {
     /// The original text, with the missing parts appended.
     public let text: String
 
-    /// Completes `text`, the corosync.conf of the old nodes, with `running`, and with names from `cib`, Pacemaker's own list. Nothing is
-    /// guessed: throws if a node is missing, or if there is nothing to complete.
+    /// Completes `text`, the corosync.conf of the old nodes, with `running`, and with names from `cib`, Pacemaker's own
+    /// list. Nothing is guessed: throws if a node is missing, or if there is nothing to complete.
     public init(_ text: String, file: String, running: RunningMembers, cib: PacemakerCIB?) throws(ConfigurationError) {
         let old = try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:])
         if let node = old.nodeSections.first {
-            throw ConfigurationError(node.place, "the file already has a nodelist", remedy: "convert it without --members and --old-copy")
+            throw ConfigurationError(
+                node.place,
+                "the file already has a nodelist",
+                remedy: "convert it without --members and --old-copy"
+            )
         }
         if let error = ConfigurationError(old.inlineKeys + Self.reasons(against: running, old, cib)) { throw error }
         var lines = ["", "# The nodes of the running ring."]
@@ -33,12 +37,15 @@ public struct CompletedConfiguration: Sendable {
     }
 
     /// Reports the nodes that are missing or incompletely known.
-    private static func reasons(against running: RunningMembers, _ old: CorosyncConf, _ cib: PacemakerCIB?) -> [ConfigurationError] {
+    private static func reasons(against running: RunningMembers, _ old: CorosyncConf, _ cib: PacemakerCIB?)
+        -> [ConfigurationError]
+    {
         var reasons = running.members.filter { !$0.isJoined }.map { member in
             ConfigurationError(
                 member.place,
                 "node \(member.id) (\(member.addresses[0])) has left the ring",
-                remedy: "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, delete its lines"
+                remedy:
+                    "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, delete its lines"
             )
         }
         let ids = Set(running.members.map(\.id))

@@ -74,7 +74,11 @@ public struct RunningMembers: Sendable, Hashable {
                 word.hasPrefix("ip(") && word.hasSuffix(")") ? IPAddress(String(word.dropFirst(3).dropLast())) : nil
             }
             guard !addresses.isEmpty else {
-                throw ConfigurationError(place, "node \(id) has no address", remedy: "save the output of `corosync-cmapctl` unchanged")
+                throw ConfigurationError(
+                    place,
+                    "node \(id) has no address",
+                    remedy: "save the output of `corosync-cmapctl` unchanged"
+                )
             }
             found[id, default: Member(id: id, place: place)].addresses = addresses
         case "status": found[id, default: Member(id: id, place: place)].isJoined = parts[1] == "joined"

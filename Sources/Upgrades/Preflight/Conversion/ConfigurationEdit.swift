@@ -8,7 +8,9 @@ package enum ConfigurationEdit {
     package typealias Addresses = [UInt32: (address: String, name: String)]
 
     /// Adds the `defaults` that the totem section lacks.
-    package static func addingTotemDefaults(_ defaults: [String: String], to text: String, _ conf: CorosyncConf) -> String {
+    package static func addingTotemDefaults(_ defaults: [String: String], to text: String, _ conf: CorosyncConf)
+        -> String
+    {
         var lines = ConfigurationLines(text)
         for (key, value) in defaults.sorted(by: { $0.key < $1.key }) where conf["totem.\(key)"] == nil {
             if let totem = conf.root.section("totem") { lines.add(["\(key): \(value)"], to: totem) }
@@ -21,7 +23,9 @@ package enum ConfigurationEdit {
         var lines = ConfigurationLines(text)
         guard let line = conf["totem.netmtu"]?.place.line else { return text }
         lines.replace(line, with: [])
-        if line > 1, lines.original[line - 2].contains(ConversionEditor.mtuComment) { lines.replace(line - 1, with: []) }
+        if line > 1, lines.original[line - 2].contains(ConversionEditor.mtuComment) {
+            lines.replace(line - 1, with: [])
+        }
         return lines.text
     }
 
@@ -40,7 +44,11 @@ package enum ConfigurationEdit {
     }
 
     /// Gives each node in `changes`, by its present id, a new id and its name.
-    package static func renumbering(_ changes: [UInt32: (id: UInt32, name: String)], in text: String, _ conf: CorosyncConf) -> String {
+    package static func renumbering(
+        _ changes: [UInt32: (id: UInt32, name: String)],
+        in text: String,
+        _ conf: CorosyncConf
+    ) -> String {
         var lines = ConfigurationLines(text)
         for (section, node) in zip(conf.nodeSections, conf.nodes) {
             guard let (id, name) = changes[node.id] else { continue }
@@ -51,9 +59,12 @@ package enum ConfigurationEdit {
     }
 
     /// The numbers of the knet links.
-    package static func links(of conf: CorosyncConf) -> [Int] { (0..<8).filter { conf.nodeSections.first?.value("ring\($0)_addr") != nil } }
+    package static func links(of conf: CorosyncConf) -> [Int] {
+        (0..<8).filter { conf.nodeSections.first?.value("ring\($0)_addr") != nil }
+    }
 
-    /// Gives each link in `changes` other addresses, or with nil deletes it. A link's `interface` section stays for its return.
+    /// Gives each link in `changes` other addresses, or with nil deletes it. A link's `interface` section stays for its
+    /// return.
     package static func relinking(_ changes: [Int: Addresses?], in text: String, _ conf: CorosyncConf) -> String {
         var lines = ConfigurationLines(text)
         let names = changes.values.compactMap(\.self).first ?? [:]

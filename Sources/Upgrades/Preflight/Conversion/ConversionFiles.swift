@@ -15,7 +15,8 @@ package struct ConversionFiles: Sendable {
     /// Where the new file goes; nil if the caller prints it.
     var output: String?
 
-    package init(old: String, members: String? = nil, cib: String? = nil, oldCopy: String? = nil, output: String? = nil) {
+    package init(old: String, members: String? = nil, cib: String? = nil, oldCopy: String? = nil, output: String? = nil)
+    {
         self.old = old
         self.members = members
         self.cib = cib
@@ -34,7 +35,12 @@ package struct ConversionFiles: Sendable {
         let original = try ConfigurationFile.text(of: old)
         var text = original
         if let members {
-            text = try CompletedConfiguration(text, file: old, running: try RunningMembers(contentsOf: members), cib: pacemaker).text
+            text = try CompletedConfiguration(
+                text,
+                file: old,
+                running: try RunningMembers(contentsOf: members),
+                cib: pacemaker
+            ).text
         }
         let conversion: CorosyncConversion
         do throws(ConfigurationError) {

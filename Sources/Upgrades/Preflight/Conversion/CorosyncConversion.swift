@@ -27,10 +27,18 @@ public struct CorosyncConversion: Sendable {
     /// The key file that the old file names, or the default one.
     let keyPath: String
 
-    /// Converts `text`, the corosync.conf of the old nodes. Names and ids that it lacks come from `cib`, and are never guessed: with another
-    /// name or id a node would be a new one to Pacemaker. Throws every reason why the ring cannot be upgraded.
-    public init(_ text: String, file: String, to transport: Transport = .knet, cib: PacemakerCIB? = nil) throws(ConfigurationError) {
-        let old = try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: cib?.idsByName ?? [:])
+    /// Converts `text`, the corosync.conf of the old nodes. Names and ids that it lacks come from `cib`, and are never
+    /// guessed: with another name or id a node would be a new one to Pacemaker. Throws every reason why the ring cannot
+    /// be upgraded.
+    public init(_ text: String, file: String, to transport: Transport = .knet, cib: PacemakerCIB? = nil)
+        throws(ConfigurationError)
+    {
+        let old = try CorosyncConf(
+            tolerating: text,
+            file: file,
+            generation: .corosync2,
+            knownIDs: cib?.idsByName ?? [:]
+        )
         var editor = ConversionEditor(old, text: text, to: transport)
         let nodes = editor.upgradedNodes(cib: cib)
         var obstacles = old.obstacles
@@ -46,10 +54,17 @@ public struct CorosyncConversion: Sendable {
         editor.convertNodes(nodes, hasCIB: cib != nil)
         try editor.removeObsolete()
         editor.noteLogFile()
-        if let suspicion = Proxmox.suspicion(of: old) { editor.note(.toDo, "\(suspicion.summary); \(suspicion.remedy ?? "")") }
-        editor.note(.toDo, "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both")
+        if let suspicion = Proxmox.suspicion(of: old) {
+            editor.note(.toDo, "\(suspicion.summary); \(suspicion.remedy ?? "")")
+        }
+        editor.note(
+            .toDo,
+            "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both"
+        )
         self.text = editor.finished()
-        editor.noteObjections(to: try CorosyncConf(tolerating: self.text, file: "the converted file", generation: .corosync3))
+        editor.noteObjections(
+            to: try CorosyncConf(tolerating: self.text, file: "the converted file", generation: .corosync3)
+        )
         notes = editor.notes
         keyPath = old.keyPath
     }
@@ -71,9 +86,11 @@ extension ConversionEditor {
     fileprivate mutating func noteObjections(to new: CorosyncConf) {
         let objections = RelayFiles(old: old, new: new).objections
         var seen: Set<String> = []
-        for error in RelayFiles.Subject.allCases.flatMap({ objections[$0] ?? [] }) where seen.insert(error.problem).inserted {
+        for error in RelayFiles.Subject.allCases.flatMap({ objections[$0] ?? [] })
+        where seen.insert(error.problem).inserted {
             let isInOld = error.place.file == old.file.file
-            let text = "fix this\(isInOld ? "" : " in the new file"), or the relay will not start: \(error.problem); \(error.remedy)"
+            let text =
+                "fix this\(isInOld ? "" : " in the new file"), or the relay will not start: \(error.problem); \(error.remedy)"
             note(.toDo, isInOld ? error.place : old.file, text)
         }
     }

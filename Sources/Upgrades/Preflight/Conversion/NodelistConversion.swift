@@ -10,7 +10,9 @@ extension ConversionEditor {
         return old.nodes(namedBy: cib).map { node in
             var node = node
             // Pacemaker 1.1 prefers a host name in ring0_addr to `name`, and later versions do not.
-            if let host = node.hostName, known[node.id] == host || hasTwoLinks && node.givenName == nil { node.givenName = host }
+            if let host = node.hostName, known[node.id] == host || hasTwoLinks && node.givenName == nil {
+                node.givenName = host
+            }
             return node
         }
     }
@@ -19,13 +21,25 @@ extension ConversionEditor {
     mutating func convertNodes(_ nodes: [CorosyncConf.Node], hasCIB: Bool) {
         if transport == .udpu { removeSecondAddresses() }
         for (section, node) in zip(old.nodeSections, nodes) {
-            if !node.hasOwnID { set("nodeid", "\(node.id)", in: section, because: "the running cluster knows \(node.address) by this id") }
-            if let name = node.givenName { set("name", name, in: section, because: "Pacemaker knows node \(node.id) by this name") }
+            if !node.hasOwnID {
+                set(
+                    "nodeid",
+                    "\(node.id)",
+                    in: section,
+                    because: "the running cluster knows \(node.address) by this id"
+                )
+            }
+            if let name = node.givenName {
+                set("name", name, in: section, because: "Pacemaker knows node \(node.id) by this name")
+            }
         }
         if old.nodeSections.isEmpty {
             lines.append(["", "nodelist {"])
             for node in nodes {
-                let values = ["nodeid: \(node.id)"] + (node.givenName.map { ["name: \($0)"] } ?? []) + ["ring0_addr: \(node.address)"]
+                let values =
+                    ["nodeid: \(node.id)"] + (node.givenName.map { ["name: \($0)"] } ?? []) + [
+                        "ring0_addr: \(node.address)"
+                    ]
                 lines.append(["    node {"] + values.map { "        \($0)" } + ["    }"])
             }
             lines.append(["}"])
@@ -40,7 +54,8 @@ extension ConversionEditor {
             )
         }
         if !hasCIB, let node = nodes.first(where: { $0.hostName != nil && $0.hostName != $0.pacemakerName }) {
-            let difference = "Pacemaker 1.1 calls node \(node.id) \(node.address), and later versions call it \(node.name)"
+            let difference =
+                "Pacemaker 1.1 calls node \(node.id) \(node.address), and later versions call it \(node.name)"
             note(.toDo, node.place, "\(difference): if the cluster runs Pacemaker 1.1, \(withCIB)")
         }
     }
@@ -59,7 +74,15 @@ extension ConversionEditor {
         let entries = old.nodeSections.flatMap(\.entries).filter { $0.key == "ring1_addr" }
         guard let first = entries.first else { return }
         for entry in entries.dropFirst() { lines.remove(entry.place) }
-        remove("ring1_addr of every node", at: first.place, because: "corosync 3 supports a second network only with knet")
-        note(.toDo, first.place, "if the cluster uses the DLM, convert without --udpu: the DLM needs the same addresses on all nodes")
+        remove(
+            "ring1_addr of every node",
+            at: first.place,
+            because: "corosync 3 supports a second network only with knet"
+        )
+        note(
+            .toDo,
+            first.place,
+            "if the cluster uses the DLM, convert without --udpu: the DLM needs the same addresses on all nodes"
+        )
     }
 }

@@ -24,7 +24,9 @@ extension ConversionEditor {
                 renameIPCType(section)
             }
         }
-        for entry in old.root.entries { remove(entry.line, at: entry.place, because: "corosync ignores keys outside sections") }
+        for entry in old.root.entries {
+            remove(entry.line, at: entry.place, because: "corosync ignores keys outside sections")
+        }
         for (index, line) in lines.original.enumerated() where line.utf8.count > Self.lineLimit {
             let place = ConfigurationPlace(file: old.file.file, line: index + 1)
             guard line.drop(while: { $0 == " " || $0 == "\t" }).first == "#" else {
@@ -34,14 +36,22 @@ extension ConversionEditor {
                     remedy: "shorten it"
                 )
             }
-            remove("a comment", at: place, because: "corosync 3 does not start with a line longer than \(Self.lineLimit) bytes")
+            remove(
+                "a comment",
+                at: place,
+                because: "corosync 3 does not start with a line longer than \(Self.lineLimit) bytes"
+            )
         }
     }
 
     /// corosync 3 does not start if the directory of its log file is missing, and distributions use different ones.
     mutating func noteLogFile() {
         guard let entry = old["logging.logfile"], old["logging.to_logfile"]?.value == "yes" else { return }
-        note(.toDo, entry.place, "create the directory of \(entry.value) on each upgraded node, or corosync 3 will not start")
+        note(
+            .toDo,
+            entry.place,
+            "create the directory of \(entry.value) on each upgraded node, or corosync 3 will not start"
+        )
     }
 
     /// `qb.ipc_type` has become `system.qb_ipc_type`.
@@ -61,7 +71,8 @@ extension ConversionEditor {
             lines.replace(section.end, with: ["}"])
         }
         // Invalid key names, which corosync 2 skips (icmap.c:286@ne).
-        for entry in section.entries where !entry.key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }) {
+        for entry in section.entries
+        where !entry.key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }) {
             remove("the key `\(entry.key)`", at: entry.place, because: reason)
         }
         for inner in section.sections { removeStrayLines(of: inner) }

@@ -19,20 +19,31 @@ extension ConversionEditor {
 
     mutating func convertTotem() {
         switch transport {
-        case .knet: set("transport", "knet", because: "it is corosync 3's default, and a later change would be another migration")
+        case .knet:
+            set(
+                "transport",
+                "knet",
+                because: "it is corosync 3's default, and a later change would be another migration"
+            )
         case .udpu: set("transport", "udpu", because: "the relay does not support multicast on upgraded nodes")
         }
         convertProtection()
         for (keys, reason) in Self.obsolete {
             for key in keys { remove(key, because: reason) }
         }
-        // Both versions add the same `token_coefficient` for each node, so the files still agree when the nodelist changes.
-        set("token", "\(old.baseToken.milliseconds)", because: "that is corosync 2's default, and corosync 3 has another")
+        // Both versions add the same `token_coefficient` for each node, so the files still agree when the nodelist
+        // changes.
+        set(
+            "token",
+            "\(old.baseToken.milliseconds)",
+            because: "that is corosync 2's default, and corosync 3 has another"
+        )
         set(
             "netmtu",
             "\(old.unfragmentedMTU)",
             comment: Self.mtuComment,
-            because: "packets grow on their way to corosync 2 and must not need IP fragments; remove it when all nodes are upgraded"
+            because:
+                "packets grow on their way to corosync 2 and must not need IP fragments; remove it when all nodes are upgraded"
         )
         convertAddressFamily()
         convertInterfaces()
@@ -41,15 +52,24 @@ extension ConversionEditor {
     /// Without `ip_version`, corosync 2 uses IPv4 (totemconfig.c:483@ne).
     private mutating func convertAddressFamily() {
         guard old["totem.ip_version"] == nil, old.hasHostNames, !old.usesIPv6 else { return }
-        set("ip_version", "ipv4", because: "corosync 2 resolves host names to IPv4, and corosync 3 would try IPv6 first")
+        set(
+            "ip_version",
+            "ipv4",
+            because: "corosync 2 resolves host names to IPv4, and corosync 3 would try IPv6 first"
+        )
     }
 
     private mutating func convertProtection() {
         let copyKey = "copy the key \(old.keyPath) from an old node to each upgraded node, with mode 0400"
         guard transport == .knet else {
-            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile"] { remove(key, because: "corosync 3 encrypts only with knet") }
+            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile"] {
+                remove(key, because: "corosync 3 encrypts only with knet")
+            }
             guard old.protection != nil else { return }
-            note(.toDo, "secure the cluster network: with --udpu, upgraded nodes communicate without encryption or authentication")
+            note(
+                .toDo,
+                "secure the cluster network: with --udpu, upgraded nodes communicate without encryption or authentication"
+            )
             return note(.toDo, "\(copyKey): the relay needs it to talk to the old nodes")
         }
         remove("secauth", because: "crypto_cipher and crypto_hash replace it")
@@ -71,7 +91,9 @@ extension ConversionEditor {
         for (ring, sections) in old.interfaces.sorted(by: { $0.key < $1.key }) {
             for section in ring == 0 ? sections.dropLast() : sections[...] {
                 lines.remove(section)
-                let reason = ring == 0 ? "a later one is for the same ring" : hasTwoLinks ? "link 1 replaces it" : "udpu has only one ring"
+                let reason =
+                    ring == 0
+                    ? "a later one is for the same ring" : hasTwoLinks ? "link 1 replaces it" : "udpu has only one ring"
                 note(.removed, section.place, "the interface section of ring \(ring), because \(reason)")
             }
         }
@@ -89,10 +111,19 @@ extension ConversionEditor {
             addToTotem(["interface {", "    linknumber: 0", "    mcastport: \(port)", "}"])
         }
         let oldPorts = ClusterPorts.list(old.networks)
-        note(.changed, kept?.place ?? old.file, "mcastport is now \(port), because the old nodes keep using \(oldPorts) during the upgrade")
+        note(
+            .changed,
+            kept?.place ?? old.file,
+            "mcastport is now \(port), because the old nodes keep using \(oldPorts) during the upgrade"
+        )
         if hasTwoLinks { addSecondLink(port: port) }
-        let range = ClusterPorts.open.contains(port + 1) ? "; `firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range" : ""
-        note(.toDo, "open UDP ports \(port) (corosync 3) and \(port + 1) (relay) between all nodes, in addition to \(oldPorts)\(range)")
+        let range =
+            ClusterPorts.open.contains(port + 1)
+            ? "; `firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range" : ""
+        note(
+            .toDo,
+            "open UDP ports \(port) (corosync 3) and \(port + 1) (relay) between all nodes, in addition to \(oldPorts)\(range)"
+        )
     }
 
     private mutating func addSecondLink(port: UInt16) {
@@ -102,6 +133,9 @@ extension ConversionEditor {
             set("link_mode", isActive ? "active" : "passive", because: "it is knet's equivalent of rrp_mode")
         }
         addToTotem(["interface {", "    linknumber: 1", "    mcastport: \(port)", "}"])
-        note(.changed, "ring 1 becomes link 1 of knet, which \(isActive ? "sends over both links" : "switches to it when link 0 fails")")
+        note(
+            .changed,
+            "ring 1 becomes link 1 of knet, which \(isActive ? "sends over both links" : "switches to it when link 0 fails")"
+        )
     }
 }

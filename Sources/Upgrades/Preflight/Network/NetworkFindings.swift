@@ -34,7 +34,8 @@ package struct NetworkFindings: Sendable {
 
     /// The name of the node that has `address`.
     private func name(_ address: IPAddress) -> String {
-        (others + [own]).first { ($0.addresses + $0.links).contains(address) }.map { "\($0.name) (\(address))" } ?? "\(address)"
+        (others + [own]).first { ($0.addresses + $0.links).contains(address) }.map { "\($0.name) (\(address))" }
+            ?? "\(address)"
     }
 
     private func names(_ addresses: some Collection<IPAddress>) -> String {
@@ -78,11 +79,22 @@ package struct NetworkFindings: Sendable {
             if isOwn(address) {
                 let finding = "another host (\(list)) answers for this host's address \(address)"
                 results.append(
-                    .fail(finding, remedy: "find that host by its MAC address, and remove the IP address from it", about: subject)
+                    .fail(
+                        finding,
+                        remedy: "find that host by its MAC address, and remove the IP address from it",
+                        about: subject
+                    )
                 )
             } else {
-                let finding = "\(list) answer for \(name(address)): two hosts have the address, or one has two interfaces in this network"
-                results.append(.warn(finding, remedy: "check the MAC addresses: a duplicate IP address breaks the ring", about: subject))
+                let finding =
+                    "\(list) answer for \(name(address)): two hosts have the address, or one has two interfaces in this network"
+                results.append(
+                    .warn(
+                        finding,
+                        remedy: "check the MAC addresses: a duplicate IP address breaks the ring",
+                        about: subject
+                    )
+                )
             }
         }
         // Detect a single host that answers for several nodes.
@@ -90,12 +102,18 @@ package struct NetworkFindings: Sendable {
         for (address, hosts) in holders { for host in hosts { nodes[host, default: []].insert(address) } }
         for (host, held) in nodes.sorted(by: { "\($0.key)" < "\($1.key)" }) where nodeCount(held) > 1 {
             let finding = "one host (\(host)) answers for \(names(held)): a bridge, or a router with proxy ARP"
-            results.append(.fail(finding, remedy: "stop the bridge or proxy ARP before you upgrade the first node", about: subject))
+            results.append(
+                .fail(finding, remedy: "stop the bridge or proxy ARP before you upgrade the first node", about: subject)
+            )
         }
         let silent = holders.filter { $0.value.isEmpty && !isOwn($0.key) }.keys
         if !silent.isEmpty {
             results.append(
-                .warn("no host answers for \(names(silent))", remedy: "start the nodes that are down before the upgrade", about: subject)
+                .warn(
+                    "no host answers for \(names(silent))",
+                    remedy: "start the nodes that are down before the upgrade",
+                    about: subject
+                )
             )
         }
         return results.isEmpty ? [.ok("no duplicates among the \(holders.count) addresses", about: subject)] : results
@@ -111,7 +129,11 @@ package struct NetworkFindings: Sendable {
         let subject = "firewall"
         let remedy = "open UDP 5404 to 5412 between all nodes (firewalld: \(ClusterPorts.firewalldOption))"
         var results = endpoints(ports, .forbidden).map { port, hosts in
-            Finding.fail("\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)", remedy: remedy, about: subject)
+            Finding.fail(
+                "\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)",
+                remedy: remedy,
+                about: subject
+            )
         }
         // A host that is down has already been reported.
         for (port, hosts) in endpoints(ports, .nothing) {
@@ -126,7 +148,9 @@ package struct NetworkFindings: Sendable {
         let open = ports.values.count { $0 == .closed }
         if results.isEmpty, open > 0 {
             let numbers = Set(ports.keys.map(\.port)).sorted().map { "\($0)" }.joined(separator: " and ")
-            results.append(.ok("UDP from this node reaches \(numbers) on the other nodes; run the check there too", about: subject))
+            results.append(
+                .ok("UDP from this node reaches \(numbers) on the other nodes; run the check there too", about: subject)
+            )
         }
         return results
     }
@@ -141,7 +165,8 @@ package struct NetworkFindings: Sendable {
             return [
                 .fail(
                     "packets of \(largestSize) bytes do not reach \(names(lost)), but small ones do: IP fragments are dropped",
-                    remedy: "allow IP fragments in the firewall, or lower netmtu in the new file (\(Documentation.path("docs/reference/preflight.md#packet-size")))",
+                    remedy:
+                        "allow IP fragments in the firewall, or lower netmtu in the new file (\(Documentation.path("docs/reference/preflight.md#packet-size")))",
                     about: subject
                 )
             ]
@@ -150,7 +175,9 @@ package struct NetworkFindings: Sendable {
     }
 
     /// The hosts that gave `answer`, by port.
-    private func endpoints(_ answers: [Endpoint: PortSurvey.Answer], _ answer: PortSurvey.Answer) -> [(UInt16, [IPAddress])] {
+    private func endpoints(_ answers: [Endpoint: PortSurvey.Answer], _ answer: PortSurvey.Answer) -> [(
+        UInt16, [IPAddress]
+    )] {
         let ends = Dictionary(grouping: answers.filter { $0.value == answer }.keys, by: \.port)
         return ends.sorted { $0.key < $1.key }.map { ($0.key, $0.value.map(\.address)) }
     }
@@ -165,7 +192,9 @@ package struct NetworkFindings: Sendable {
         guard !clocks.isEmpty else { return [] }
         let subject = "clocks"
         let wrong = clocks.filter { abs($0.value) > Self.largestDifference }
-        guard !wrong.isEmpty else { return [.ok("within one second on the \(clocks.count) nodes that replied", about: subject)] }
+        guard !wrong.isEmpty else {
+            return [.ok("within one second on the \(clocks.count) nodes that replied", about: subject)]
+        }
         return wrong.sorted { $0.key < $1.key }.map { host, difference in
             let seconds = (Double(abs(difference)) / 100).rounded() / 10
             return .warn(

@@ -13,7 +13,13 @@ public enum NetworkSurvey {
         do {
             return try findings(settings).results
         } catch {
-            return [.warn("could not be probed: \(error)", remedy: "run the check as root on a node of the cluster", about: "network")]
+            return [
+                .warn(
+                    "could not be probed: \(error)",
+                    remedy: "run the check as root on a node of the cluster",
+                    about: "network"
+                )
+            ]
         }
     }
 
@@ -29,11 +35,14 @@ public enum NetworkSurvey {
             findings.holders = (findings.holders ?? [:]).merging(holders) { $0.union($1) }
         }
         // Relays use the old nodes' networks, and upgraded daemons use the new links.
-        findings.largestSize = settings.networkMTU + RelaySettings.packetGrowth + settings.oldSecurity.scheme.largestOverhead
+        findings.largestSize =
+            settings.networkMTU + RelaySettings.packetGrowth + settings.oldSecurity.scheme.largestOverhead
         for (number, address) in own.addresses.enumerated() {
             let relays = findings.others.map { Endpoint($0.addresses[number], settings.relayPort) }
             findings.ports.merge(try PortSurvey.ask(relays, from: address)) { first, _ in first }
-            findings.largest.merge(try PortSurvey.ask(relays, size: findings.largestSize, from: address)) { first, _ in first }
+            findings.largest.merge(try PortSurvey.ask(relays, size: findings.largestSize, from: address)) { first, _ in
+                first
+            }
         }
         for (number, address) in own.links.enumerated() {
             let daemons = findings.others.map { Endpoint($0.links[number], settings.newPorts[number]) }
@@ -41,7 +50,10 @@ public enum NetworkSurvey {
         }
         findings.clocks = try ClockSurvey.differences(to: findings.others.map(\.address))
         // An idle ring holds its token for a fifth of the timeout.
-        try TrafficSurvey.overhear(Endpoint(own.address, settings.oldNetworks[0].port), for: min(settings.token, .seconds(10))) {
+        try TrafficSurvey.overhear(
+            Endpoint(own.address, settings.oldNetworks[0].port),
+            for: min(settings.token, .seconds(10))
+        ) {
             datagram,
             source in
             guard settings.nodes.contains(where: { $0.address == source.address }) else { return }

@@ -21,7 +21,10 @@ extension UpgradeRehearsal {
         instructions = plan.nodes.map {
             MoveInstructions.fromCman($0.id, legacyAddress: $0.oldAddress, totemAddress: $0.newAddress, settings)
         }
-        timing = RingTiming(token: corosync.timers.token, waitsForAll: corosync.quorumOptions.waitForAll ?? corosync.quorumOptions.twoNode)
+        timing = RingTiming(
+            token: corosync.timers.token,
+            waitsForAll: corosync.quorumOptions.waitForAll ?? corosync.quorumOptions.twoNode
+        )
         let files = BridgeFiles(settings)
         cluster = { upgraded, seed in RehearsedBridge(files, upgraded: upgraded, seed: seed) }
     }

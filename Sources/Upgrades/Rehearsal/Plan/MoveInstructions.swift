@@ -3,7 +3,9 @@ import Configuration
 /// The steps to perform on a node that is upgraded.
 enum MoveInstructions {
     /// From cman to corosync, with a bridge between them (docs/upgrade/cman-to-corosync.md#the-upgrade-step-by-step).
-    static func fromCman(_ node: UInt32, legacyAddress: String, totemAddress: String, _ settings: BridgeSettings) -> [String] {
+    static func fromCman(_ node: UInt32, legacyAddress: String, totemAddress: String, _ settings: BridgeSettings)
+        -> [String]
+    {
         func add(_ address: String, to interface: String?) -> String {
             let name = interface ?? "INTERFACE"
             return "`ip addr add \(address)/PREFIX dev \(name)`, `arping -U -c 3 -I \(name) \(address)`"

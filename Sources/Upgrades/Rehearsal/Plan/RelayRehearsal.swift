@@ -21,7 +21,9 @@ extension UpgradeRehearsal {
     }
 
     /// `order` gives the upgrade order, by node id.
-    package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, order: [UInt32]) throws(ConfigurationError) {
+    package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, order: [UInt32])
+        throws(ConfigurationError)
+    {
         var files = try PreflightInput(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: true)
         files.order = order
         let plan = files.schedule
@@ -34,7 +36,9 @@ extension UpgradeRehearsal {
         }
         self.plan = plan
         fileProblems = files.ringFailures.map { RehearsalFinding($0, headline: "the two files are incompatible") }
-        instructions = plan.nodes.map { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count) }
+        instructions = plan.nodes.map {
+            MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count)
+        }
         timing = RingTiming(
             token: files.old.timers.token,
             waitsForAll: plan.sides.contains { $0.whole.rules.waitsForAll }

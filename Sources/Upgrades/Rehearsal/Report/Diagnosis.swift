@@ -18,7 +18,9 @@ struct Diagnosis {
         var order: [Kind] = []
         for var violation in violations {
             // Packet loss costs quorum only by costing members.
-            if violation.invariant == .keepsQuorum, violation.place.fault == .loss { violation.invariant = .keepsMembers }
+            if violation.invariant == .keepsQuorum, violation.place.fault == .loss {
+                violation.invariant = .keepsMembers
+            }
             // A step that lacks quorum shows that under every fault, so do not group by fault.
             let isPlain = violation.invariant == .keepsQuorum || violation.invariant == .singleQuoratePartition
             let kind = Kind(invariant: violation.invariant, fault: isPlain ? nil : violation.place.fault)
@@ -29,7 +31,10 @@ struct Diagnosis {
         for planned in plan.findings
         where planned.severity <= .warning && !findings.contains(where: { $0.finding.subject == planned.subject }) {
             findings.append(
-                RehearsalFinding(planned, headline: planned.subject == "margin" ? Self.noQuorum : "the quorum settings are unsafe")
+                RehearsalFinding(
+                    planned,
+                    headline: planned.subject == "margin" ? Self.noQuorum : "the quorum settings are unsafe"
+                )
             )
         }
         return findings.sorted { ($0.finding.severity, $0.step ?? 0) < ($1.finding.severity, $1.step ?? 0) }
@@ -40,7 +45,10 @@ struct Diagnosis {
     private func finding(_ violations: [InvariantViolation]) -> RehearsalFinding {
         // Prefer the upgrade to the rollback, and a run without faults to one with them.
         func rank(_ violation: InvariantViolation) -> (Int, Int, Int) {
-            (violation.place.direction == .upgrade ? 0 : 1, violation.place.step ?? -1, violation.place.fault == nil ? 0 : 1)
+            (
+                violation.place.direction == .upgrade ? 0 : 1, violation.place.step ?? -1,
+                violation.place.fault == nil ? 0 : 1
+            )
         }
         let violation = violations.min { rank($0) < rank($1) } ?? violations[0]
         var finding = explanation(violation)
@@ -78,10 +86,21 @@ struct Diagnosis {
             )
         case .keepsMembers:
             let names = violation.nodes.map { plan.nodes[$0].name }.joined(separator: ", ")
-            return RehearsalFinding(.critical, "\(names) is lost, although it is healthy", cause: violation.detail, remedy: report)
+            return RehearsalFinding(
+                .critical,
+                "\(names) is lost, although it is healthy",
+                cause: violation.detail,
+                remedy: report
+            )
         case .converges:
-            let remedy = "compare both files with `ringbridge check`; if it finds nothing, repeat the run, and report it"
-            return RehearsalFinding(.critical, "the nodes do not form one cluster again", cause: violation.detail, remedy: remedy)
+            let remedy =
+                "compare both files with `ringbridge check`; if it finds nothing, repeat the run, and report it"
+            return RehearsalFinding(
+                .critical,
+                "the nodes do not form one cluster again",
+                cause: violation.detail,
+                remedy: remedy
+            )
         case .delivers(let invariant):
             return RehearsalFinding(
                 .critical,
@@ -93,7 +112,9 @@ struct Diagnosis {
     }
 
     private func lossOfQuorum(_ violation: InvariantViolation) -> RehearsalFinding {
-        if let shortage = violation.place.step.flatMap(plan.shortage(in:)) ?? (plan.isQuorate(without: []) ? nil : plan.margin) {
+        if let shortage = violation.place.step.flatMap(plan.shortage(in:))
+            ?? (plan.isQuorate(without: []) ? nil : plan.margin)
+        {
             return RehearsalFinding(shortage, headline: Self.noQuorum)
         }
         guard timing.waitsForAll, violation.place.fault != nil else {
@@ -108,14 +129,17 @@ struct Diagnosis {
             .warning,
             "after a loss of quorum, the others also wait for the node that is being upgraded",
             cause: "with wait_for_all, a cluster that has lost quorum regains it only when all nodes are present",
-            remedy: "remove wait_for_all from both files for the upgrade, or watch the remaining nodes while one is offline"
+            remedy:
+                "remove wait_for_all from both files for the upgrade, or watch the remaining nodes while one is offline"
         )
     }
 
     private func splitBrain() -> RehearsalFinding {
         guard plan.nodes.count == 2 else {
             let headline = "split brain: two partitions have quorum, which can corrupt shared data"
-            if let cause = plan.findings.first(where: { $0.subject == "two_node" }) { return RehearsalFinding(cause, headline: headline) }
+            if let cause = plan.findings.first(where: { $0.subject == "two_node" }) {
+                return RehearsalFinding(cause, headline: headline)
+            }
             return RehearsalFinding(
                 .critical,
                 headline,

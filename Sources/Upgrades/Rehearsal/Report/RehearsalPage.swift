@@ -164,7 +164,8 @@ struct RehearsalPage {
             let broken = these.reduce(0) { $0 + $1.broken }
             let title = fault.map { $0.title(plan.kind) } ?? "the upgrade without faults"
             return broken == 0
-                ? "<li>✓ \(html(title)), \(count) ×</li>" : "<li class=\"bad\">✗ \(html(title)): \(broken) of \(count) failed</li>"
+                ? "<li>✓ \(html(title)), \(count) ×</li>"
+                : "<li class=\"bad\">✗ \(html(title)): \(broken) of \(count) failed</li>"
         }
         return "<ul class=\"nights\">\(items.joined())</ul>"
     }

@@ -5,12 +5,18 @@ import UpgradeModel
 extension RehearsalReport {
     /// The plan as a table, the findings, and the result.
     public var text: String {
-        let rest = (plan.steps.isEmpty ? [] : [""] + firstInstructions + [""]) + findings.flatMap { text(of: $0) + [""] } + [result]
-        return ([title.visible, ""] + (plan.steps.isEmpty ? [] : table) + rest.map(\.visible)).joined(separator: "\n") + "\n"
+        let rest =
+            (plan.steps.isEmpty ? [] : [""] + firstInstructions + [""]) + findings.flatMap { text(of: $0) + [""] } + [
+                result
+            ]
+        return ([title.visible, ""] + (plan.steps.isEmpty ? [] : table) + rest.map(\.visible)).joined(separator: "\n")
+            + "\n"
     }
 
     var title: String {
-        let ways = plan.kind == .relay ? "from the old corosync.conf to the new, with the relay" : "from cman to Totem, with the bridge"
+        let ways =
+            plan.kind == .relay
+            ? "from the old corosync.conf to the new, with the relay" : "from cman to Totem, with the bridge"
         return "\(plan.cluster.map { "\($0): " } ?? "")\(plan.nodes.count) nodes \(ways)"
     }
 
@@ -18,7 +24,8 @@ extension RehearsalReport {
         let head = ["step", "node", "id", "remaining votes", "may also fail", "reason"]
         let rows = plan.steps.enumerated().map { index, step in
             [
-                "\(index + 1)", plan.nodes[step.node].name, "\(plan.nodes[step.node].id)", step.quorumText, plan.spareText(step),
+                "\(index + 1)", plan.nodes[step.node].name, "\(plan.nodes[step.node].id)", step.quorumText,
+                plan.spareText(step),
                 step.reason,
             ]
         }

@@ -43,7 +43,9 @@ struct MessageRecord {
     mutating func end(_ node: Int) { isLiving[node] = false }
 
     /// The label of the next message from `node`.
-    func next(from node: Int) -> MessageLabel { MessageLabel(host: node, incarnation: incarnations[node], number: numbers[node] + 1) }
+    func next(from node: Int) -> MessageLabel {
+        MessageLabel(host: node, incarnation: incarnations[node], number: numbers[node] + 1)
+    }
 
     /// Call before sending, because a node that is alone delivers its message at once.
     mutating func send(_ label: MessageLabel, at time: Instant) {
@@ -55,7 +57,9 @@ struct MessageRecord {
         let sender = Int(label.host)
         numbers[sender] += 1
         guard isWhole else { return }
-        awaited.append(Awaited(label: label, receivers: isLiving.indices.filter { $0 != sender && isLiving[$0] }.map(process)))
+        awaited.append(
+            Awaited(label: label, receivers: isLiving.indices.filter { $0 != sender && isLiving[$0] }.map(process))
+        )
     }
 
     /// Records a delivery. `label` is nil for a damaged message.
@@ -72,8 +76,10 @@ struct MessageRecord {
         guard expectsAll else { return violations }
         let living = Set(isLiving.indices.filter { isLiving[$0] }.map(process))
         let lost = awaited.filter { living.contains($0.label.process) }.flatMap { message in
-            message.receivers.filter { living.contains($0) && !heard.contains(Delivery(label: message.label, receiver: $0)) }
-                .map { Violation("nothing is lost", "\(message.label) never reached \($0)") }
+            message.receivers.filter {
+                living.contains($0) && !heard.contains(Delivery(label: message.label, receiver: $0))
+            }
+            .map { Violation("nothing is lost", "\(message.label) never reached \($0)") }
         }
         return violations + lost
     }

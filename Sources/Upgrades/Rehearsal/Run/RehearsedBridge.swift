@@ -130,7 +130,11 @@ final class RehearsedBridge: RehearsedCluster {
 
     private func member(_ node: Int) -> CmanNode {
         let settings = configuration.nodes[node]
-        var member = CmanConfiguration(clusterName: configuration.clusterName, nodeName: settings.name, addresses: settings.legacyAddresses)
+        var member = CmanConfiguration(
+            clusterName: configuration.clusterName,
+            nodeName: settings.name,
+            addresses: settings.legacyAddresses
+        )
         member.wantedNodeID = settings.id
         member.votes = UInt8(clamping: settings.votes)
         member.expectedVotes = configuration.expectedVotes
@@ -216,7 +220,8 @@ final class RehearsedBridge: RehearsedCluster {
         }
         let survivors = settled.max { rank($0) < rank($1) }.map { Set(legacyMembers($0)) } ?? []
         for node in natives {
-            let belongs = settled.contains(node) && Set(legacyMembers(node)) == survivors && survivors.contains(ids[node])
+            let belongs =
+                settled.contains(node) && Set(legacyMembers(node)) == survivors && survivors.contains(ids[node])
             guard !belongs else { continue }
             crash(node)
             rebooting[node] = network.now + Self.reboot
@@ -228,7 +233,9 @@ final class RehearsedBridge: RehearsedCluster {
         let payload = label.payload(length: min(length, Self.longest))
         messages.send(label, at: network.now)
         let isWhole = isWhole
-        if legacy[node] != nil ? sendToLegacy(payload, node) : sendToRing(payload, node) { messages.accept(label, isWhole: isWhole) }
+        if legacy[node] != nil ? sendToLegacy(payload, node) : sendToRing(payload, node) {
+            messages.accept(label, isWhole: isWhole)
+        }
     }
 
     private func sendToLegacy(_ payload: [UInt8], _ node: Int) -> Bool {
@@ -298,12 +305,20 @@ final class RehearsedBridge: RehearsedCluster {
         case .memberDown(let member, _): note([member.id], lostBy: host)
         case .quorum(let quorum): note(isQuorate: quorum.isQuorate, host)
         case .message(let message):
-            messages.deliver(effects.withBytes(message.payload) { MessageLabel(payload: $0) }, to: host, at: network.now)
+            messages.deliver(
+                effects.withBytes(message.payload) { MessageLabel(payload: $0) },
+                to: host,
+                at: network.now
+            )
         default: break
         }
     }
 
-    private func observe(_ event: ProcessorEvent, _ effects: borrowing Effects<TotemDestination, ProcessorEvent>, _ host: Int) {
+    private func observe(
+        _ event: ProcessorEvent,
+        _ effects: borrowing Effects<TotemDestination, ProcessorEvent>,
+        _ host: Int
+    ) {
         switch event {
         case .membership(let membership): note(membership.left, lostBy: host)
         case .quorum(let quorum): note(isQuorate: quorum.isQuorate, host)
@@ -311,7 +326,8 @@ final class RehearsedBridge: RehearsedCluster {
         case .message(_, let sender, let payload):
             guard sender.node != ids[host] else { return }
             let label = effects.withBytes(payload) { bytes in
-                bytes.count < Self.headerSize ? nil : MessageLabel(payload: UnsafeRawBufferPointer(rebasing: bytes[Self.headerSize...]))
+                bytes.count < Self.headerSize
+                    ? nil : MessageLabel(payload: UnsafeRawBufferPointer(rebasing: bytes[Self.headerSize...]))
             }
             messages.deliver(label, to: host, at: network.now)
         default: break

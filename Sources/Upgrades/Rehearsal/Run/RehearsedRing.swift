@@ -83,7 +83,9 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         configuration.totem.storedRingSequence = storedRingSequences[node]
         configuration.configurationVersion = side.configVersion == 0 ? nil : side.configVersion
         configuration.quorum = side.quorum(of: files.votes[node], stored: storedExpectedVotes[node])
-        let processor = RelayedProcessor(ClusterProcessor(of: generation, configuration: configuration, seed: random.next()))
+        let processor = RelayedProcessor(
+            ClusterProcessor(of: generation, configuration: configuration, seed: random.next())
+        )
         host.start(
             RelayedNode(
                 processor,
@@ -129,7 +131,8 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         hosts[node].command { engine, now, effects in engine.replaceRelay(at: now, into: &effects) }
     }
 
-    /// The guard kills corosync when no relay comes back. A node whose relay is bypassed does not need one, and simply crashes.
+    /// The guard kills corosync when no relay comes back. A node whose relay is bypassed does not need one, and simply
+    /// crashes.
     func loseGateway(beside node: Int) {
         hosts[node].command { engine, now, _ in engine.hangRelay(isReplaceable: false, at: now) }
         while !completions[node].isBypassed, hosts[node].engine?.hasFailed == false { run(for: .milliseconds(25)) }
@@ -171,7 +174,9 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     }
 
     /// Extended virtual synchrony defines the receivers of every message, even with faults.
-    func messageViolations(expectsAll: Bool) -> [Violation] { ExtendedVirtualSynchrony.violations(of: history, expectsSelfDelivery: true) }
+    func messageViolations(expectsAll: Bool) -> [Violation] {
+        ExtendedVirtualSynchrony.violations(of: history, expectsSelfDelivery: true)
+    }
 
     // MARK: Engines
 
@@ -201,7 +206,11 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
                 changes.append(Change(node: host.number, kind: .lost(node), time: network.now))
             }
         case .processor(.message(let sender, _, _, _), let label):
-            history.add(label.map { .delivered($0) } ?? .deliveredDamaged(from: sender), of: process(host), at: network.now)
+            history.add(
+                label.map { .delivered($0) } ?? .deliveredDamaged(from: sender),
+                of: process(host),
+                at: network.now
+            )
         case .processor(.storeRingSequence(let sequence), _): storedRingSequences[host.number] = sequence
         case .relay(.completion(let completion)): completions[host.number] = completion
         case .processor, .relay, .network: break

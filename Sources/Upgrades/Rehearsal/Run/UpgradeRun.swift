@@ -28,7 +28,13 @@ struct UpgradeRun {
     /// The number of the cluster's changes that have been checked.
     private var seen = 0
 
-    init(_ plan: UpgradeSchedule, _ cluster: any RehearsedCluster, _ direction: Episode.Direction, seed: UInt64, hasFaults: Bool) {
+    init(
+        _ plan: UpgradeSchedule,
+        _ cluster: any RehearsedCluster,
+        _ direction: Episode.Direction,
+        seed: UInt64,
+        hasFaults: Bool
+    ) {
         self.plan = plan
         self.cluster = cluster
         self.direction = direction
@@ -66,7 +72,11 @@ struct UpgradeRun {
         cluster.leave(node)
         let hasLeft = pass(atMost: cluster.timeouts.recovery) { !$0.isRunning(node) && $0.isWhole }
         guard hasLeft else {
-            return fail(.converges, running, "the remaining nodes did not form a membership without \(plan.nodes[node].name)")
+            return fail(
+                .converges,
+                running,
+                "the remaining nodes did not form a membership without \(plan.nodes[node].name)"
+            )
         }
         pass(cluster.timeouts.move)
         checkQuorum(of: running)
@@ -173,9 +183,15 @@ struct UpgradeRun {
         let quorate = parts.filter { $0.contains(where: cluster.isQuorate) }
         if quorate.count > 1 {
             let names = parts.map(names).joined(separator: " and ")
-            recordViolation(.singleQuoratePartition, running, "the cluster split into \(names), and both partitions had quorum")
+            recordViolation(
+                .singleQuoratePartition,
+                running,
+                "the cluster split into \(names), and both partitions had quorum"
+            )
         }
-        for part in connected where plan.isQuorate(without: Set(nodes).subtracting(part)) && plan.nodes.count > 2 { checkQuorum(of: part) }
+        for part in connected where plan.isQuorate(without: Set(nodes).subtracting(part)) && plan.nodes.count > 2 {
+            checkQuorum(of: part)
+        }
     }
 
     // MARK: Invariants
@@ -193,7 +209,9 @@ struct UpgradeRun {
             if place.step == nil { checkQuorum(of: nodes) }
             return true
         }
-        guard cluster.isWhole else { return fail(.converges, nodes, "the nodes did not merge into one membership again") }
+        guard cluster.isWhole else {
+            return fail(.converges, nodes, "the nodes did not merge into one membership again")
+        }
         // Continue the run: quorum may return when the step's node is back.
         checkQuorum(of: nodes)
         return true
@@ -216,7 +234,8 @@ struct UpgradeRun {
             switch change.kind {
             case .lost(let node) where !disturbed.contains(node):
                 recordViolation(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), which was healthy")
-            case .lostQuorum where expectsQuorum: recordViolation(.keepsQuorum, [change.node], "\(name) briefly lost quorum")
+            case .lostQuorum where expectsQuorum:
+                recordViolation(.keepsQuorum, [change.node], "\(name) briefly lost quorum")
             case .lost, .lostQuorum: break
             }
         }
@@ -233,7 +252,15 @@ struct UpgradeRun {
 
     private mutating func recordViolation(_ invariant: InvariantViolation.Invariant, _ nodes: [Int], _ detail: String) {
         guard !record.violations.contains(where: { $0.invariant == invariant && $0.place == place }) else { return }
-        record.violations.append(InvariantViolation(invariant: invariant, place: place, nodes: nodes, detail: detail, seed: hasFaults ? seed : nil))
+        record.violations.append(
+            InvariantViolation(
+                invariant: invariant,
+                place: place,
+                nodes: nodes,
+                detail: detail,
+                seed: hasFaults ? seed : nil
+            )
+        )
     }
 
     private mutating func fail(_ invariant: InvariantViolation.Invariant, _ nodes: [Int], _ detail: String) -> Bool {
@@ -255,7 +282,10 @@ struct UpgradeRun {
             guard cluster.network.now < end else { return false }
             let senders = running
             if !senders.isEmpty {
-                cluster.send(from: random.choice(senders), length: MessageLabel.size + random.below(random.chance(0.1) ? 4000 : 200))
+                cluster.send(
+                    from: random.choice(senders),
+                    length: MessageLabel.size + random.below(random.chance(0.1) ? 4000 : 200)
+                )
             }
             cluster.run(for: min(cluster.timeouts.pace, end - cluster.network.now))
         }

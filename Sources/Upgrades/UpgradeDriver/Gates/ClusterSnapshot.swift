@@ -24,7 +24,8 @@ struct ClusterSnapshot {
     }
 
     /// The silence of each of `nodes`, or else what `examine` finds in its report.
-    func obstacles(on nodes: [UpgradePlan.Node], _ examine: (UpgradePlan.Node, NodeReport) -> [Obstacle]) -> [Obstacle] {
+    func obstacles(on nodes: [UpgradePlan.Node], _ examine: (UpgradePlan.Node, NodeReport) -> [Obstacle]) -> [Obstacle]
+    {
         nodes.flatMap { node in
             survey[node.name].map { examine(node, $0).map { $0.on(node.name) } } ?? [silence(of: node)]
         }

@@ -22,7 +22,9 @@ extension ClusterSnapshot {
         }
     }
 
-    private func faults(of node: UpgradePlan.Node, _ report: NodeReport, excusing excused: UpgradePlan.Node?) -> [Obstacle] {
+    private func faults(of node: UpgradePlan.Node, _ report: NodeReport, excusing excused: UpgradePlan.Node?)
+        -> [Obstacle]
+    {
         let expected = plan.clusterNodes.filter { $0.name != excused?.name }
         var observation = report.observed
         if let excused { observation.forget(Set([excused.id, progress.id(of: excused)]), named: excused.name) }

@@ -120,7 +120,9 @@ extension GateEvaluation {
             heard in
             let wrong = heard.filter { $0.value != wanted }.map { "\($0.key) (\($0.value.rawValue))" }.sorted()
             guard wrong.isEmpty else {
-                return [Obstacle(.wire, "packets from \(Phrase.commaList(wrong)) are not \(wanted.rawValue): \(remedy)")]
+                return [
+                    Obstacle(.wire, "packets from \(Phrase.commaList(wrong)) are not \(wanted.rawValue): \(remedy)")
+                ]
             }
             let found = stage.addresses.isEmpty ? heard.count : stage.addresses.count { heard[$0] != nil }
             return found >= peers ? [] : [Obstacle(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]

@@ -106,7 +106,8 @@ extension ClusterSnapshot {
             let hasMoved = primaries.contains(where: \.isRunning) && !primaries.contains { $0.node == node.name }
             return hadPrimary == true && !hasMoved
         }
-        let text = "no replica has taken over \(Phrase.commaList(pending)): read the agent's log, and repair the replica"
+        let text =
+            "no replica has taken over \(Phrase.commaList(pending)): read the agent's log, and repair the replica"
         let obstacle = Obstacle(.notMoved, node: node.name, text)
         let isRollback = progress.visit?.purpose == .rollback
         return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: isRollback)]

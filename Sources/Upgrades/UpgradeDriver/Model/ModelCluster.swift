@@ -97,7 +97,9 @@ package final class ModelCluster: UpgradeSite {
 
     package func sleep(_ seconds: Double) { now += seconds }
 
-    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
+    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double)
+        -> [HookResult]
+    {
         hookRuns[hook, default: 0] += nodes.count
         return nodes.map { hookFault(hook) ?? .succeeded(HookOutput(hookOutput(hook, $0.name))) }
     }

@@ -29,7 +29,13 @@ package enum NodeQuery: Codable, Sendable {
     /// The output of `corosync-cmapctl` and `corosync-quorumtool -l`, for a ring without a nodelist.
     case readMembers
     /// `ringbridge check --network`, with `key` in place of a key file that does not exist yet.
-    case check(old: UpgradePlan.File, new: UpgradePlan.File, key: UpgradePlan.File?, target: UpgradeTarget, order: [UInt32])
+    case check(
+        old: UpgradePlan.File,
+        new: UpgradePlan.File,
+        key: UpgradePlan.File?,
+        target: UpgradeTarget,
+        order: [UInt32]
+    )
     /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB.
     case examine(cib: String?)
     /// Asks for the scheduler's actions after each list of changes, on a copy of the CIB.

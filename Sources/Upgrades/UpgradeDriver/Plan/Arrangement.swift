@@ -128,6 +128,7 @@ extension UpgradePlan {
         let others = clusterNodes.filter { $0.name != node.name }
         let needed = others.filter { others.count == 1 || partition?.stopping(node.id).losing([$0.id]).isSafe == false }
             .map(\.name)
-        return needed.isEmpty ? "one more node may fail meanwhile" : "\(Phrase.commaList(needed)) must stay up meanwhile"
+        return needed.isEmpty
+            ? "one more node may fail meanwhile" : "\(Phrase.commaList(needed)) must stay up meanwhile"
     }
 }

@@ -19,7 +19,8 @@ struct Step: Sendable {
     var purpose: VisitPurpose?
     /// The index of the reload stage that it belongs to.
     var stage: Int?
-    /// Whether a failure returns the node to service, through `VisitProcedure.abandonment`, and removes our constraints.
+    /// Whether a failure returns the node to service, through `VisitProcedure.abandonment`, and removes our
+    /// constraints.
     var isUndoneOnFailure = false
 
     init(

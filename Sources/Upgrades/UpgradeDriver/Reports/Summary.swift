@@ -36,7 +36,9 @@ extension Driver {
         let unknown = plan.order.filter { history.latest[$0] == nil }
         outcome.packageDifferences = history.differences
         if !unknown.isEmpty {
-            outcome.notes.append("The packages of \(Phrase.commaList(unknown)) could not be listed, and were not compared.")
+            outcome.notes.append(
+                "The packages of \(Phrase.commaList(unknown)) could not be listed, and were not compared."
+            )
         } else if history.differences.isEmpty {
             outcome.notes.append("The packages that the nodes share have the same versions.")
         }

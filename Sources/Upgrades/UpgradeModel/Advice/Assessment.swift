@@ -39,7 +39,8 @@ public struct Assessment: Sendable, Equatable {
         let own = relay.map(Self.problems) ?? []
         switch observation.corosync {
         case .absent where relay?.hasDaemon == true:
-            problems += own + [.unknown("the state of corosync", "its port is open, but corosync-cmapctl cannot reach it")]
+            problems +=
+                own + [.unknown("the state of corosync", "its port is open, but corosync-cmapctl cannot reach it")]
         case .absent: problems += [Self.stopped] + own
         case .unknown(let reason): problems += own + [.unknown("the state of corosync", reason)]
         case .running(let corosync):
@@ -60,15 +61,20 @@ public struct Assessment: Sendable, Equatable {
         case .unknown(let reason): return [.unknown("the state of corosync", reason)]
         case .running(let corosync):
             let names = Dictionary(corosync.nodes.map { ($0.id, $0.name) }) { first, _ in first }
-            return corosync.problems(expecting: []) { names[$0] ?? "node \($0)" } + observation.problems(above: corosync)
+            return corosync.problems(expecting: []) { names[$0] ?? "node \($0)" }
+                + observation.problems(above: corosync)
         }
     }
 
     /// A relay's own assessment, without querying the daemons. `missing` are the nodes that it has not seen in the
     /// ring.
     package init(relay: RelayState, missing: [String]) {
-        problems = (relay.hasDaemon ? [] : [Self.stopped]) + Self.problems(of: relay) + (missing.isEmpty ? [] : [.missing(missing)])
-        nextStep = problems.first.map { "fix this first: \($0.text)" } ?? "run `ringbridge status`, which asks corosync and Pacemaker"
+        problems =
+            (relay.hasDaemon ? [] : [Self.stopped]) + Self.problems(of: relay)
+            + (missing.isEmpty ? [] : [.missing(missing)])
+        nextStep =
+            problems.first.map { "fix this first: \($0.text)" }
+            ?? "run `ringbridge status`, which asks corosync and Pacemaker"
     }
 
     /// An assessment whose only permitted step is `remedy`.
@@ -80,8 +86,10 @@ public struct Assessment: Sendable, Equatable {
     private static let stopped = Problem(.corosyncStopped, "corosync does not run on this node: start it")
 
     private static func problems(of relay: RelayState) -> [Problem] {
-        let text = "no guard watches this relay: start ringbridge-guard, or a relay that fails leaves this node cut off but running"
-        return relay.problems.map { Problem(.relay, $0) } + (relay.hasGuard || relay.progress == .aside ? [] : [Problem(.guard, text)])
+        let text =
+            "no guard watches this relay: start ringbridge-guard, or a relay that fails leaves this node cut off but running"
+        return relay.problems.map { Problem(.relay, $0) }
+            + (relay.hasGuard || relay.progress == .aside ? [] : [Problem(.guard, text)])
     }
 
     private mutating func advise(_ action: Step.Action, node: UInt32? = nil, _ text: String) {
@@ -89,12 +97,17 @@ public struct Assessment: Sendable, Equatable {
         nextStep = text
     }
 
-    private mutating func advise(_ corosync: CorosyncState, _ pacemaker: PacemakerState?, _ relay: RelayState?, _ name: (UInt32) -> String)
-    {
+    private mutating func advise(
+        _ corosync: CorosyncState,
+        _ pacemaker: PacemakerState?,
+        _ relay: RelayState?,
+        _ name: (UInt32) -> String
+    ) {
         guard let relay else {
             guard let node = choose(from: corosync.members.map(\.id), corosync, pacemaker, name) else { return }
             let caution =
-                pacemaker?.isMixed == true ? "; if it is the last node with the older Pacemaker, this is the point of no return" : ""
+                pacemaker?.isMixed == true
+                ? "; if it is the last node with the older Pacemaker, this is the point of no return" : ""
             let quorum = quorumNote(node, corosync) ?? ": the other nodes keep quorum"
             return advise(.leave, node: node, "\(name(node)) can leave the cluster\(quorum)\(caution)")
         }
@@ -103,14 +116,18 @@ public struct Assessment: Sendable, Equatable {
         if relay.progress == .aside {
             let stop = "remove the drop-ins, and stop the guards, then the relays"
             if !relay.unrecorded.isEmpty {
-                advise(.wait, "wait: the relay of \(Phrase.commaList(relay.unrecorded)) has not recorded the state of the upgrade yet")
+                advise(
+                    .wait,
+                    "wait: the relay of \(Phrase.commaList(relay.unrecorded)) has not recorded the state of the upgrade yet"
+                )
             } else if relay.completion == .reopened {
                 advise(.rollBack, "the upgrade is reopened: roll back a node, or \(stop)")
             } else {
                 advise(.stopRelays, "the relays are bypassed: \(stop)")
             }
         } else if !silent.isEmpty {
-            let text = "the relay of \(Phrase.commaList(silent.map(\.name))) sends no keepalives, although that node is in the ring"
+            let text =
+                "the relay of \(Phrase.commaList(silent.map(\.name))) sends no keepalives, although that node is in the ring"
             problems.append(Problem(.relay, "\(text): wait a few seconds, then run `ringbridge status` there"))
         } else if old.isEmpty {
             advise(.wait, "wait: every node is upgraded, and the relays are testing the direct paths")
@@ -119,7 +136,8 @@ public struct Assessment: Sendable, Equatable {
             if old.count == 1 {
                 caution = ", the last old node"
                 if let pacemaker, pacemaker.isMixed != false {
-                    caution += "; this is the point of no return: once it has left, even for a restart, no older Pacemaker can join"
+                    caution +=
+                        "; this is the point of no return: once it has left, even for a restart, no older Pacemaker can join"
                 }
             } else if UpgradeOrder.isHalfWay(upgraded: relay.nodes.count - old.count, of: relay.nodes.count) {
                 caution = "; do not pause here, with exactly half of the nodes upgraded"
@@ -149,7 +167,10 @@ public struct Assessment: Sendable, Equatable {
             problems.append(Problem(.noMargin, "no node can leave without costing the others quorum: \(text)"))
             return nil
         }
-        if let problem = pacemaker?.problem(without: node, remaining: Set(corosync.members.map(\.id)).subtracting([node])) {
+        if let problem = pacemaker?.problem(
+            without: node,
+            remaining: Set(corosync.members.map(\.id)).subtracting([node])
+        ) {
             problems.append(problem)
             return nil
         }

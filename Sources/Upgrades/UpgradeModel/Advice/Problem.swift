@@ -26,7 +26,9 @@ public struct Problem: Sendable, Equatable {
         self.text = text
     }
 
-    package static func missing(_ names: [String]) -> Problem { Problem(.nodeMissing, "not in the ring: \(Phrase.commaList(names))") }
+    package static func missing(_ names: [String]) -> Problem {
+        Problem(.nodeMissing, "not in the ring: \(Phrase.commaList(names))")
+    }
 
     static func unknown(_ what: String, _ reason: String) -> Problem {
         Problem(

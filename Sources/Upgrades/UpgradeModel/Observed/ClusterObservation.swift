@@ -42,7 +42,9 @@ extension Observed: Codable {
         }
     }
 
-    public func encode(to encoder: any Encoder) throws { try Fields(state: state, value: value, reason: reason).encode(to: encoder) }
+    public func encode(to encoder: any Encoder) throws {
+        try Fields(state: state, value: value, reason: reason).encode(to: encoder)
+    }
 }
 
 /// A snapshot of the cluster as one node's daemons report it.

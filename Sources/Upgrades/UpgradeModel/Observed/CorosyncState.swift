@@ -66,14 +66,20 @@ public struct CorosyncState: Codable, Sendable, Equatable {
 
     /// The members with the quorum that corosync reports; nil without a quorum provider.
     package var partition: Partition? {
-        let votes = Dictionary(nodes.map { ($0.id, $0.votes) } + members.map { ($0.id, $0.votes) }) { _, current in current }
+        let votes = Dictionary(nodes.map { ($0.id, $0.votes) } + members.map { ($0.id, $0.votes) }) { _, current in
+            current
+        }
         let rules = QuorumRules(votes: votes, section: quorumOptions)
-        return quorum.map { Partition(rules, members: Set(members.map(\.id)), margin: $0, hasDevice: isDeviceVoting == true) }
+        return quorum.map {
+            Partition(rules, members: Set(members.map(\.id)), margin: $0, hasDevice: isDeviceVoting == true)
+        }
     }
 
     /// Whether a member has joined whose votes corosync has not received: synchronisation is under way, or has stalled.
     package var lacksVotes: Bool { quorum.map { $0.total < members.reduce(0) { $0 + UInt64($1.votes) } } ?? false }
 
     /// Whether the quorum device votes on every member; nil without one.
-    package var isDeviceVoting: Bool? { members.contains { $0.device != nil } ? members.allSatisfy { $0.device == .voting } : nil }
+    package var isDeviceVoting: Bool? {
+        members.contains { $0.device != nil } ? members.allSatisfy { $0.device == .voting } : nil
+    }
 }

@@ -19,7 +19,8 @@ public struct PacemakerState: Codable, Sendable, Equatable {
         }
     }
 
-    /// A resource that would be down while a node is away, because Pacemaker would not start or promote it elsewhere at once.
+    /// A resource that would be down while a node is away, because Pacemaker would not start or promote it elsewhere at
+    /// once.
     public struct Pin: Codable, Sendable, Equatable {
         public enum Reason: String, Codable, Sendable {
             case unmanaged

@@ -21,7 +21,8 @@ package struct Partition: Sendable {
             twoNode: rules.twoNode && rules.votes.count <= 2
         )
         self.init(rules, members: Set(rules.votes.keys), margin: margin, hasDevice: hasDevice)
-        // Half of the expected votes are enough with a tie-breaker, which knows no lowest or highest node before the first majority.
+        // Half of the expected votes are enough with a tie-breaker, which knows no lowest or highest node before the
+        // first majority.
         if case .nodes = rules.tieBreaker, breaksTie(after: members) { margin.isQuorate = true }
         if rules.waitsForAll, margin.total != expected { margin.isQuorate = false }
         self.margin = margin
@@ -37,8 +38,8 @@ package struct Partition: Sendable {
         lastMajority = margin.total >= margin.needed ? members : []
     }
 
-    /// Whether the nodes are certain to keep quorum. While lms decides, the device withholds its votes for a moment, and `wait_for_all`
-    /// can then block a partition that depends on them.
+    /// Whether the nodes are certain to keep quorum. While lms decides, the device withholds its votes for a moment,
+    /// and `wait_for_all` can then block a partition that depends on them.
     package var isSafe: Bool { margin.isQuorate && !mayBeBlocked }
 
     var mayBeBlocked: Bool {
@@ -50,9 +51,11 @@ package struct Partition: Sendable {
     package func stopping(_ node: UInt32) -> Partition {
         var next = self
         if rules.allowsDownscale, members.contains(node) {
-            // The node announces that it leaves. That lowers the expected votes, but never the quorum below that of the nodelist.
+            // The node announces that it leaves. That lowers the expected votes, but never the quorum below that of the
+            // nodelist.
             let rest = members.subtracting([node])
-            next.margin.needed = QuorumMargin(total: rules.votes(of: rest), expected: max(rules.nodeVotes, UInt64(rest.count))).needed
+            next.margin.needed =
+                QuorumMargin(total: rules.votes(of: rest), expected: max(rules.nodeVotes, UInt64(rest.count))).needed
             next.margin.expected = UInt64(rest.count)
         }
         return next.losing([node])
@@ -63,7 +66,8 @@ package struct Partition: Sendable {
         var next = self
         next.members.subtract(nodes)
         next.hasDevice =
-            deviceRuns && rules.device?.votes(for: next.members, against: stillRun ? nodes : [], of: rules.votes.count) == true
+            deviceRuns
+            && rules.device?.votes(for: next.members, against: stillRun ? nodes : [], of: rules.votes.count) == true
         next.margin.total = rules.votes(of: next.members) + (next.hasDevice ? rules.device?.votes ?? 0 : 0)
         next.margin.expected = max(margin.expected, next.margin.total)
         next.decide(
@@ -93,7 +97,9 @@ package struct Partition: Sendable {
     }
 
     private func breaksTie(after previous: Set<UInt32>) -> Bool {
-        guard let tieBreaker = rules.tieBreaker, margin.total == margin.expected / 2, previous.count - members.count < margin.needed else {
+        guard let tieBreaker = rules.tieBreaker, margin.total == margin.expected / 2,
+            previous.count - members.count < margin.needed
+        else {
             return false
         }
         if case .nodes = tieBreaker { return tieBreaker.node(among: previous).map(members.contains) ?? false }

@@ -29,7 +29,9 @@ package struct QuorumDevice: Sendable, Hashable {
         algorithm = name == "ffsplit" ? .ffsplit : .lms
         tieBreaker = QuorumRules.TieBreaker(tie) ?? .lowest
         guard model == "net" else { return }
-        func refuse(_ key: String, _ problem: String, _ remedy: String) { refusal = .init(key: key, problem: problem, remedy: remedy) }
+        func refuse(_ key: String, _ problem: String, _ remedy: String) {
+            refusal = .init(key: key, problem: problem, remedy: remedy)
+        }
         if section["device.net.host"] == nil {
             refuse("device.model", "quorum.device.net.host is missing", "set it to the address of corosync-qnetd")
         } else if !["ffsplit", "lms", "2nodelms", "test"].contains(name) {
@@ -45,11 +47,13 @@ package struct QuorumDevice: Sendable, Hashable {
         }
     }
 
-    /// Whether every node of `part` gets the votes, in a cluster of `count` nodes of which `rivals` run in another partition.
+    /// Whether every node of `part` gets the votes, in a cluster of `count` nodes of which `rivals` run in another
+    /// partition.
     func votes(for part: Set<UInt32>, against rivals: Set<UInt32>, of count: Int) -> Bool {
         guard algorithm == .lms || 2 * part.count >= count else { return false }
         guard part.count == rivals.count else { return part.count > rivals.count }
-        // With lms, only the node itself learns that a tie-breaker by id is in its partition (do_lms_algorithm of qnetd-algo-lms.c).
+        // With lms, only the node itself learns that a tie-breaker by id is in its partition (do_lms_algorithm of
+        // qnetd-algo-lms.c).
         if algorithm == .lms, case .nodes = tieBreaker, part.count > 1 { return false }
         return tieBreaker.node(among: part.union(rivals)).map(part.contains) ?? false
     }

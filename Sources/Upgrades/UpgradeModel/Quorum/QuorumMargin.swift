@@ -6,7 +6,8 @@ public struct QuorumMargin: Sendable, Hashable, Codable {
     public var expected: UInt64
     /// The quorum.
     public var needed: UInt64
-    /// Not always `total >= needed`: a tie-breaker grants quorum with fewer votes, and `wait_for_all` withholds it with more.
+    /// Not always `total >= needed`: a tie-breaker grants quorum with fewer votes, and `wait_for_all` withholds it with
+    /// more.
     public var isQuorate: Bool
 
     package init(total: UInt64, expected: UInt64, needed: UInt64, isQuorate: Bool? = nil) {

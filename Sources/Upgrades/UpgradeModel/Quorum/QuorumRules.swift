@@ -1,4 +1,5 @@
-/// How a cluster counts votes: the options that are in effect once votequorum has read them (votequorum.c:1243@cs3, votequorum_readconfig).
+/// How a cluster counts votes: the options that are in effect once votequorum has read them (votequorum.c:1243@cs3,
+/// votequorum_readconfig).
 package struct QuorumRules: Sendable, Hashable {
     /// Which half of an evenly split cluster keeps quorum.
     package enum TieBreaker: Sendable, Hashable {
@@ -55,12 +56,15 @@ package struct QuorumRules: Sendable, Hashable {
 
     package func votes(of nodes: some Sequence<UInt32>) -> UInt64 { nodes.reduce(0) { $0 + UInt64(votes[$1] ?? 0) } }
 
-    /// The rules of corosync. `section` has the values of its `quorum` section by their paths, e.g. `device.net.algorithm`.
+    /// The rules of corosync. `section` has the values of its `quorum` section by their paths, e.g.
+    /// `device.net.algorithm`.
     package init(votes: [UInt32: UInt32], section: [String: String]) {
         func number(_ key: String) -> UInt64? { section[key].flatMap { UInt32($0) }.map { UInt64($0) } }
         func isOn(_ key: String) -> Bool { number(key) ?? 0 != 0 }
         self.votes = votes
-        misspeltTwoNode = section.keys.filter { $0 != "two_node" && $0.lowercased().filter(\.isLetter).hasPrefix("twonode") }.min()
+        misspeltTwoNode = section.keys.filter {
+            $0 != "two_node" && $0.lowercased().filter(\.isLetter).hasPrefix("twonode")
+        }.min()
         let written = isOn("expected_votes") ? number("expected_votes") : nil
         twoNode = isOn("two_node")
         lastManStanding = isOn("last_man_standing")
@@ -72,7 +76,8 @@ package struct QuorumRules: Sendable, Hashable {
         if tieBreaker != nil { twoNode = false }
         if tieBreaker != nil, nodeVotes % 2 == 1, !waitsForAll {
             if lastManStanding {
-                let problem = "auto_tie_breaker and last_man_standing need wait_for_all with an odd number of votes (\(nodeVotes))"
+                let problem =
+                    "auto_tie_breaker and last_man_standing need wait_for_all with an odd number of votes (\(nodeVotes))"
                 refusal = Refusal(key: "auto_tie_breaker", problem: problem, remedy: "set wait_for_all: 1")
             }
             tieBreaker = nil
@@ -80,16 +85,23 @@ package struct QuorumRules: Sendable, Hashable {
         device = QuorumDevice(section, nodes: votes)
         if let device {
             let others = [
-                ("two_node", isOn("two_node")), ("last_man_standing", lastManStanding), ("auto_tie_breaker", tieBreaker != nil),
+                ("two_node", isOn("two_node")), ("last_man_standing", lastManStanding),
+                ("auto_tie_breaker", tieBreaker != nil),
                 ("allow_downscale", allowsDownscale),
             ]
             if let key = others.first(where: \.1)?.0 {
-                refusal = Refusal(key: key, problem: "\(key) cannot be combined with a quorum device", remedy: "remove one of them")
+                refusal = Refusal(
+                    key: key,
+                    problem: "\(key) cannot be combined with a quorum device",
+                    remedy: "remove one of them"
+                )
             } else if number("device.votes") == nil, written != nil || nodeVotes != votes.count {
-                let problem = "quorum.device.votes is missing, and has no default with expected_votes or with quorum_votes other than 1"
+                let problem =
+                    "quorum.device.votes is missing, and has no default with expected_votes or with quorum_votes other than 1"
                 refusal = Refusal(key: "device.model", problem: problem, remedy: "set votes in the device section")
             } else if let written, device.votes > 0, written < device.votes + 2 {
-                let problem = "expected_votes is \(written), and must be at least \(device.votes + 2) with this quorum device"
+                let problem =
+                    "expected_votes is \(written), and must be at least \(device.votes + 2) with this quorum device"
                 refusal = Refusal(key: "expected_votes", problem: problem, remedy: "remove expected_votes")
             }
         }

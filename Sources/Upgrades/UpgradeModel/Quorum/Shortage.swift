@@ -17,7 +17,8 @@ extension Partition {
             : "without \(name), the others have \(rest.margin.total) of the \(rest.margin.needed) votes that they need"
         let all = rules.nodeVotes + (rules.device?.votes ?? 0)
         if rest.margin.isQuorate {
-            let cause = "without \(name), the others depend on the quorum device, and wait_for_all can block them while lms decides"
+            let cause =
+                "without \(name), the others depend on the quorum device, and wait_for_all can block them while lms decides"
             return Shortage(cause: cause, remedy: "remove wait_for_all for the upgrade", key: "wait_for_all")
         }
         if margin.expected > all {
@@ -36,12 +37,20 @@ extension Partition {
         }
         if rules.votes.count == 2, Set(rules.votes.values).count == 1 {
             if let key = rules.misspeltTwoNode {
-                return Shortage(cause: "\(count), because corosync ignores the key \(key)", remedy: "spell it two_node: 1", key: key)
+                return Shortage(
+                    cause: "\(count), because corosync ignores the key \(key)",
+                    remedy: "spell it two_node: 1",
+                    key: key
+                )
             }
             guard rules.tieBreaker != nil else {
-                return Shortage(cause: count, remedy: "add a quorum device, or set two_node: 1 with power fencing or an SBD disk")
+                return Shortage(
+                    cause: count,
+                    remedy: "add a quorum device, or set two_node: 1 with power fencing or an SBD disk"
+                )
             }
-            let remedy = "replace auto_tie_breaker with a quorum device, or with two_node: 1 and power fencing or an SBD disk"
+            let remedy =
+                "replace auto_tie_breaker with a quorum device, or with two_node: 1 and power fencing or an SBD disk"
             return Shortage(cause: "\(count), and \(name) is the tie-breaker", remedy: remedy, key: "auto_tie_breaker")
         }
         return Shortage(

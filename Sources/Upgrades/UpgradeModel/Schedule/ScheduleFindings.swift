@@ -13,12 +13,17 @@ extension UpgradeSchedule {
     /// The first step that costs quorum, or else the first at which one more loss would.
     package var margin: Finding {
         if let finding = steps.indices.lazy.compactMap(shortage(in:)).first { return finding }
-        guard !sides.isEmpty else { return .ok("there is no quorum provider, so no step depends on votes", about: "margin") }
+        guard !sides.isEmpty else {
+            return .ok("there is no quorum provider, so no step depends on votes", about: "margin")
+        }
         guard let step = steps.first(where: { !$0.indispensable.isEmpty }) else {
             return .ok("every step keeps quorum, even if one more node fails", about: "margin")
         }
         let names = Phrase.commaList(step.indispensable.map { nodes[$0].name })
-        return .ok("every step keeps quorum; while \(nodes[step.node].name) is offline, \(names) must stay up", about: "margin")
+        return .ok(
+            "every step keeps quorum; while \(nodes[step.node].name) is offline, \(names) must stay up",
+            about: "margin"
+        )
     }
 
     /// Why the step at `index` costs quorum; nil if it does not.
@@ -46,11 +51,14 @@ extension UpgradeSchedule {
         func fail(_ subject: String, _ key: String, _ summary: String, _ remedy: String) {
             findings.append(Finding(.critical, about: subject, at: side.place(key), summary, remedy: remedy))
         }
-        if let refusal = rules.refusal { fail("quorum", refusal.key, "corosync does not start: \(refusal.problem)", refusal.remedy) }
+        if let refusal = rules.refusal {
+            fail("quorum", refusal.key, "corosync does not start: \(refusal.problem)", refusal.remedy)
+        }
         if let refusal = rules.device?.refusal {
             fail("quorum device", refusal.key, "corosync-qdevice does not start: \(refusal.problem)", refusal.remedy)
         } else if let device = rules.device, kind == .relay {
-            let remedy = "install it on each upgraded node, copy /etc/corosync/qdevice there, and start it after corosync"
+            let remedy =
+                "install it on each upgraded node, copy /etc/corosync/qdevice there, and start it after corosync"
             findings.append(
                 Finding(
                     .notice,
@@ -61,8 +69,14 @@ extension UpgradeSchedule {
             )
         }
         if rules.twoNode, nodes.count > 2 {
-            let summary = "two_node is set with \(nodes.count) nodes, so a single node has quorum on its own: a partition is a split brain"
-            fail("two_node", "two_node", summary, "remove two_node from both files, and run `corosync-cfgtool -R` before the upgrade")
+            let summary =
+                "two_node is set with \(nodes.count) nodes, so a single node has quorum on its own: a partition is a split brain"
+            fail(
+                "two_node",
+                "two_node",
+                summary,
+                "remove two_node from both files, and run `corosync-cfgtool -R` before the upgrade"
+            )
         }
         return findings
     }

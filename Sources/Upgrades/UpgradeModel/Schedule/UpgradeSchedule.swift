@@ -34,7 +34,8 @@ public struct UpgradeSchedule: Sendable {
         /// The position of a key of its quorum section, or else the file.
         package var place: @Sendable (String?) -> ConfigurationPlace?
 
-        package init(_ name: String, _ rules: QuorumRules, place: @escaping @Sendable (String?) -> ConfigurationPlace?) {
+        package init(_ name: String, _ rules: QuorumRules, place: @escaping @Sendable (String?) -> ConfigurationPlace?)
+        {
             self.name = name
             whole = Partition(rules)
             self.place = place
@@ -77,7 +78,8 @@ public struct UpgradeSchedule: Sendable {
 
     /// Plans the upgrade of `nodes`, which are ascending by id. Of two nodes, the one named `first` goes first.
     /// `order` has the ids of all nodes, if their order is already decided.
-    package init(kind: Kind, cluster: String?, nodes: [Node], sides: [Side], first: String? = nil, order: [UInt32] = []) {
+    package init(kind: Kind, cluster: String?, nodes: [Node], sides: [Side], first: String? = nil, order: [UInt32] = [])
+    {
         self.kind = kind
         self.cluster = cluster
         self.nodes = nodes
@@ -95,12 +97,15 @@ public struct UpgradeSchedule: Sendable {
                 : spared == nil
                     ? "no node can be spared; this is the highest id"
                     : node == last ? "highest id that is still old" : "quorum holds without its votes"
-            let final = kind == .relay ? "the last old node: the point of no return with a newer Pacemaker" : "the last old node"
+            let final =
+                kind == .relay
+                ? "the last old node: the point of no return with a newer Pacemaker" : "the last old node"
             let isHalfWay = UpgradeOrder.isHalfWay(upgraded: steps.count + 1, of: nodes.count)
             steps.append(
                 Step(
                     node: node,
-                    reason: waiting.count == 1 ? final : reason + (isHalfWay ? "; upgrade the next node right after it" : ""),
+                    reason: waiting.count == 1
+                        ? final : reason + (isHalfWay ? "; upgrade the next node right after it" : ""),
                     quorum: quorum(of: rests[node]),
                     indispensable: indispensable(in: rests[node], without: node)
                 )
@@ -116,7 +121,9 @@ public struct UpgradeSchedule: Sendable {
     package var hasQuorumDevice: Bool { sides.contains { $0.whole.rules.device != nil } }
 
     /// Whether the others keep quorum when the nodes at `away` are lost at once.
-    package func isQuorate(without away: Set<Int>) -> Bool { sides.allSatisfy { $0.whole.losing(Set(away.map { nodes[$0].id })).isSafe } }
+    package func isQuorate(without away: Set<Int>) -> Bool {
+        sides.allSatisfy { $0.whole.losing(Set(away.map { nodes[$0].id })).isSafe }
+    }
 
     private func indispensable(in rests: [Partition], without node: Int) -> [Int] {
         guard rests.allSatisfy(\.isSafe) else { return [] }
@@ -131,9 +138,12 @@ public struct UpgradeSchedule: Sendable {
     }
 
     private func quorum(of rests: [Partition]) -> [Quorum] {
-        let all = zip(sides, rests).map { Quorum(side: $0.name, votes: $1.margin.total, needed: $1.margin.needed, isQuorate: $1.isSafe) }
+        let all = zip(sides, rests).map {
+            Quorum(side: $0.name, votes: $1.margin.total, needed: $1.margin.needed, isQuorate: $1.isSafe)
+        }
         var common = all.first ?? Quorum(side: "", votes: UInt64(nodes.count - 1), needed: 0, isQuorate: true)
-        guard all.allSatisfy({ ($0.votes, $0.needed, $0.isQuorate) == (common.votes, common.needed, common.isQuorate) }) else { return all }
+        guard all.allSatisfy({ ($0.votes, $0.needed, $0.isQuorate) == (common.votes, common.needed, common.isQuorate) })
+        else { return all }
         common.side = "cluster"
         return [common]
     }

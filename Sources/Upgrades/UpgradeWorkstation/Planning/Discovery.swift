@@ -28,7 +28,11 @@ extension Planner {
             plan.nodes.append(node)
         }
         for name in Set(request.destinations.keys).union(request.addresses.keys).subtracting(plan.order).sorted() {
-            fail("nodes", "the cluster has no node called \(name)", remedy: "use one of \(Phrase.commaList(plan.order))")
+            fail(
+                "nodes",
+                "the cluster has no node called \(name)",
+                remedy: "use one of \(Phrase.commaList(plan.order))"
+            )
         }
         plan.method = request.changesConfiguration ? .reload : .rolling
         site.learn(plan)
@@ -91,7 +95,9 @@ extension Planner {
 
     /// Keeps each node's corosync.conf and key, for a rollback and for a node that is reinstalled.
     private func saveFiles() throws {
-        let contents = try askAll(.readFile(path: UpgradePlan.configurationPath), for: \.asOptionalFile).compactMap(\.self)
+        let contents = try askAll(.readFile(path: UpgradePlan.configurationPath), for: \.asOptionalFile).compactMap(
+            \.self
+        )
         guard contents.count == plan.clusterNodes.count else {
             return fail("files", "not every node has \(UpgradePlan.configurationPath)", remedy: "restore it")
         }

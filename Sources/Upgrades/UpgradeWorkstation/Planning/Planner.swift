@@ -148,7 +148,8 @@ package final class Planner {
     var hasFailed: Bool { findings.contains { $0.severity == .critical } }
 
     /// The node's corosync.conf as its daemon reads it. No resolver is asked: the workstation's may differ.
-    func parse(_ text: String, file: String = UpgradePlan.configurationPath) throws(ConfigurationError) -> CorosyncConf {
+    func parse(_ text: String, file: String = UpgradePlan.configurationPath) throws(ConfigurationError) -> CorosyncConf
+    {
         let generation: TotemGeneration =
             survey[plan.nodes[0].name]?.system.corosyncMajor == 2 ? .corosync2 : .corosync3
         return try CorosyncConf(tolerating: text, file: file, generation: generation, knownIDs: knownIDs)

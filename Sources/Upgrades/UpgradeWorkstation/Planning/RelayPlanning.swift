@@ -38,7 +38,8 @@ extension Planner {
                 as: "members.txt"
             )
             let members = try RunningMembers(contentsOf: "\(directory.path)/members.txt")
-            text = try CompletedConfiguration(text, file: UpgradePlan.configurationPath, running: members, cib: cib).text
+            text = try CompletedConfiguration(text, file: UpgradePlan.configurationPath, running: members, cib: cib)
+                .text
         }
         text = try renumbering(text)
         // The relay reads the old file with the defaults of corosync 2.

@@ -26,7 +26,9 @@ extension Planner {
     }
 
     /// Adds a stage that differs from the last one in corosync.conf, and in whatever `change` sets.
-    private func addStage(_ title: String, _ text: String, _ change: (inout UpgradePlan.Stage) -> Void = { _ in }) throws {
+    private func addStage(_ title: String, _ text: String, _ change: (inout UpgradePlan.Stage) -> Void = { _ in })
+        throws
+    {
         var stage = plan.stages[plan.stages.count - 1]
         let file = try directory.store(
             Array(text.utf8),

@@ -30,7 +30,13 @@ struct Hooks {
     }
 
     /// The arguments of `env` that run `script` with the hook's own command as its arguments.
-    private func command(_ hook: Hook, _ node: UpgradePlan.Node, standby: String? = nil, script: String, named name: String)
+    private func command(
+        _ hook: Hook,
+        _ node: UpgradePlan.Node,
+        standby: String? = nil,
+        script: String,
+        named name: String
+    )
         -> [String]
     {
         let release = plan.system?.release

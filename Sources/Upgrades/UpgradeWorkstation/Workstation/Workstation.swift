@@ -112,7 +112,9 @@ package final class Workstation: UpgradeSite {
 
     package func state(ofRun run: String) -> HookRunState { hookRunner.state(ofRun: run) }
 
-    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
+    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double)
+        -> [HookResult]
+    {
         let runner = hookRunner
         return Self.inParallel(
             nodes.map { node in

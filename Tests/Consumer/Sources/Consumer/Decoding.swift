@@ -22,7 +22,10 @@ func checkEnvelope() throws {
         guard case .opened(let content) = opener.open(bytes, from: source, to: destination, wholeCount: nil) else {
             throw Failure(description: "it cannot be opened again")
         }
-        try expect(content.isAuthentic && Array(content.plaintext) == plaintext && content.scheme == scheme, "it holds something else")
+        try expect(
+            content.isAuthentic && Array(content.plaintext) == plaintext && content.scheme == scheme,
+            "it holds something else"
+        )
     }
 }
 
@@ -48,7 +51,10 @@ func checkCapture() throws {
     var json = NDJSONRenderer()
     while let packet = try reader.next() {
         dissector.dissect(packet, into: dissection)
-        try expect(dissection.dialect?.generation == nil && filter.admits(dissection), "the filter refuses a \(dissection.message)")
+        try expect(
+            dissection.dialect?.generation == nil && filter.admits(dissection),
+            "the filter refuses a \(dissection.message)"
+        )
         TextRenderer().append(dissection, to: &text)
         json.append(dissection, to: &text)
     }

@@ -53,7 +53,9 @@ private final class Cluster<Engine: NodeEngine>: EngineEnvironment {
         events += 1
     }
 
-    func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<Cluster>) -> Arrival { Arrival(viaGroup: viaGroup) }
+    func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<Cluster>) -> Arrival {
+        Arrival(viaGroup: viaGroup)
+    }
 }
 
 func checkLegacyMembers() throws {
@@ -98,12 +100,17 @@ private func totemTarget(_ destination: TotemDestination) -> Endpoint? {
 }
 
 func checkProcessors() throws {
-    let processors = [UInt32(1), 2].map { ClusterProcessor(configuration: ProcessorConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0) }
+    let processors = [UInt32(1), 2].map {
+        ClusterProcessor(configuration: ProcessorConfiguration(nodeID: $0, nodes: [1, 2]), seed: 0)
+    }
     let ring = Cluster(processors, port: 5405, target: totemTarget)
     for host in ring.hosts { host.command { engine, now, effects in engine.start(at: now, into: &effects) } }
     ring.run(for: .seconds(20))
     for host in ring.hosts {
-        try expect(host.engine?.isSynchronised == true && host.engine?.members == [1, 2], "host \(host.number) is not in the ring")
+        try expect(
+            host.engine?.isSynchronised == true && host.engine?.members == [1, 2],
+            "host \(host.number) is not in the ring"
+        )
         host.command { engine, now, effects in _ = engine.join(group: "alpha", pid: 7, at: now, into: &effects) }
     }
     ring.run(for: .seconds(1))
@@ -124,11 +131,16 @@ func checkTotemNode() throws {
 }
 
 func checkScenarios() throws {
-    try expect(Families.names.contains("ring-loss") && Families.names.contains("bridge-quiet"), "families are \(Families.names)")
+    try expect(
+        Families.names.contains("ring-loss") && Families.names.contains("bridge-quiet"),
+        "families are \(Families.names)"
+    )
     for scenario in Families.all where ["ring-loss", "legacy-everything", "bridge-quiet"].contains(scenario.name) {
         let result = scenario.run(seed: 1)
         try expect(result.violations.isEmpty && result.deliveries > 0, "\(scenario): \(result.violations)")
     }
-    guard let transition = LegacyTransition(.allCases[0], members: 4, profile: .kernel) else { throw Failure(description: "no transition") }
+    guard let transition = LegacyTransition(.allCases[0], members: 4, profile: .kernel) else {
+        throw Failure(description: "no transition")
+    }
     try expect(transition.ratio >= 1, "it took \(transition.span)")
 }

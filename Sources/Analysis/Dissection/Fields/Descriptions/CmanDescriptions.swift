@@ -1,7 +1,8 @@
 extension FieldDescriptions {
     /// Legacy cman with the kernel's service manager (docs/protocol/cman-services.md#service-manager).
     static let cman = [
-        "cman.target_port": "port the message is for: 0 protocol, 1 membership, 2 service manager, others are programs'",
+        "cman.target_port":
+            "port the message is for: 0 protocol, 1 membership, 2 service manager, others are programs'",
         "cman.source_port": "port of the sender; 0 for the node itself",
         "cman.sequence": "the sender's running number of this message; 0 only in ACK",
         "cman.ack": "last reliable message that was received from the target; 0 for none",

@@ -2,7 +2,8 @@
 enum FieldDescriptions {
     /// The tables of all protocols. A key is a full name, or a suffix for fields that several messages share.
     static let tables: [String: String] = [
-        headers, security, cman, programs, dlm, totem, knet, services, cmanOnTotem, olderServices, pacemaker, redHatPrograms,
+        headers, security, cman, programs, dlm, totem, knet, services, cmanOnTotem, olderServices, pacemaker,
+        redHatPrograms,
         sctp, dlmControl, quorumDevice, relay,
     ].reduce(into: [:]) { all, table in
         all.merge(table) { _, second in second }

@@ -6,7 +6,8 @@ extension FieldDescriptions {
         "eth.type": "what follows the Ethernet header",
         "vlan.tci": "priority and VLAN id",
         "vlan.etype": "what follows the tag",
-        "sll.pkttype": "how the frame reached the recording host: 0 to it, 1 broadcast, 2 multicast, 3 to another, 4 from it",
+        "sll.pkttype":
+            "how the frame reached the recording host: 0 to it, 1 broadcast, 2 multicast, 3 to another, 4 from it",
         "sll.hatype": "kind of the link layer (ARPHRD_)",
         "sll.halen": "bytes of the hardware address",
         "sll.src": "hardware address the frame comes from, padded to eight bytes",
@@ -17,7 +18,8 @@ extension FieldDescriptions {
         "ip.dsfield": "differentiated services field",
         "ip.len": "bytes of the IPv4 packet with its header",
         "ip.id": "identification, the same in all fragments of a packet",
-        "ip.flags_frag_offset": "flags in the upper three bits, place of the fragment in units of eight bytes in the lower ones",
+        "ip.flags_frag_offset":
+            "flags in the upper three bits, place of the fragment in units of eight bytes in the lower ones",
         "ip.ttl": "time to live",
         "ip.proto": "what follows the IPv4 header",
         "ip.checksum": "checksum of the header, not verified",
@@ -26,8 +28,10 @@ extension FieldDescriptions {
         "ipv6.nxt": "what follows the IPv6 header",
         "ipv6.hlim": "hop limit",
         "ipv6.ext.nxt": "what follows the extension header",
-        "ipv6.ext.len": "length of the extension header in units of eight bytes beyond the first; in a fragment header not used",
-        "ipv6.fraghdr.offset_flags": "place of the fragment in units of eight bytes in the upper 13 bits, more fragments in the lowest one",
+        "ipv6.ext.len":
+            "length of the extension header in units of eight bytes beyond the first; in a fragment header not used",
+        "ipv6.fraghdr.offset_flags":
+            "place of the fragment in units of eight bytes in the upper 13 bits, more fragments in the lowest one",
         "ipv6.fraghdr.ident": "identification, the same in all fragments of a packet",
         "udp.length": "bytes of the datagram with its header",
         "udp.checksum": "checksum, not verified",
@@ -58,7 +62,8 @@ extension FieldDescriptions {
         "erspan.platform": "what the switch adds",
         "vxlan.flags_group": "flags, and group policy",
         "vxlan.vni_reserved": "network in the upper 24 bits",
-        "geneve.version_length": "version in the upper two bits, length of the options in 32-bit words in the lower ones",
+        "geneve.version_length":
+            "version in the upper two bits, length of the options in 32-bit words in the lower ones",
         "geneve.flags": "whether it is for the tunnel's ends, and whether options are critical",
         "geneve.proto_type": "what follows the Geneve header",
         "geneve.vni_reserved": "network in the upper 24 bits",

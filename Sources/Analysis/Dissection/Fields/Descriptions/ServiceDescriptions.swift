@@ -1,7 +1,8 @@
 extension FieldDescriptions {
     /// The services above the process groups (docs/protocol/totem-services.md).
     static let services = [
-        "header.id": "service in the upper 16 bits and its function in the lower ones; synchronisation has the function alone",
+        "header.id":
+            "service in the upper 16 bits and its function in the lower ones; synchronisation has the function alone",
         "header.size": "bytes of the message with this header",
         "source.nodeid": "node id of the sender",
         "source.conn": "the sender's own number of its client's connection",

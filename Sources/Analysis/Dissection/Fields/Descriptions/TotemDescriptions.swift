@@ -39,7 +39,8 @@ extension FieldDescriptions {
         "totem.this_seqno": "the sender's own counter of its messages",
         "totem.node_id": "not used",
         "totem.guarantee": "delivery guarantee; receivers do not look at it",
-        "totem.payload": "what the message carries: a packet of the process groups, or in recovery a message of the old ring",
+        "totem.payload":
+            "what the message carries: a packet of the process groups, or in recovery a message of the old ring",
         "totem.proc_list_entries": "how many processors the sender sees",
         "totem.failed_list_entries": "how many of them it takes for failed",
         "totem.ring_seq": "highest sequence number of a ring that the sender knows",
@@ -53,7 +54,8 @@ extension FieldDescriptions {
         "totempg.version": "0 since corosync 1, ignored",
         "totempg.type": "0 since corosync 2, ignored",
         "totempg.fragmented": "0 when the last message ends in the packet, otherwise the number of this fragment",
-        "totempg.continuation": "0 when the first message begins in the packet, otherwise `fragmented` of the packet before",
+        "totempg.continuation":
+            "0 when the first message begins in the packet, otherwise `fragmented` of the packet before",
         "totempg.msg_count": "how many messages, or pieces of messages, the packet has",
         "totempg.msg_lens": "bytes of each of them",
         "totempg.data": "the messages, one behind the other",

@@ -77,8 +77,7 @@ struct LoggedSettings {
             let text =
                 "the \(setting.phrase) on \(wording.host(state.host)) changed from \(old.visible) to \(new.visible) "
                 + "with the start at \(Citation(started).text), and the node has been alone since"
-            return Observation(.settingDiffers, [state.host], from: Moment(time: started.time), until: end, text).with
-            {
+            return Observation(.settingDiffers, [state.host], from: Moment(time: started.time), until: end, text).with {
                 $0.settings = [setting]
             }
         }

@@ -480,7 +480,8 @@ struct NodeLogReader {
             }
             let isStuck = attempts.values.contains { $0 >= 18 }
             // The first messages of a new ring can overtake a link that is still coming up.
-            let formation = state.views.from(period[period.count - 1].time - Threshold.newRing, by: \.moment.time).first?
+            let formation = state.views.from(period[period.count - 1].time - Threshold.newRing, by: \.moment.time)
+                .first?
                 .moment.time
             guard isStuck || formation ?? .max > period[0].time else { continue }
             evidence.observations.append(

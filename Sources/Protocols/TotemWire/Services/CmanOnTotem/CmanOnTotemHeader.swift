@@ -34,7 +34,8 @@ public struct CmanOnTotemHeader: WireStructure, Hashable {
     /// The display format of the flags (docs/protocol/cman-on-totem.md#header).
     @usableFromInline
     static let flagLabels = FieldFormat.flags([
-        FlagLabel(0x0100_0000, "TOTEM_AGREED"), FlagLabel(0x0200_0000, "TOTEM_SAFE"), FlagLabel(0x0400_0000, "BCASTSELF"),
+        FlagLabel(0x0100_0000, "TOTEM_AGREED"), FlagLabel(0x0200_0000, "TOTEM_SAFE"),
+        FlagLabel(0x0400_0000, "BCASTSELF"),
     ])
 
     @inlinable

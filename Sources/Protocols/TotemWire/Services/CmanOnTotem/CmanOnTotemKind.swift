@@ -26,7 +26,9 @@ public enum CmanOnTotemKind: Sendable, Hashable, CaseIterable {
 
     /// The message of port 0 that starts with `command`; nil when cman of `generation` has none.
     public init?(command: UInt8, of generation: TotemGeneration) {
-        guard case .cman(let kind) = ServiceMessageIndex.standard.kind(ofCommand: command, in: generation) else { return nil }
+        guard case .cman(let kind) = ServiceMessageIndex.standard.kind(ofCommand: command, in: generation) else {
+            return nil
+        }
         self = kind
     }
 

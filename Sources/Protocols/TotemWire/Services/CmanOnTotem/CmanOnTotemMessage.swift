@@ -73,7 +73,9 @@ public struct CmanOnTotemMessage: WireMessage {
     /// A message that no row of the table has: to port 0, without a command or with one that cman does not have.
     package init(matching bytes: ServiceMessageBytes) {
         self.init(.data, of: bytes.generation)
-        body = bytes.payload.count > CmanOnTotemHeader.byteCount ? .unknown(command: bytes.payload[CmanOnTotemHeader.byteCount]) : .none
+        body =
+            bytes.payload.count > CmanOnTotemHeader.byteCount
+            ? .unknown(command: bytes.payload[CmanOnTotemHeader.byteCount]) : .none
     }
 
     /// The message type; nil for an unknown command.

@@ -23,7 +23,8 @@ public enum CKPTFunction: UInt16, Sendable, Hashable, CaseIterable {
     /// Whether the message concerns a section, and so carries the length of its name.
     @inlinable
     var hasSection: Bool {
-        (CKPTFunction.sectionCreate.rawValue...CKPTFunction.sectionRead.rawValue).contains(rawValue) || self == .syncCheckpointSection
+        (CKPTFunction.sectionCreate.rawValue...CKPTFunction.sectionRead.rawValue).contains(rawValue)
+            || self == .syncCheckpointSection
     }
 }
 

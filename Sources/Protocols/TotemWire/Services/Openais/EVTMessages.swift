@@ -105,7 +105,12 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
     /// not supported here.
     public init(_ operation: Operation, lastID: LastID = LastID(), of generation: TotemGeneration) {
         let room = generation == .openais080 ? Self.roomOfOpenais : 0
-        header = ServiceHeader(.evt, function: EVTFunction.channelCommand.rawValue, size: Self.prefixCount + room, of: generation)
+        header = ServiceHeader(
+            .evt,
+            function: EVTFunction.channelCommand.rawValue,
+            size: Self.prefixCount + room,
+            of: generation
+        )
         self.operation = operation.rawValue
         self.lastID = lastID
         unused = ByteRange(start: 0, count: max(0, room - (operation == .setID ? 16 : 0)))
@@ -137,7 +142,9 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
         try visitor.field("pad", &pad, .padding)
         let known = Operation(rawValue: operation)
         if visitor.includes(known == .openChannel) { try visitor.structure("chc_chan", &channel) }
-        if visitor.includes(known == .closeChannel || known == .unlinkChannel) { try visitor.structure("chcu", &channel) }
+        if visitor.includes(known == .closeChannel || known == .unlinkChannel) {
+            try visitor.structure("chcu", &channel)
+        }
         if visitor.includes(known == .clearRetention) { try visitor.field("chc_event_id", &eventID, .hexadecimal) }
         if visitor.includes(known == .setID) { try visitor.structure("chc_set_id", &lastID) }
         if visitor.includes(known == .openCount) { try visitor.structure("chc_set_opens", &openCount) }
