@@ -106,14 +106,10 @@ extension DriverOutcome {
         let cost = "a rollback now needs downtime, and loses all changes to the CIB since it was saved"
         outcome.seen = [Obstacle(.pointOfNoReturn, cost)]
         outcome.gate = .pointOfNoReturn
-        outcome.remedy = """
-            1. Stop Pacemaker and corosync on all nodes.
-            2. Restore the old system and corosync.conf on each, without Ringbridge's drop-ins; \
-            unmask corosync and Pacemaker, and delete /var/lib/ringbridge*.
-            3. On each, move /var/lib/pacemaker/cib/cib* away, and install the plan's \(Driver.lastCIB), \
-            or else its cib.xml, as cib.xml there, for hacluster:haclient with mode 0600.
-            4. Start all nodes together. \(Documentation.path("docs/upgrade/rollback.md")) has the commands.
-            """
+        let procedure = Documentation.path("docs/upgrade/rollback.md#roll-back-the-whole-cluster")
+        outcome.remedy =
+            "Stop the cluster, and restore every node with the plan's \(Driver.lastCIB), or else its cib.xml. "
+            + "Follow \(procedure)"
         return outcome
     }
 }
