@@ -33,7 +33,10 @@ public struct CaptureFilter: Hashable, Sendable {
     public static let clusterTraffic = matching(
         udp: [ClusterPorts.totem],
         or:
-            "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
+            """
+            tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \
+            \(ClusterPorts.lockManager)
+            """
     )
 
     /// The traffic that explains a membership change: `clusterTraffic` plus further UDP ports and ARP, but without the

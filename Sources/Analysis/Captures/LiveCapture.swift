@@ -23,7 +23,10 @@ public final class LiveCapture: PacketSource {
         public var droppedByInterface = 0
 
         public var description: String {
-            "\(received) packets received by filter, \(droppedByKernel) dropped by kernel, \(droppedByInterface) dropped by interface"
+            """
+            \(received) packets received by filter, \(droppedByKernel) dropped by kernel, \
+            \(droppedByInterface) dropped by interface
+            """
         }
     }
 

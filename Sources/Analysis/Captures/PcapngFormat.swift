@@ -273,7 +273,10 @@ final class PcapngFormat {
     private func interface(_ number: Int) throws(CaptureError) -> SectionInterface {
         guard number < section.count else {
             throw error(
-                "a packet of interface \(number), but \(section.isEmpty ? "none" : "only \(section.count)") was described before"
+                """
+                a packet of interface \(number), but \(section.isEmpty ? "none" : "only \(section.count)") was \
+                described before
+                """
             )
         }
         return section[number]

@@ -111,7 +111,10 @@ struct LuaLayouts {
         case .list(let name, let layout, let length):
             "list(\(Self.quoted(name)), layouts.\(names[layout])\(length.map { ", " + Self.rule($0) } ?? ""))"
         case .numbers(let name, let type, let order, let length, let style):
-            "numbers(\(type)(\(Self.quoted(name))\(Self.argument(order))\(argument(style))), \(Self.quoted(name)), \(Self.rule(length)))"
+            """
+            numbers(\(type)(\(Self.quoted(name))\(Self.argument(order))\(argument(style))), \(Self.quoted(name)), \
+            \(Self.rule(length)))
+            """
         case .repeated(let step, let length):
             "again(\(line(step)), \(Self.quoted(step.name ?? "")), \(Self.rule(length)))"
         case .check(let path, .atMost(let limit)): "at_most(\(limit), \(Self.arguments(path)))"
@@ -182,7 +185,10 @@ struct LuaLayouts {
             text += line + ")\n"
         }
         text +=
-            "\n-- What Wireshark's own dissectors call the same fields, in which message, for filters that people have.\n"
+            """
+            \n-- What Wireshark's own dissectors call the same fields, in which message, \
+            for filters that people have.\n
+            """
         for twin in WiresharkTwin.all {
             text += "also(\(Self.quoted(twin.name)), \(Self.quoted(twin.message)), \(Self.quoted(twin.theirs)))\n"
         }
@@ -192,7 +198,10 @@ struct LuaLayouts {
         text += "\n-- Every message: protocol, name, layout, and what the info column says behind the name.\n"
         for (number, message) in messages.messages.enumerated() {
             text +=
-                "messages[\(number + 1)] = { protocol = \(Self.quoted(message.protocolName)), name = \(Self.quoted(message.name)),"
+                """
+                messages[\(number + 1)] = { protocol = \(Self.quoted(message.protocolName)), \
+                name = \(Self.quoted(message.name)),
+                """
             text += " layout = layouts.\(names[message.layout])"
             if !message.summary.isEmpty {
                 text += ",\n  summary = { \(message.summary.map(Self.part).joined(separator: ", ")) }"

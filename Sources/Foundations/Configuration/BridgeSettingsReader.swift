@@ -123,7 +123,10 @@ struct BridgeSettingsReader {
                 corosyncConf.place,
                 "auto_tie_breaker without wait_for_all gives quorum to a half of the ring that never had it",
                 remedy:
-                    "set wait_for_all: 1, or remove auto_tie_breaker, until the last node is upgraded and the bridge is stopped"
+                    """
+                    set wait_for_all: 1, or remove auto_tie_breaker, \
+                    until the last node is upgraded and the bridge is stopped
+                    """
             )
         }
         if let node = corosyncConf.nodes.first(where: { !$0.hasOwnID }) {
@@ -167,7 +170,10 @@ struct BridgeSettingsReader {
             else {
                 throw ConfigurationError(
                     member.place,
-                    "\(member.name)\(id.map { " (id \($0))" } ?? "") has no counterpart in the nodelist of \(corosyncConf.place.file)",
+                    """
+                    \(member.name)\(id.map { " (id \($0))" } ?? "") has no counterpart in the nodelist of \
+                    \(corosyncConf.place.file)
+                    """,
                     remedy: "list every node in that nodelist with the same id and name"
                 )
             }
@@ -272,7 +278,10 @@ struct BridgeSettingsReader {
                 if let owner = owners.updateValue(node.name, forKey: address) {
                     throw ConfigurationError(
                         legacy.place,
-                        "\(address) is an address of \(owner)\(owner == node.name ? " on both sides" : " and of \(node.name)")",
+                        """
+                        \(address) is an address of \
+                        \(owner)\(owner == node.name ? " on both sides" : " and of \(node.name)")
+                        """,
                         remedy: "give every node one legacy address and another totem address"
                     )
                 }

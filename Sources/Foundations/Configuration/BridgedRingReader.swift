@@ -72,7 +72,10 @@ struct BridgedRingReader {
                 section.place(of: "dialect"),
                 "totem.dialect: \(name) cannot be used with \(hasCman ? "clusterConf" : "corosyncConf")",
                 remedy:
-                    "write one of \(names.joined(separator: ", ")), or name a \(hasCman ? "corosyncConf" : "clusterConf")"
+                    """
+                    write one of \(names.joined(separator: ", ")), \
+                    or name a \(hasCman ? "corosyncConf" : "clusterConf")
+                    """
             )
         }
         return dialect

@@ -17,7 +17,10 @@ extension ClusterConf {
                 ConfigurationPlace(file: place.file),
                 "describes a cman cluster, but \(generation.name) has no cman",
                 remedy:
-                    "pass --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
+                    """
+                    pass --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, \
+                    or none for the legacy protocol
+                    """
             )
         }
         var conf = try CorosyncConfReader.read(try ringSections(of: generation), generation)
@@ -27,7 +30,10 @@ extension ClusterConf {
         conf.warnings = warnings + conf.warnings
         if generation < .corosync1, hasNewerSettings {
             let message =
-                "every ttl, transport, the port of <multicast>, and <altmulticast> have no effect: only cman of RHEL 6 reads them"
+                """
+                every ttl, transport, the port of <multicast>, and <altmulticast> have no effect: \
+                only cman of RHEL 6 reads them
+                """
             conf.warnings.append(ConfigurationWarning(place, message))
         }
         return conf

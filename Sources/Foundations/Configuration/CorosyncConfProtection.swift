@@ -28,7 +28,8 @@ extension CorosyncConf {
     /// The error for a `key:` line. It never quotes the value.
     package func refusal(ofInlineKey entry: Entry) -> ConfigurationError {
         let replacement =
-            "create a key file with `corosync-keygen`, copy it to all nodes, remove the line everywhere, and restart corosync on all nodes "
+            "create a key file with `corosync-keygen`, copy it to all nodes, remove the line everywhere, "
+            + "and restart corosync on all nodes "
             + "together, with Pacemaker in maintenance-mode"
         return ConfigurationError(
             entry.place,

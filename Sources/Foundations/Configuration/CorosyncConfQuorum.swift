@@ -102,7 +102,10 @@ extension CorosyncConfReader {
             }
             warn(
                 inner.place,
-                "section quorum.\(inner.name) has no effect on ring members that Ringbridge runs: they have no quorum device"
+                """
+                section quorum.\(inner.name) has no effect on ring members that Ringbridge runs: \
+                they have no quorum device
+                """
             )
         }
     }

@@ -83,7 +83,10 @@ struct CorosyncConfReader {
             // The daemon silently falls back to multicast (totemconfig.c:1279@ne).
             problem += ", so running nodes use multicast"
             remedy =
-                "write transport: udp, which is what they use; changing to udpu needs a restart of corosync on all nodes together"
+                """
+                write transport: udp, which is what they use; changing to udpu needs a restart of corosync on all \
+                nodes together
+                """
         }
         return (.udpu, ConfigurationError(entry.place, problem, remedy: remedy))
     }

@@ -260,7 +260,10 @@ public struct NodeConfiguration: Sendable {
             guard addresses.count == conf.networks.count else {
                 throw ConfigurationError(
                     each.place,
-                    "node \(each.id) has \(addresses.count) addresses, but there are \(conf.networks.count) interface sections",
+                    """
+                    node \(each.id) has \(addresses.count) addresses, \
+                    but there are \(conf.networks.count) interface sections
+                    """,
                     remedy: addresses.count < conf.networks.count
                         ? "write ring1_addr for every node" : "write a second interface section"
                 )

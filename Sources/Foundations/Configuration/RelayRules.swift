@@ -30,9 +30,15 @@ enum RelayRules {
         [old, new].filter { $0.networkMTU > RelaySettings.largestPacket }.map { conf in
             ConfigurationError(
                 conf.place(of: "totem.netmtu"),
-                "netmtu allows packets of \(conf.networkMTU) bytes, but corosync 2 receives at most \(RelaySettings.largestPacket) through the relay",
+                """
+                netmtu allows packets of \(conf.networkMTU) bytes, \
+                but corosync 2 receives at most \(RelaySettings.largestPacket) through the relay
+                """,
                 remedy:
-                    "set netmtu to \(conf.generation == .corosync3 ? old.unfragmentedMTU : RelaySettings.largestPacket) until all nodes are upgraded"
+                    """
+                    set netmtu to \(conf.generation == .corosync3 ? old.unfragmentedMTU : RelaySettings.largestPacket) \
+                    until all nodes are upgraded
+                    """
             )
         }
     }
@@ -80,7 +86,10 @@ enum RelayRules {
                 node.hostName == nil || node.hostName != upgraded.givenName
             {
                 let remedy =
-                    "give the node the name that `crm_node -l` shows, in both files; under another name it is a new node to Pacemaker"
+                    """
+                    give the node the name that `crm_node -l` shows, in both files; \
+                    under another name it is a new node to Pacemaker
+                    """
                 differs("name", upgraded.givenName ?? "(none)", node.name, remedy)
             }
             if node.votes != upgraded.votes { differs("quorum_votes", "\(upgraded.votes)", "\(node.votes)") }
@@ -101,7 +110,9 @@ enum RelayRules {
             problem = "the relay uses the port above the highest mcastport, and there is none above 65535"
         } else if taken.contains(new.relayPort) {
             problem =
-                "the relay would use UDP port \(new.relayPort), one above the highest mcastport, which the old nodes use"
+                """
+                the relay would use UDP port \(new.relayPort), one above the highest mcastport, which the old nodes use
+                """
         } else {
             return []
         }
@@ -123,9 +134,15 @@ enum RelayRules {
         return [
             ConfigurationError(
                 new.place(of: "totem.token"),
-                "the effective token timeout is \(new.timers.token.milliseconds) ms, but \(old.timers.token.milliseconds) ms on the old nodes",
+                """
+                the effective token timeout is \(new.timers.token.milliseconds) ms, \
+                but \(old.timers.token.milliseconds) ms on the old nodes
+                """,
                 remedy:
-                    "set token: \(old.baseToken.milliseconds) and token_coefficient: \(coefficient) in the new file\(hint)"
+                    """
+                    set token: \(old.baseToken.milliseconds) and token_coefficient: \
+                    \(coefficient) in the new file\(hint)
+                    """
             )
         ]
     }
@@ -135,7 +152,10 @@ enum RelayRules {
         return [
             ConfigurationError(
                 new.place(of: "totem.config_version"),
-                "config_version is \(new.configVersion), but \(old.configVersion) on the old nodes, and corosync exits if it joins with the lower one",
+                """
+                config_version is \(new.configVersion), but \(old.configVersion) on the old nodes, \
+                and corosync exits if it joins with the lower one
+                """,
                 remedy: "set config_version: \(old.configVersion) in the new file"
             )
         ]
@@ -176,7 +196,10 @@ extension CorosyncConf {
             guard generation < .corosync3, addressEntries.isEmpty || networks.count > 1 else { return nil }
             return ConfigurationError(
                 file,
-                "has no nodelist, and the relay needs the id and the \(networks.count > 1 ? "addresses" : "address") of every node",
+                """
+                has no nodelist, and the relay needs the id and the \(networks.count > 1 ? "addresses" : "address") of \
+                every node
+                """,
                 remedy: "read them from the running cluster with `ringbridge convert --members FILE --old-copy FILE`"
             )
         }
@@ -184,7 +207,10 @@ extension CorosyncConf {
         let key = "ring\(node.addresses.count)_addr"
         return ConfigurationError(
             node.place,
-            "node \(node.id) (\(node.name)) has no \(key), but the cluster has \(networks.count) \(transport == .knet ? "links" : "rings")",
+            """
+            node \(node.id) (\(node.name)) has no \(key), but the cluster has \(networks.count) \
+            \(transport == .knet ? "links" : "rings")
+            """,
             remedy: generation == .corosync3
                 ? "add \(key) to every node"
                 : "make a copy of this file, add \(key) to every node in it (`corosync-cfgtool -s` shows a node's addresses), and pass "

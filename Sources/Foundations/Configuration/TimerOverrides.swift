@@ -31,7 +31,10 @@ enum TimerOverrides {
             let key = try section.text("deadNode") == nil ? "hello" : "deadNode"
             throw ConfigurationError(
                 section.place(of: key),
-                "deadNode (\(timers.deadNode)) is not longer than hello (\(timers.hello)), so every member would be declared dead",
+                """
+                deadNode (\(timers.deadNode)) is not longer than hello (\(timers.hello)), \
+                so every member would be declared dead
+                """,
                 remedy:
                     "write the unit: cman's deadnode_timeout of 21 is `deadNode: 21 s`; a number alone is milliseconds"
             )

@@ -82,7 +82,10 @@ struct SecuritySettings: Sendable, Hashable {
     }
 
     private static let keyRemedy =
-        "copy the key from a node that has it, with mode 0400; if the cluster has none yet, create one with `corosync-keygen`"
+        """
+        copy the key from a node that has it, with mode 0400; if the cluster has none yet, \
+        create one with `corosync-keygen`
+        """
 
     /// Reads the key and combines it with the scheme. `place` is the position of the settings.
     func security(

@@ -36,8 +36,10 @@ package enum UpgradeCautions {
             at: settings.clusterConf.place,
             "\(found), and more than \(safe) can crash the cman kernel module of 2005 when a node or a proxy joins",
             remedy:
-                "if all these nodes have been members at the same time, their kernels do not have this bug: set legacy.allowUnsafeSizes. "
-                + "Otherwise remove unused nodes from cluster.conf, or shorten the names (\(Documentation.path("docs/upgrade/bridge.md#unsafe-sizes")))"
+                "if all these nodes have been members at the same time, their kernels do not have this bug: "
+                + "set legacy.allowUnsafeSizes. "
+                + "Otherwise remove unused nodes from cluster.conf, "
+                + "or shorten the names (\(Documentation.path("docs/upgrade/bridge.md#unsafe-sizes")))"
         )
     }
 
@@ -74,7 +76,10 @@ package enum UpgradeCautions {
                 isGrave: true,
                 at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
                 "with two_node, stopping the bridge causes a split brain: each node runs all services",
-                "add a third node first, or stop both nodes and start both with corosync (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))"
+                """
+                add a third node first, or stop both nodes and start both with corosync \
+                (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))
+                """
             )
         }
         // Without a fence device, fenced cannot fence any node.
@@ -84,7 +89,10 @@ package enum UpgradeCautions {
                 "fencing",
                 isGrave: true,
                 "fenced fences every non-member \(delay) s after it starts, including upgraded nodes",
-                "write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done; a starting fenced then waits for as long as any node is down"
+                """
+                write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done; \
+                a starting fenced then waits for as long as any node is down
+                """
             )
         }
         if clusterConf.nodes.contains(where: { $0.id == nil }) {

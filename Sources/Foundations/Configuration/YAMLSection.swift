@@ -42,7 +42,10 @@ package struct YAMLSection {
                 ConfigurationPlace(file: file),
                 "is a corosync.conf, but the bridge needs its own bridge.yaml",
                 remedy:
-                    "pass a bridge.yaml that names this file as totem.corosyncConf; for an upgrade with the relay, use --old and --new"
+                    """
+                    pass a bridge.yaml that names this file as totem.corosyncConf; for an upgrade with the relay, \
+                    use --old and --new
+                    """
             )
         }
         for (index, line) in CorosyncSection.lines(of: text).enumerated() {

@@ -6,7 +6,8 @@ package enum ClusterText {
     package static func render(_ status: RelayStatus, width: Int = .max) -> String {
         let refused = status.packets.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
         var lines = [
-            "packets: \(status.packets.upgraded) from old nodes, \(status.packets.downgraded) to them, \(status.packets.passedOn) between upgraded ones"
+            "packets: \(status.packets.upgraded) from old nodes, \(status.packets.downgraded) to them, "
+                + "\(status.packets.passedOn) between upgraded ones"
                 + (refused.isEmpty ? "" : "; refused: \(refused.joined(separator: ", "))")
         ]
         if let latency = status.addedLatency {
@@ -45,7 +46,10 @@ package enum ClusterText {
                 $0 ? "; the quorum device votes" : "; the quorum device does NOT vote on every node"
             }
             return
-                "\(quorum.isQuorate ? "quorate" : "NOT quorate"), \(quorum.total) of \(quorum.expected) votes, \(quorum.needed) needed\(device ?? "")"
+                """
+                \(quorum.isQuorate ? "quorate" : "NOT quorate"), \(quorum.total) of \(quorum.expected) votes, \
+                \(quorum.needed) needed\(device ?? "")
+                """
         }
         let pacemaker = line("Pacemaker", observed?.pacemaker) { state in
             guard let dc = state.dc else { return "no DC" }

@@ -83,8 +83,14 @@ public struct StatusClient: Sendable {
         if sockets.count == 1 { return "\(directory)/\(sockets[0])" }
         let cause =
             sockets.isEmpty
-            ? "no bridge or relay of this host has a socket in \(directory): name it with --socket or --config, or ask only the daemons with --cluster"
-            : "several bridges or relays run on this host (\(sockets.joined(separator: ", "))): name one with --socket or --config"
+            ? """
+            no bridge or relay of this host has a socket in \(directory): name it with --socket or --config, \
+            or ask only the daemons with --cluster
+            """
+            : """
+            several bridges or relays run on this host (\(sockets.joined(separator: ", "))): \
+            name one with --socket or --config
+            """
         throw NoAnswer(at: nil, cause: cause) ?? Failure(description: cause)
     }
 }

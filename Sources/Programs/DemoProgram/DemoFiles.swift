@@ -16,7 +16,10 @@ struct DemoFiles {
 
     /// Timers of the legacy side: a tenth to a twentieth of the protocol's, so that a minute is enough.
     static let legacyTimers =
-        "{ joinWait: 700, newCluster: 700, join: 5 s, joinConf: 2 s, hello: 500, deadNode: 4 s, transition: 5 s, duplicateJoin: 1 s, generationGrace: 1 s }"
+        """
+        { joinWait: 700, newCluster: 700, join: 5 s, joinConf: 2 s, hello: 500, deadNode: 4 s, transition: 5 s, \
+        duplicateJoin: 1 s, generationGrace: 1 s }
+        """
     /// The ring's token timeout in milliseconds. It also applies to the 2005 ring: a busy host cannot meet its default
     /// of 200 ms, and its cman never readmits a lost node.
     static let token = 1000

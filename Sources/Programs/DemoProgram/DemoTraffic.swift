@@ -39,7 +39,8 @@ struct DemoTraffic {
             let missing = expected.filter { !received.contains($0) }
             let twice = received.count - Set(received).count
             return
-                "\(node.title) has \(received.count) of \(expected.count) messages from node\(sender): \(missing.count) missing"
+                "\(node.title) has \(received.count) of \(expected.count) messages from node\(sender): "
+                + "\(missing.count) missing"
                 + (missing.first.map { " (first \($0))" } ?? "") + ", \(twice) duplicated"
         }
         for message in node.messages where message.target != 0 && !unicasts.contains(message) {

@@ -4,7 +4,10 @@ import UpgradeDriver
 extension Demonstration {
     func upgradeByPlan() throws {
         printLine(
-            "\nThe planner and the gates of `ringbridge upgrade`, on a model of three nodes with Pacemaker and a database."
+            """
+            \nThe planner and the gates of `ringbridge upgrade`, \
+            on a model of three nodes with Pacemaker and a database.
+            """
         )
         let cluster = ModelCluster(size: 3)
         let plan = cluster.plan(.relay)

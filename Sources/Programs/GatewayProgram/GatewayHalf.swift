@@ -178,15 +178,22 @@ final class GatewayHalf {
                 incomingGaps["\(reason)", default: 0] += 1
             }
             let text =
-                "gap in the messages \(isOutgoing ? "to" : "from") the far ring (\(reason))\(lost > 0 ? ": \(lost) dropped" : "")"
+                """
+                gap in the messages \(isOutgoing ? "to" : "from") the far ring \
+                (\(reason))\(lost > 0 ? ": \(lost) dropped" : "")
+                """
             journal.add(.gap, reason == .start ? .notice : .warning, side: name, text)
         case .rival(let node, let group):
             fail(
-                "the gateway on node \(node) already carries group \(group.visible): stop that gateway first, or remove the group"
+                """
+                the gateway on node \(node) already carries group \(group.visible): stop that gateway first, \
+                or remove the group
+                """
             )
         case .fencer(let program, let node):
             fail(
-                "\(program.rawValue) runs on node \(node), and its startup fencing would fence the gateway's node or wait for it: "
+                "\(program.rawValue) runs on node \(node), and its startup fencing would fence the gateway's "
+                    + "node or wait for it: "
                     + "remove node \(ring.node.id) from the nodelist"
             )
         }

@@ -193,7 +193,10 @@ public struct GatewayProcess: LoopParticipant {
         for ring in status.rings {
             if ring.members.count < 2 {
                 status.problems.append(
-                    "the gateway is alone in ring \(ring.name): check that the other nodes are up and list it, and check the network"
+                    """
+                    the gateway is alone in ring \(ring.name): check that the other nodes are up and list it, \
+                    and check the network
+                    """
                 )
             } else if ring.quorum?.isQuorate == false {
                 status.problems.append("ring \(ring.name) is \(ring.quorumText); start its missing nodes")

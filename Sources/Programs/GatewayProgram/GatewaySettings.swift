@@ -65,7 +65,10 @@ public struct GatewaySettings {
     /// The output of `--check`.
     public var summary: String {
         var lines = rings.map {
-            "ring \($0.gateway.ring): joins as node \($0.node.id) at \($0.node.local.address), one of \($0.totem.peers.count) nodes"
+            """
+            ring \($0.gateway.ring): joins as node \($0.node.id) at \($0.node.local.address), \
+            one of \($0.totem.peers.count) nodes
+            """
         }
         if let peer { lines.append("peer: \(peer.listens ? "listens at" : "connects to") \(peer.endpoint)") }
         lines.append("groups: \(rings[0].gateway.groups.joined(separator: ", ").visible)")
@@ -94,7 +97,10 @@ public struct GatewaySettings {
             guard let program = OrderedProgram(group: group) else { continue }
             throw ConfigurationError(
                 place,
-                "group \(group.visible) belongs to \(program.rawValue), which needs one total order, and there is none across two rings",
+                """
+                group \(group.visible) belongs to \(program.rawValue), which needs one total order, \
+                and there is none across two rings
+                """,
                 remedy: "remove it from groups"
             )
         }

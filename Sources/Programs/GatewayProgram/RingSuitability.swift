@@ -36,7 +36,10 @@ extension NodeConfiguration {
         // two_node holds while at most two members are present (votequorum.c:974@ne): a survivor and one gateway.
         guard !options.twoNode || (totem.generation >= .corosync2 && totem.peers.count <= 3) else {
             throw refusal(
-                "with two_node, a ring can have one member without votes, and none before corosync 2, or the surviving node loses quorum",
+                """
+                with two_node, a ring can have one member without votes, and none before corosync 2, \
+                or the surviving node loses quorum
+                """,
                 "remove the gateway's node from the nodelist, or add a third voting node and remove two_node"
             )
         }

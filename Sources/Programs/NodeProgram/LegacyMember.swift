@@ -168,7 +168,10 @@ final class LegacyMember: ClusterMember {
                 if case .tooLarge(let size) = error, CmanNode.unsafePayloads.contains(size) {
                     refusedSizes += 1
                     fail(
-                        "not sent: \(size) bytes can crash kernel cman; send 730 or less, or set allowUnsafeSizes if no member has that bug"
+                        """
+                        not sent: \(size) bytes can crash kernel cman; send 730 or less, \
+                        or set allowUnsafeSizes if no member has that bug
+                        """
                     )
                 } else {
                     fail("not sent: \(error)")

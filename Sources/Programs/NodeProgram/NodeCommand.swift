@@ -109,7 +109,10 @@ enum NodeCommand: Equatable {
         default:
             throw Fault(
                 text:
-                    "unknown command; known: send burst load measure echo listen join close probe barrier members track quorum expected votes status kill leave start reenable reread quit"
+                    """
+                    unknown command; known: send burst load measure echo listen join close probe barrier members track \
+                    quorum expected votes status kill leave start reenable reread quit
+                    """
             )
         }
     }

@@ -39,7 +39,10 @@ public struct RecorderProcess {
         for case let text? in [warning, privilegeWarning] { logger.warning("\(text)") }
         if ClusterTool.path(of: MembershipState.tool) == nil {
             logger.warning(
-                "\(MembershipState.tool) is not installed, so only SIGUSR1 saves a recording; run the recorder on a cluster node"
+                """
+                \(MembershipState.tool) is not installed, so only SIGUSR1 saves a recording; \
+                run the recorder on a cluster node
+                """
             )
         }
 
@@ -114,7 +117,10 @@ extension RecorderProcess: LoopParticipant {
         let drops = capture.counters.droppedByKernel
         if drops > reportedDrops {
             logger.warning(
-                "the recording may have gaps: the kernel has dropped \(drops - reportedDrops) packets that the recorder did not read in time"
+                """
+                the recording may have gaps: the kernel has dropped \(drops - reportedDrops) packets that the recorder \
+                did not read in time
+                """
             )
         }
         reportedDrops = drops

@@ -110,7 +110,11 @@ struct RelayProcess: LoopParticipant {
         let settings = setup.settings
         func list(_ ports: [UInt16]) -> String { ports.map { "\($0)" }.joined(separator: " and ") }
         logger.info(
-            "relay of node \(setup.node.id) (\(setup.node.name)): old nodes at port \(list(settings.oldNetworks.map(\.port))), corosync 3 at port \(list(settings.newPorts)), relays at port \(settings.relayPort)"
+            """
+            relay of node \(setup.node.id) (\(setup.node.name)): old nodes at port \
+            \(list(settings.oldNetworks.map(\.port))), corosync 3 at port \(list(settings.newPorts)), \
+            relays at port \(settings.relayPort)
+            """
         )
         if settings.isTrial {
             logger.notice(
@@ -307,7 +311,10 @@ struct RelayProcess: LoopParticipant {
     private mutating func intercept(at now: Instant) {
         if !mayIntercept, !isReady, daemon.isTaken {
             logger.error(
-                "no other relay confirms the bypass. If the upgrade is complete, leave this one stopped. Otherwise \(RelayError.daemonWasCutOff)"
+                """
+                no other relay confirms the bypass. If the upgrade is complete, leave this one stopped. \
+                Otherwise \(RelayError.daemonWasCutOff)
+                """
             )
             exit(2)
         }

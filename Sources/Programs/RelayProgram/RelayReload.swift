@@ -69,13 +69,19 @@ struct RelayReload: Equatable {
         ]
         if let (what, _) = differences.first(where: \.1) {
             return
-                "\(what) has changed in the configuration, which the relay applies only while corosync is stopped: undo the change"
+                """
+                \(what) has changed in the configuration, which the relay applies only while corosync is stopped: \
+                undo the change
+                """
         }
         guard ring != .withoutToken, let member = removed.first(where: { ring.members?.contains($0.id) ?? true }) else {
             return nil
         }
         return ring.members == nil
-            ? "\(member.name.visible) has been removed from the nodelist, and the relay does not know whether it has left the ring: restart corosync on this node"
+            ? """
+            \(member.name.visible) has been removed from the nodelist, \
+            and the relay does not know whether it has left the ring: restart corosync on this node
+            """
             : "\(member.name.visible) has been removed from the nodelist, but is still in the ring: stop corosync there"
     }
 }

@@ -134,7 +134,10 @@ struct AnalyzeCommand: ParsableCommand {
         }
         if let unknown = analysis.unknownRecorders.first {
             throw ValidationError(
-                "--recorded-on \(unknown.visible): no such node in the input, or no capture left for it; give its id or address"
+                """
+                --recorded-on \(unknown.visible): no such node in the input, or no capture left for it; \
+                give its id or address
+                """
             )
         }
         try timeline.check(against: analysis)

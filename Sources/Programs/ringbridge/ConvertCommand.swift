@@ -75,7 +75,9 @@ struct ConvertCommand: ParsableCommand {
         }
         guard (members == nil) == (oldCopy == nil) else {
             throw ValidationError(
-                "--members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist"
+                """
+                --members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist
+                """
             )
         }
     }

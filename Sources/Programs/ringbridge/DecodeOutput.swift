@@ -163,7 +163,10 @@ struct DecodeOutput: ParsableArguments {
             case ("quote", "n"): options.quote = nil
             default:
                 throw ValidationError(
-                    "-E \(option) is none of header=y|n, bom=y|n, separator=CHARACTER, aggregator=CHARACTER, occurrence=f|l|a, quote=d|s|n"
+                    """
+                    -E \(option) is none of header=y|n, bom=y|n, separator=CHARACTER, aggregator=CHARACTER, \
+                    occurrence=f|l|a, quote=d|s|n
+                    """
                 )
             }
         }

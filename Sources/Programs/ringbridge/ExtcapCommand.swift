@@ -85,7 +85,10 @@ struct ExtcapCommand: ParsableCommand {
         for interface in try LiveCapture.interfaces()
         where interface.name == "any" || if_nametoindex(interface.name) != 0 {
             print(
-                "interface {value=\(Self.prefix)\(interface.name)}{display=Ringbridge: cluster packets of \(interface.name)}"
+                """
+                interface {value=\(Self.prefix)\(interface.name)}{display=Ringbridge: \
+                cluster packets of \(interface.name)}
+                """
             )
         }
     }

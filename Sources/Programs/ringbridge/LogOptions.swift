@@ -88,7 +88,10 @@ struct LogOptions: ParsableArguments {
             let parts = argument.split(separator: "=", maxSplits: 1).map(String.init)
             guard let zone = parts.last.flatMap({ LogZone($0) }) else {
                 throw ValidationError(
-                    "--log-zone \(argument.visible): unknown time zone; give a name in /usr/share/zoneinfo, or an offset such as +01:00"
+                    """
+                    --log-zone \(argument.visible): unknown time zone; give a name in /usr/share/zoneinfo, \
+                    or an offset such as +01:00
+                    """
                 )
             }
             if parts.count == 2 { reader.zoneOfNode[parts[0]] = zone } else { reader.zone = zone }
@@ -108,7 +111,10 @@ struct LogOptions: ParsableArguments {
         guard let text else { return nil }
         guard let time = LogReader.time(text) else {
             throw ValidationError(
-                "\(option) \(text.visible): give a time such as 2026-12-26, '2026-12-26 14:00' or 2026-12-26T14:00:00+01:00"
+                """
+                \(option) \(text.visible): give a time such as 2026-12-26, \
+                '2026-12-26 14:00' or 2026-12-26T14:00:00+01:00
+                """
             )
         }
         return time

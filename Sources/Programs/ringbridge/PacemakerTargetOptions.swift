@@ -16,7 +16,10 @@ struct PacemakerTargetOptions: ParsableArguments {
         help: ArgumentHelp(
             "The root directory of a system with the new Pacemaker, whose tools are run on the CIB.",
             discussion:
-                "Not needed on an upgraded node. The tools run with your privileges, so name only a system that you trust.",
+                """
+                Not needed on an upgraded node. The tools run with your privileges, \
+                so name only a system that you trust.
+                """,
             valueName: "directory"
         ),
         completion: .directory
@@ -43,7 +46,10 @@ struct PacemakerTargetOptions: ParsableArguments {
         guard let cib else {
             if given.contains(where: { $0 != nil }) {
                 throw ValidationError(
-                    "--pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. Pass one with --cib."
+                    """
+                    --pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. \
+                    Pass one with --cib.
+                    """
                 )
             }
             return PacemakerTarget()

@@ -76,7 +76,10 @@ struct PacketInput: ParsableArguments {
             }
             guard files.isEmpty else {
                 throw ValidationError(
-                    "-i captures live, but a file is given too: \(files.joined(separator: " ")). Give one; pass a capture filter with -f"
+                    """
+                    -i captures live, but a file is given too: \(files.joined(separator: " ")). Give one; \
+                    pass a capture filter with -f
+                    """
                 )
             }
         } else {

@@ -29,12 +29,18 @@ struct ReopenCommand: ParsableCommand {
         case .reopened: return print("the upgrade is reopened on every node: a node can be rolled back")
         case .withoutRelay:
             print(
-                "the upgrade is reopened on this node, but no relay answers here: restart ringbridge-relay, then repeat this command"
+                """
+                the upgrade is reopened on this node, but no relay answers here: restart ringbridge-relay, \
+                then repeat this command
+                """
             )
         case .unconfirmed(let names):
             let list = names.joined(separator: ", ").visible
             print(
-                "not confirmed by \(list): start ringbridge-relay there, then repeat this command before you roll back a node"
+                """
+                not confirmed by \(list): start ringbridge-relay there, \
+                then repeat this command before you roll back a node
+                """
             )
         }
         throw ExitCode(1)

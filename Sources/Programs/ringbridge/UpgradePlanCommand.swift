@@ -150,7 +150,10 @@ struct UpgradePlanCommand: ParsableCommand {
         let conflictsWithPatch = isReload || keepSystem || release != nil || hasOtherMethod
         if patch, conflictsWithPatch {
             throw ValidationError(
-                "--patch keeps the release and the transport: omit --release, --keep-system, --method and the reload options"
+                """
+                --patch keeps the release and the transport: omit --release, --keep-system, \
+                --method and the reload options
+                """
             )
         }
         if reboot, !patch || noReboot { throw ValidationError("--reboot needs --patch, and excludes --no-reboot") }

@@ -51,7 +51,9 @@ extension KnetRefusal: CustomStringConvertible {
         case .wrongLink(let host): "the source address matches no link of node \(host)"
         case .contradictoryFragment(let host): "inconsistent fragments from node \(host)"
         case .compressed(let host, let number):
-            "node \(host) compresses with \(KnetCompression(rawValue: number).map { "\($0.name)" } ?? "method \(number)"), and it cannot be read: "
+            "node \(host) compresses with "
+                + "\(KnetCompression(rawValue: number).map { "\($0.name)" } ?? "method \(number)"), "
+                + "and it cannot be read: "
                 + "set knet_compression_model to zlib, zstd or none there"
         }
     }

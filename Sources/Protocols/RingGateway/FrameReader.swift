@@ -16,7 +16,10 @@ public enum LinkFault: Error, Sendable, Equatable, CustomStringConvertible {
             "the far side announced a frame of \(length) bytes, but the limit is \(GatewayFrame.largestLength)"
         case .malformed(let what): "protocol error from the far gateway: \(what)"
         case .version(let version):
-            "the far side speaks version \(version) of the protocol, and this gateway version \(GatewayFrame.version): upgrade the older one"
+            """
+            the far side speaks version \(version) of the protocol, and this gateway version \(GatewayFrame.version): \
+            upgrade the older one
+            """
         case .otherGroups(let groups):
             "the far side carries the groups \(groups): configure the same groups on both sides"
         case .stopped: "the far gateway has stopped"

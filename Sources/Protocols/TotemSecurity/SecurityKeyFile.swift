@@ -96,7 +96,10 @@ public enum SecurityKeyFile {
         case KeyMaterial.daemonKeySize: []
         case ..<KeyMaterial.daemonKeySize:
             [
-                "has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), knet at least as many"
+                """
+                has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), \
+                knet at least as many
+                """
             ]
         // corosync 1 and 2 read only the first 128 bytes.
         default: []

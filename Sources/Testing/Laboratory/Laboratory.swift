@@ -59,7 +59,10 @@ public final class Laboratory: Sendable {
             name != Self.sharedName
         else {
             throw LaboratoryError(
-                "'\(name)' is not a host name: use up to 63 letters, digits, hyphens and dots, and not '\(Self.sharedName)'"
+                """
+                '\(name)' is not a host name: use up to 63 letters, digits, hyphens and dots, \
+                and not '\(Self.sharedName)'
+                """
             )
         }
         guard (1...255).contains(number) else {
@@ -75,7 +78,10 @@ public final class Laboratory: Sendable {
         return try hosts.withLock { hosts throws(LaboratoryError) in
             if let other = hosts.first(where: { $0.name == name || $0.number == number }) {
                 throw LaboratoryError(
-                    "there is already a host \(other.name) with the number \(other.number); choose another name and number"
+                    """
+                    there is already a host \(other.name) with the number \(other.number); \
+                    choose another name and number
+                    """
                 )
             }
             let disk = directory + "/" + name

@@ -39,7 +39,10 @@ public enum Prerequisites {
         (
             need: "overlayfs; load the kernel module overlay",
             script:
-                "mount -n -t tmpfs probe /sys; cd /sys; mkdir u w r; mount -n -t overlay -o lowerdir=/,upperdir=u,workdir=w probe r"
+                """
+            mount -n -t tmpfs probe /sys; cd /sys; mkdir u w r; \
+            mount -n -t overlay -o lowerdir=/,upperdir=u,workdir=w probe r
+            """
         ),
     ]
 }

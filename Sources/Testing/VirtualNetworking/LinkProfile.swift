@@ -34,6 +34,9 @@ public struct LinkProfile: Sendable, Hashable {
 
 extension LinkProfile: CustomStringConvertible {
     public var description: String {
-        "loss \(loss), duplication \(duplication), delay \(delay), jitter \(jitter)\(damage > 0 ? ", damage \(damage)" : "")"
+        """
+        loss \(loss), duplication \(duplication), delay \(delay), \
+        jitter \(jitter)\(damage > 0 ? ", damage \(damage)" : "")
+        """
     }
 }

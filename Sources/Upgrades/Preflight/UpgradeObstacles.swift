@@ -65,9 +65,13 @@ extension CorosyncConf {
         return [
             ConfigurationError(
                 first.place,
-                "knet accepts node ids up to \(KnetSettings.largestNodeID), but \(first.name) has \(first.id) (too large: \(large.count) of \(nodes.count) nodes)",
+                """
+                knet accepts node ids up to \(KnetSettings.largestNodeID), \
+                but \(first.name) has \(first.id) (too large: \(large.count) of \(nodes.count) nodes)
+                """,
                 remedy:
-                    "use `ringbridge upgrade`, which renumbers the nodes first; or convert with --udpu, which keeps the ids but has no "
+                    "use `ringbridge upgrade`, which renumbers the nodes first; or convert with --udpu, "
+                    + "which keeps the ids but has no "
                     + "encryption and no second ring"
             )
         ]

@@ -74,7 +74,10 @@ public struct UpgradeRehearsal: Sendable {
         "quorum was calculated for each step, but not simulated",
         cause: "the simulator has no quorum device",
         remedy:
-            "before and after each node, check that the device votes (`ringbridge status`, or `cman_tool status` for a quorum disk)"
+            """
+            before and after each node, check that the device votes (`ringbridge status`, \
+            or `cman_tool status` for a quorum disk)
+            """
     )
 
     private static func outcomes(of runs: [UpgradeRun.Record]) -> [RehearsalReport.Outcome] {

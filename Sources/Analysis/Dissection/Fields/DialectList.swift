@@ -75,9 +75,15 @@ extension Dialect {
         case .cman2b:
             "header of 16 bytes with an acknowledgement, command and length that fit; there is no magic number"
         case .cman3:
-            "header of 20 bytes, command and length that fit, and a JOINREQ of version 3 or a message that only cman-3 has so"
+            """
+            header of 20 bytes, command and length that fit, \
+            and a JOINREQ of version 3 or a message that only cman-3 has so
+            """
         case .cman4:
-            "header of 20 bytes, command and length that fit, and a JOINREQ of version 4 or a message that only cman-4 has so"
+            """
+            header of 20 bytes, command and length that fit, \
+            and a JOINREQ of version 4 or a message that only cman-4 has so
+            """
         case .cman5:
             "header of 20 bytes, command and length that fit, or a cluster number that was seen on the port before"
         case .totem2005: "type, endian detector and lengths of its own header; always in a security envelope"

@@ -143,7 +143,10 @@ struct IncidentWriter {
         case .configMismatch where isOnlyPingIntervals:
             "\(name) pings at another interval, because its token timeout differs or was changed by a reload"
         case .configMismatch:
-            "\(name) has a different \(settings.isEmpty ? "configuration" : Phrase.list(settings.map(\.phrase), conjunction: "or"))"
+            """
+            \(name) has a different \
+            \(settings.isEmpty ? "configuration" : Phrase.list(settings.map(\.phrase), conjunction: "or"))
+            """
         case .foreignCluster:
             "another cluster uses the same multicast address and port" + (episode.hosts.isEmpty ? "" : ": \(name)")
         case .duplicateAddress: "another host uses the address of \(name)"

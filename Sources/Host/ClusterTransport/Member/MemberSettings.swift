@@ -101,7 +101,10 @@ extension NodeConfiguration.Totem {
         }
         if ring.networks != networks || ring.security != security {
             logger.warning(
-                "\(new.place.file): changes to ports, groups and security take effect only after this process is restarted"
+                """
+                \(new.place.file): changes to ports, groups and security take effect only after this process is \
+                restarted
+                """
             )
         }
         ring.networks = networks

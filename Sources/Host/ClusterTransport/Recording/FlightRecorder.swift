@@ -154,7 +154,10 @@ package final class FlightRecorder {
             guard let file = outcome.open.withLock({ $0.take() }) else { return }
             if surplus < 0 {
                 logger.warning(
-                    "\(-surplus) packets are missing in \(file.writer.path): they arrived faster than they could be written"
+                    """
+                    \(-surplus) packets are missing in \(file.writer.path): \
+                    they arrived faster than they could be written
+                    """
                 )
             }
             for (index, batch) in newest.enumerated() {

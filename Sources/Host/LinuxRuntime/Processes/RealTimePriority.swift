@@ -15,7 +15,10 @@ public enum RealTimePriority {
         if refusal == EPERM, moveToRootGroup() { refusal = schedule() }
         if let refusal {
             problems.append(
-                "no real-time priority: \(String(cString: strerror(refusal))); it needs CAP_SYS_NICE, and a control group with real-time budget"
+                """
+                no real-time priority: \(String(cString: strerror(refusal))); it needs CAP_SYS_NICE, \
+                and a control group with real-time budget
+                """
             )
         }
         let result = linuxnet_memory_lock()

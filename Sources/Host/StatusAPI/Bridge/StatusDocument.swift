@@ -331,7 +331,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         let age = age(at: now, clock: clock)
         guard age > Self.ageLimit else { return }
         let problem =
-            "the bridge (process \(processID)) has done nothing for \(Int(min(age, 1e9))) s: if this persists, restart it"
+            """
+            the bridge (process \(processID)) has done nothing for \(Int(min(age, 1e9))) s: if this persists, \
+            restart it
+            """
         problems.insert(problem, at: 0)
         nextStep = "fix this first: \(problem)"
     }

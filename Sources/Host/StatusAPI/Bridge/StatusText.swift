@@ -15,7 +15,10 @@ package enum StatusText {
         let sockets = status.sockets
         if sockets.sendFailures + sockets.truncated > 0 {
             lines.append(
-                "datagrams: \(sockets.sendFailures) that the kernel refused to send, \(sockets.truncated) too long to be read"
+                """
+                datagrams: \(sockets.sendFailures) that the kernel refused to send, \
+                \(sockets.truncated) too long to be read
+                """
             )
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }

@@ -67,7 +67,10 @@ package struct CompletionRecord: Codable, Equatable {
         guard let record, record.version == 1, record.knownPhase != nil else {
             throw Damage(
                 description:
-                    "\(copy.path) cannot be read as a completion record; if every node is upgraded, copy it from another node, and otherwise remove it"
+                    """
+                    \(copy.path) cannot be read as a completion record; if every node is upgraded, \
+                    copy it from another node, and otherwise remove it
+                    """
             )
         }
         return record

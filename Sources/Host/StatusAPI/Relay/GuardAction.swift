@@ -36,13 +36,22 @@ public struct GuardAction: Codable, Sendable, Equatable {
     /// The remedy for a node that may still write to shared storage. Starting the stack makes SBD healthy again, and
     /// stopping it disarms the watchdog: either way the node survives while its peers count it as fenced.
     package static let fencingRemedy =
-        "start nothing and stop nothing on this node; fence it from another node, or power-cycle it; never run `reboot`, which stops sbd cleanly"
+        """
+        start nothing and stop nothing on this node; fence it from another node, or power-cycle it; \
+        never run `reboot`, which stops sbd cleanly
+        """
 
     package var remedy: String {
         if needsFencing { return Self.fencingRemedy }
         return active == []
-            ? "if the cluster uses fencing, wait until this node is fenced; otherwise make sure that the relay runs, then start corosync and Pacemaker"
-            : "wait until the other nodes have recovered and report this node as fenced, then start corosync and Pacemaker"
+            ? """
+            if the cluster uses fencing, wait until this node is fenced; otherwise make sure that the relay runs, \
+            then start corosync and Pacemaker
+            """
+            : """
+            wait until the other nodes have recovered and report this node as fenced, \
+            then start corosync and Pacemaker
+            """
     }
 
     /// The remedy with its reason.
@@ -50,7 +59,10 @@ public struct GuardAction: Codable, Sendable, Equatable {
         guard let active else { return "SBD or the DLM may be active: \(remedy)" }
         guard !active.isEmpty else { return "no SBD or DLM was active: \(remedy)" }
         return
-            "\(active.joined(separator: " and ")) active\(needsFencing ? "" : ", so the node had to be reset"): \(remedy)"
+            """
+            \(active.joined(separator: " and ")) active\(needsFencing ? "" : ", so the node had to be reset"): \
+            \(remedy)
+            """
             .visible
     }
 

@@ -53,7 +53,10 @@ enum BridgeLogText {
         case .unmappedPort: "; ports below 3 belong to cman itself"
         case .queueFull: "; the other side cannot keep up: reduce the application's send rate"
         case .unsafeSize:
-            "; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, or set legacy.allowUnsafeSizes if no legacy node has that bug"
+            """
+            ; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, \
+            or set legacy.allowUnsafeSizes if no legacy node has that bug
+            """
         case .barrier:
             "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
         case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
@@ -69,9 +72,14 @@ enum BridgeLogText {
             "\(name(of: node, nodes)) is down on the \(side.name) side: \(departure.rawValue)"
         case .proxy(let node, let phase, let side): "\(side.name) proxy of \(name(of: node, nodes)): \(phase.rawValue)"
         case .operational(let isOperational, let side):
-            "the \(side.name) side is \(isOperational ? "operational" : "not operational: it cannot order messages now")"
+            """
+            the \(side.name) side is \(isOperational ? "operational" : "not operational: it cannot order messages now")
+            """
         case .quorum(let quorum, let side):
-            "\(side.name) side \(quorum.isQuorate ? "quorate" : "not quorate"): \(quorum.totalVotes) votes of \(quorum.expectedVotes), \(quorum.quorum) needed"
+            """
+            \(side.name) side \(quorum.isQuorate ? "quorate" : "not quorate"): \
+            \(quorum.totalVotes) votes of \(quorum.expectedVotes), \(quorum.quorum) needed
+            """
         case .killed(let node, let by, let side):
             "\(name(of: node, nodes)) was killed by \(name(of: by, nodes)) of the \(side.name) side"
         }

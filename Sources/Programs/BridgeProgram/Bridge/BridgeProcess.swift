@@ -144,7 +144,10 @@ public struct BridgeProcess: LoopParticipant {
         }
         let inUse = try addressesInUse()
         logger.info(
-            "bridge of cluster \(settings.cluster): \(settings.nodes.count) nodes, legacy on \(interfaces.legacy.name), totem on \(interfaces.totem.name)"
+            """
+            bridge of cluster \(settings.cluster): \(settings.nodes.count) nodes, legacy on \(interfaces.legacy.name), \
+            totem on \(interfaces.totem.name)
+            """
         )
         engine.start(at: now, into: &effects)
         for side in SideID.allCases {
@@ -152,11 +155,17 @@ public struct BridgeProcess: LoopParticipant {
                 for (address, interface) in sockets.addresses(of: node.id, on: side) where !inUse.contains(address) {
                     if engine.heirs[side].contains(node.id), addresses.keepLeftover(address, on: interface, at: now) {
                         logger.warning(
-                            "the previous bridge was killed while a \(side) proxy was joining: resuming the proxy of \(node.name)"
+                            """
+                            the previous bridge was killed while a \(side) proxy was joining: \
+                            resuming the proxy of \(node.name)
+                            """
                         )
                     } else if addresses.removeLeftover(address, from: interface) {
                         logger.warning(
-                            "removed \(address) of \(node.name) from \(interface.name): left over from an earlier bridge process"
+                            """
+                            removed \(address) of \(node.name) from \(interface.name): \
+                            left over from an earlier bridge process
+                            """
                         )
                     }
                 }
@@ -179,7 +188,10 @@ public struct BridgeProcess: LoopParticipant {
         let inUse = endpoints.filter { present.contains($0.address) && PortWatch($0).isTaken }
         guard inUse.count < 2 else {
             throw SystemCallError(
-                "start: a process of this host uses \(inUse.map { "\($0)" }.joined(separator: ", ")). Another bridge runs here, and there must be only one",
+                """
+                start: a process of this host uses \(inUse.map { "\($0)" }.joined(separator: ", ")). \
+                Another bridge runs here, and there must be only one
+                """,
                 code: EADDRINUSE
             )
         }

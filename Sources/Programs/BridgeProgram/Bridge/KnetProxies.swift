@@ -128,7 +128,10 @@ final class KnetProxies {
         case .refused(let refusal, let source):
             guard let others = refusals.admit(at: now) else { return }
             logger.warning(
-                "knet: the proxy of node \(node) refused a datagram from \(source): \(refusal) (\(others) more suppressed)"
+                """
+                knet: the proxy of node \(node) refused a datagram from \(source): \
+                \(refusal) (\(others) more suppressed)
+                """
             )
         }
     }

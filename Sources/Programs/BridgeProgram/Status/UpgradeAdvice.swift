@@ -61,7 +61,10 @@ struct UpgradeAdvice {
         }
         if circumstances.isTwoNode, !legacy.isEmpty, !totem.isEmpty {
             problems.append(
-                "with two_node, stopping the bridge causes a split brain: keep it running, and upgrade \(names(legacy)) soon"
+                """
+                with two_node, stopping the bridge causes a split brain: keep it running, \
+                and upgrade \(names(legacy)) soon
+                """
             )
         }
         if !legacy.isEmpty, let silence = circumstances.legacySilence {
@@ -206,13 +209,21 @@ struct UpgradeAdvice {
                     does not see the ring, whose members were \(names(ring))
                     """,
                 remedy:
-                    "check the network of the bridge's host first. If it works, run `cman_tool join` on \(names(silent)), or start corosync with the Totem address. A node that was restarted too soon gives up joining after 16 s, so join again; reboot it only if `cman_tool status` still shows Joining after a minute"
+                    """
+                    check the network of the bridge's host first. If it works, run `cman_tool join` on \
+                    \(names(silent)), or start corosync with the Totem address. A node that was restarted too soon \
+                    gives up joining after 16 s, so join again; reboot it only if `cman_tool status` still shows \
+                    Joining after a minute
+                    """
             )
         }
         let last = rest.isEmpty ? "every node" : rest.map { "\($0.name) (\($0.totemAddress))" }.joined(separator: ", ")
         return Absence(
             problem:
-                "no node is left on the legacy side, as at the end of an upgrade: without one the bridge does not see the ring, whose last known members were \(names(ring))",
+                """
+                no node is left on the legacy side, as at the end of an upgrade: \
+                without one the bridge does not see the ring, whose last known members were \(names(ring))
+                """,
             remedy:
                 """
                 start \(circumstances.totemDaemon) on \(last) if it is not running yet; when `\(circumstances.totemTool)` lists all \
@@ -276,7 +287,10 @@ struct UpgradeAdvice {
         {
             let votes = legacyVotes + UInt64(disk)
             return
-                "if `cman_tool status` shows \(votes) votes, including those of the quorum disk: \(move(node)); otherwise no step is safe"
+                """
+                if `cman_tool status` shows \(votes) votes, including those of the quorum disk: \(move(node)); \
+                otherwise no step is safe
+                """
         }
         guard let node = candidates.last, let shortage = shortage(without: node) else { return "none" }
         return
@@ -284,7 +298,10 @@ struct UpgradeAdvice {
     }
 
     private func move(_ node: StatusDocument.Node) -> String {
-        "stop cman on \(node.name), remove the address \(node.legacyAddress) there, add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)"
+        """
+        stop cman on \(node.name), remove the address \(node.legacyAddress) there, \
+        add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)
+        """
     }
 
     /// The votes that a side would lack without `node`; nil if both sides stay quorate. Until the bridge has a proxy on

@@ -117,7 +117,10 @@ extension UpgradeCircumstances {
         }
         if history.isRingFlapping(at: now) {
             hostProblems.append(
-                "the ring keeps re-forming: a node can reach some members but not others; check firewalls (UDP \(totemPort)) and cables"
+                """
+                the ring keeps re-forming: a node can reach some members but not others; \
+                check firewalls (UDP \(totemPort)) and cables
+                """
             )
         }
     }
@@ -139,7 +142,10 @@ extension UpgradeCircumstances {
                 """
         case (.id(let id), .totem):
             return
-                "\(address) (\(node.name)) claims to be node \(id): set nodeid: \(node.id) in its corosync.conf, and restart corosync"
+                """
+                \(address) (\(node.name)) claims to be node \(id): set nodeid: \(node.id) in its corosync.conf, \
+                and restart corosync
+                """
         case (.address(let other), _):
             let daemon = side == .legacy ? "cman" : "corosync"
             if other == (side == .legacy ? node.totemAddress : node.legacyAddress) {
@@ -156,7 +162,10 @@ extension UpgradeCircumstances {
                 """
         case (.cluster(let number), _):
             return
-                "\(address) (\(node.name)) runs cman in a cluster other than \(settings.cluster) (number \(number)): check its cluster.conf"
+                """
+                \(address) (\(node.name)) runs cman in a cluster other than \(settings.cluster) (number \(number)): \
+                check its cluster.conf
+                """
         case (.speech(let speech), _):
             let isOwn = speech == (settings.corosyncConf.generation == .corosync2 ? .corosync2 : .corosync3)
             let needsKey = settings.totemSecurity?.scheme.needsKey ?? false
@@ -164,7 +173,10 @@ extension UpgradeCircumstances {
             let remedy =
                 speech == .unknown || (isOwn && !needsKey)
                 ? "check what uses UDP port \(settings.corosyncConf.port) on that node"
-                : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and restart corosync"
+                : """
+                give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), \
+                and restart corosync
+                """
             return "\(address) (\(node.name)) speaks \(speech), which the bridge does not: \(remedy)"
         case (.unanswering, _):
             let multicasts =

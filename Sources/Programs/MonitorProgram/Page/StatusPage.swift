@@ -14,7 +14,10 @@ struct StatusPage {
 
     /// The page may only run its own script and connect to this monitor.
     static let policy =
-        "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
+        """
+        default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); \
+        connect-src 'self'
+        """
 
     var html: String {
         let upgrade = snapshot.status.map { UpgradeView($0) }
@@ -63,7 +66,10 @@ struct StatusPage {
 
     private static func list(_ items: [(kind: String, heading: String, text: String)]) -> String {
         let rows = items.map {
-            "<li class=\"\($0.kind)\"><h3><span class=\"severity\">\($0.heading)</span> \(PageText.html($0.text))</h3></li>"
+            """
+            <li class=\"\($0.kind)\"><h3><span class=\"severity\">\($0.heading)</span> \
+            \(PageText.html($0.text))</h3></li>
+            """
         }
         return "<h2>Next safe step</h2><ol>\(rows.joined())</ol>"
     }
@@ -72,7 +78,10 @@ struct StatusPage {
 
     private func nodes(_ upgrade: UpgradeView) -> String {
         var text =
-            "<h2>Nodes</h2><p class=\"legend\">\(PageText.html(upgrade.progress))</p><table class=\"sides\"><thead><tr><th scope=\"col\">Node</th>"
+            """
+            <h2>Nodes</h2><p class=\"legend\">\(PageText.html(upgrade.progress))</p><table \
+            class=\"sides\"><thead><tr><th scope=\"col\">Node</th>
+            """
         for side in upgrade.sides {
             let votes = side.votes.isHealthy ? "<small>" : "<small class=\"bad\">▲ "
             text += "<th scope=\"col\">\(PageText.html(side.name))\(votes)\(side.votes.text)</small></th>"

@@ -49,7 +49,10 @@ struct UpgradeView {
             guard isSeen else { return Side(name: side.name, votes: ("no members visible", true)) }
             guard let quorum = side.quorum else { return Side(name: side.name, votes: ("quorum unknown", true)) }
             let text =
-                "\(quorum.isQuorate ? "quorate" : "not quorate"): \(quorum.votes) of \(quorum.expected) votes, \(quorum.needed) needed"
+                """
+                \(quorum.isQuorate ? "quorate" : "not quorate"): \(quorum.votes) of \(quorum.expected) votes, \
+                \(quorum.needed) needed
+                """
             return Side(name: side.name, votes: (text, quorum.isQuorate))
         }
         nodes = status.nodes.map { node in
@@ -69,7 +72,10 @@ struct UpgradeView {
     private init(_ status: RelayStatus) {
         cluster = status.cluster
         program =
-            "relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), process \(status.processID)"
+            """
+            relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), \
+            process \(status.processID)
+            """
         let upgraded = status.nodes.count { $0.standing == .upgraded }
         let count =
             "\(upgraded) of \(status.nodes.count) nodes are upgraded"

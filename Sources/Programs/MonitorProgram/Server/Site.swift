@@ -19,7 +19,10 @@ struct Site: Sendable {
                 Response(
                     status: .misdirectedRequest,
                     body:
-                        "The Host header must be localhost or a loopback address. Make your reverse proxy send `Host: localhost`.\n"
+                        """
+                        The Host header must be localhost or a loopback address. Make your reverse proxy send `Host: \
+                        localhost`.\n
+                        """
                 )
             )
         }

@@ -78,7 +78,10 @@ public struct GuardProcess: LoopParticipant {
             "replaces a relay that is silent for \($0.hang), and kills corosync if none is back after \($0.limit)"
         }
         logger.info(
-            "guard of this node: \(task ?? "the files are not a valid relay configuration, so only the heartbeat is used")"
+            """
+            guard of this node: \
+            \(task ?? "the files are not a valid relay configuration, so only the heartbeat is used")
+            """
         )
         try loop.run(&process)
     }

@@ -20,17 +20,33 @@ enum RelayError: Error, CustomStringConvertible {
     var description: String {
         switch self {
         case .notOneNode(let names) where names.isEmpty:
-            "no address of this host is in the nodelist; run the relay on an upgraded node, with its own address in both files"
+            """
+            no address of this host is in the nodelist; run the relay on an upgraded node, \
+            with its own address in both files
+            """
         case .notOneNode(let names):
-            "this host has the addresses of several nodes (\(names.joined(separator: ", ").visible)); choose one with --node"
+            """
+            this host has the addresses of several nodes (\(names.joined(separator: ", ").visible)); \
+            choose one with --node
+            """
         case .unknownNode(let name):
             "no node is called \(name.visible); pass a name from the nodelist to --node, or omit the option"
         case .portInUse(let port, let isOld):
-            "UDP port \(port) of this node is in use: \(isOld ? "corosync 2" : "another program"), or another relay, runs here; stop it first"
+            """
+            UDP port \(port) of this node is in use: \(isOld ? "corosync 2" : "another program"), or another relay, \
+            runs here; stop it first
+            """
         case .notPrivileged:
-            "the relay must send from other nodes' addresses and set routing rules: run it as root, or with CAP_NET_ADMIN and CAP_NET_RAW"
+            """
+            the relay must send from other nodes' addresses and set routing rules: run it as root, \
+            or with CAP_NET_ADMIN and CAP_NET_RAW
+            """
         case .daemonWasCutOff:
-            "corosync has run here without a relay for too long, so the other nodes consider it dead; with SBD or the DLM, \(GuardAction.fencingRemedy); without them, stop Pacemaker and corosync, and start them after the relay"
+            """
+            corosync has run here without a relay for too long, so the other nodes consider it dead; with SBD or the \
+            DLM, \(GuardAction.fencingRemedy); without them, stop Pacemaker and corosync, \
+            and start them after the relay
+            """
         }
     }
 

@@ -78,7 +78,10 @@ public struct RelayLaunch {
             }
             // corosync's drop-in waits for a relay, and the files of a finished upgrade need not be valid for one.
             logger.notice(
-                "ready: the upgrade is complete, so this relay does nothing; remove the drop-ins and disable it (\(error))"
+                """
+                ready: the upgrade is complete, so this relay does nothing; \
+                remove the drop-ins and disable it (\(error))
+                """
             )
             ServiceReadiness.announce()
             var pause = Pause(until: nil)

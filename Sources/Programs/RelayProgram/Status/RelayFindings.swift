@@ -39,14 +39,23 @@ extension RelayFindings {
         problems += peers.blocked.map { Self.describe($0, settings) }
         if !peers.otherConfigurations.isEmpty, completion.phase != .committed {
             problems.append(
-                "the relay of \(names(peers.otherConfigurations)) has a different nodelist: give all upgraded nodes the same two files"
+                """
+                the relay of \(names(peers.otherConfigurations)) has a different nodelist: \
+                give all upgraded nodes the same two files
+                """
             )
         }
         if !peers.holdouts.isEmpty {
             problems.append(
                 completion.isBypassed
-                    ? "this relay is bypassed, but that of \(names(peers.holdouts)) is not: if any node is still old, run `ringbridge reopen`"
-                    : "the bypass is waiting for \(names(peers.holdouts)): run `ringbridge status` there to see which port is blocked"
+                    ? """
+                    this relay is bypassed, but that of \(names(peers.holdouts)) is not: if any node is still old, \
+                    run `ringbridge reopen`
+                    """
+                    : """
+                    the bypass is waiting for \(names(peers.holdouts)): \
+                    run `ringbridge status` there to see which port is blocked
+                    """
             )
         }
         if let failure = host.recordFailure {
@@ -62,7 +71,10 @@ extension RelayFindings {
         }
         if let limit = host.shortenedLimit, !completion.isBypassed {
             notes.append(
-                "the timeouts were edited: until corosync is restarted here, the guard uses the shorter ones, and acts after \(limit)"
+                """
+                the timeouts were edited: until corosync is restarted here, the guard uses the shorter ones, \
+                and acts after \(limit)
+                """
             )
         }
         unrecorded = ((host.isRecorded ? [] : [setup.node.id]) + peers.unrecorded).sorted().map(settings.name)
@@ -77,7 +89,10 @@ extension RelayFindings {
                     ? "incoming packets fail authentication; copy the cluster's authkey to this node"
                     : "check that the other nodes are up, and that UDP port \(settings.oldNetworks[0].port) is open in both directions")
         case .stalled(_, let waiting):
-            "the ring is stalled, because a packet does not reach \(settings.name(of: waiting)): if the network drops IP fragments, let them through, or use the netmtu that `ringbridge convert` writes"
+            """
+            the ring is stalled, because a packet does not reach \(settings.name(of: waiting)): \
+            if the network drops IP fragments, let them through, or use the netmtu that `ringbridge convert` writes
+            """
         }
     }
 
@@ -90,7 +105,10 @@ extension RelayFindings {
             return "UDP port \(settings.relayPort) is blocked \(pair): open it, the relays need it for the bypass"
         case .direct(let link):
             return
-                "UDP port \(settings.newPorts[link]) is blocked \(pair) on link \(link): open it, corosync 3 needs it after the bypass"
+                """
+                UDP port \(settings.newPorts[link]) is blocked \(pair) on link \(link): open it, \
+                corosync 3 needs it after the bypass
+                """
         }
     }
 }

@@ -84,7 +84,10 @@ final class RelayStatusBoard {
         case .completion, .intercepts: break
         case .otherConfiguration(let node):
             let text =
-                "the relay of \(name(of: node)) has different nodes, names or addresses; give both nodes the same corosync.conf"
+                """
+                the relay of \(name(of: node)) has different nodes, names or addresses; \
+                give both nodes the same corosync.conf
+                """
             report(.error, .alarm, node: node, text)
         case .startedToken(let sequence):
             let own = setup.node.name
@@ -181,13 +184,19 @@ final class RelayStatusBoard {
         )
         if let unknownNodeRefusal, now - unknownNodeRefusal.at < Self.memory {
             findings.problems.insert(
-                "the relay refuses packets of the ring, because \(unknownNodeRefusal.error): add that node to both files on every upgraded node",
+                """
+                the relay refuses packets of the ring, because \(unknownNodeRefusal.error): \
+                add that node to both files on every upgraded node
+                """,
                 at: 0
             )
         }
         if isStandIn {
             findings.problems.append(
-                "the relay has failed, and the guard has started a stand-in: read `journalctl -u ringbridge-relay`, then start ringbridge-relay"
+                """
+                the relay has failed, and the guard has started a stand-in: read `journalctl -u ringbridge-relay`, \
+                then start ringbridge-relay
+                """
             )
         }
         return findings

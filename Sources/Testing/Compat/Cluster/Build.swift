@@ -40,7 +40,8 @@ package struct Build: Sendable, Hashable {
         where location.isEmpty || !places.contains(where: { Files.exists("\(path)/\($0)/\(program)") }) {
             throw CompatError(
                 "the build \(name) has no \(places.count == 1 ? "sbin" : "usr/sbin")/\(program) in '\(location)'; "
-                    + "name the --prefix that corosync and its tools were installed to, a root directory, or '\(Self.ours)'"
+                    + "name the --prefix that corosync and its tools were installed to, a root directory, "
+                    + "or '\(Self.ours)'"
             )
         }
         kind = isRoot ? .root : .prefix

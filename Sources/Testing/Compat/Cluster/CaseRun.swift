@@ -196,7 +196,10 @@ final class CaseRun {
                 let found = try cluster.nodes[node]?.member.configVersion()
                 return found == configVersion
                     ? nil
-                    : "\(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); expected \(configVersion)"
+                    : """
+                    \(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); \
+                    expected \(configVersion)
+                    """
             }
             try ask {
                 guard let versions = try cluster.nodes[node]?.member.announcedVersions() else { return nil }
@@ -287,7 +290,10 @@ final class CaseRun {
             // With a quorum rule, the steps say what must result.
             if trial.scenario.rule == nil, report.quorum.isQuorate != (2 * part.count > allNodes.count) {
                 return
-                    "\(cluster.name(node)) is \(report.quorum.isQuorate ? "" : "not ")quorate with \(part.count) of \(allNodes.count) votes"
+                    """
+                    \(cluster.name(node)) is \(report.quorum.isQuorate ? "" : "not ")quorate with \(part.count) of \
+                    \(allNodes.count) votes
+                    """
             }
         }
         return nil

@@ -279,7 +279,10 @@ final class Cluster {
     func drop(_ matches: [String]) throws {
         let rules = matches.map { "\($0) drop\n" }.joined()
         let script =
-            "add table bridge compat\ndelete table bridge compat\ntable bridge compat { chain forward { type filter hook forward priority 0;\n\(rules)}\n}"
+            """
+            add table bridge compat\ndelete table bridge compat\ntable bridge compat { chain forward { type filter \
+            hook forward priority 0;\n\(rules)}\n}
+            """
         try Command.require(laboratory.enterSwitch + ["nft", script], to: "filter packets with nft")
     }
 

@@ -32,7 +32,9 @@ package struct KnownResults: Sendable {
             let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
             guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
                 throw value.error(
-                    "the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'"
+                    """
+                    the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'
+                    """
                 )
             }
             entries.append(Entry(pattern: pattern, results: results))

@@ -38,7 +38,10 @@ package struct MatrixRun: Sendable {
         if let missing = Prerequisites.missing { throw CompatError(missing) }
         guard try Command.run(["unshare", "--net", "nft", "add table bridge probe"]).status == 0 else {
             throw CompatError(
-                "the laboratory needs nft to drop packets; install the package nftables, and load the kernel module nf_tables"
+                """
+                the laboratory needs nft to drop packets; install the package nftables, \
+                and load the kernel module nf_tables
+                """
             )
         }
         guard Files.names(in: output).isEmpty else {
@@ -109,8 +112,11 @@ package struct MatrixRun: Sendable {
                         state.records[index] = record
                         let outcome = record.word + (record.failure.map { ": " + $0.reason } ?? "")
                         progress(
-                            "[\(state.records.count)/\(tasks.count)] \(tasks[index].directory), \(Int(record.seconds)) s: \(outcome)"
-                                .visible
+                            """
+                            [\(state.records.count)/\(tasks.count)] \(tasks[index].directory), \
+                            \(Int(record.seconds)) s: \(outcome)
+                            """
+                            .visible
                         )
                     }
                 }

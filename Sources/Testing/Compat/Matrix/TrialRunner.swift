@@ -104,7 +104,10 @@ struct TrialRunner: Sendable {
         settings.keys = cluster.keyFiles
         settings.dialect = dialects.max { ($0.value, $0.key) < ($1.value, $1.key) }?.key ?? trial.old.dialect
         settings.shows =
-            "\(trial.scenario.rawValue), \(trial.profile.rawValue): \(record.failure?.reason ?? trial.scenario.purpose.summary)"
+            """
+            \(trial.scenario.rawValue), \(trial.profile.rawValue): \
+            \(record.failure?.reason ?? trial.scenario.purpose.summary)
+            """
         settings.provenance.by = "ringbridge compat"
         settings.provenance.when = Date().formatted(.iso8601.year().month().day())
         settings.provenance.versions = [trial.old, trial.new].map { "\($0.build.name) \($0.build.version)" }.joined(

@@ -12,7 +12,10 @@ extension CompatReport {
             policy: "default-src 'none'; style-src \(Page.source(of: style))"
         )
         page +=
-            "<header><h1>Compatibility of \(escaped(names))</h1><p>ringbridge compat \(escaped(version))</p></header>\n<main>\n"
+            """
+            <header><h1>Compatibility of \(escaped(names))</h1><p>ringbridge compat \
+            \(escaped(version))</p></header>\n<main>\n
+            """
         page += "<p class=\"fine\">\(escaped(conclusion))</p>\n"
         let changes = results.compactMap { result in
             change(of: result).map { [link(result, result.cell.name), escaped($0)] }
@@ -70,7 +73,10 @@ extension CompatReport {
     private func badge(_ result: CellResult) -> String {
         let kind = result.verdict.kind.prefix { $0 != " " }
         return
-            "<span class=\"result \(kind)\">\(link(result, result.verdict.text + (result.isInherited ? "*" : "")))</span>"
+            """
+            <span class=\"result \
+            \(kind)\">\(link(result, result.verdict.text + (result.isInherited ? "*" : "")))</span>
+            """
     }
 
     /// A link to the cell's explanation, or to its files if it has passed.

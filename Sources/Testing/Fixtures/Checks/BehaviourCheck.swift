@@ -34,7 +34,10 @@ struct BehaviourCheck {
             for ring in expected.rings where ring.contains(node) && ring != previous {
                 guard let index = rest.firstIndex(of: ring) else {
                     return .failed(
-                        "node \(node) is in no ring \(ring)\(previous.map { " after \($0)" } ?? ""); its rings are \(Array(all.prefix(20)))"
+                        """
+                        node \(node) is in no ring \(ring)\(previous.map { " after \($0)" } ?? ""); \
+                        its rings are \(Array(all.prefix(20)))
+                        """
                     )
                 }
                 rest = rest[(index + 1)...]

@@ -15,7 +15,10 @@ struct ByteChecks {
         packets += 1
         if unaccounted == nil, packet.problems.isEmpty, let byte = packet.tree.firstUnaccountedByte() {
             unaccounted =
-                "frame \(packet.frame), \(packet.message), \(byte.protocolName): byte \(byte.offset) of \(byte.count) belongs to no field"
+                """
+                frame \(packet.frame), \(packet.message), \(byte.protocolName): \
+                byte \(byte.offset) of \(byte.count) belongs to no field
+                """
         }
         if different == nil { compare(packet) }
     }

@@ -44,13 +44,19 @@ struct MembershipChecks {
         if let latest = timeline.cman.views.last(where: { $0.node == view.node && $0.at <= view.at + Self.slack }) {
             let quorum = latest.isQuorate.map { $0 ? " quorate" : " inquorate" } ?? ""
             return
-                "\(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \(yamlSeconds(latest.at)) s"
+                """
+                \(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \
+                \(yamlSeconds(latest.at)) s
+                """
         }
         guard let presence = timeline.presences(of: view.node).last(where: { $0.begin <= view.at + Self.slack }) else {
             return "nothing from that node"
         }
         return
-            "\(members(of: presence.ring, seenBy: view.node, at: view.at).sorted()) ring \(presence.ring) until \(yamlSeconds(presence.end)) s"
+            """
+            \(members(of: presence.ring, seenBy: view.node, at: view.at).sorted()) ring \(presence.ring) until \
+            \(yamlSeconds(presence.end)) s
+            """
     }
 
     private func cmanView(_ expected: MembershipView) -> Bool? {
@@ -122,7 +128,8 @@ struct MembershipChecks {
                     // With unicast, a ring of one node sends no packet on the network.
                     if formation.members == [node] { continue }
                     return .failed(
-                        "node \(node) reported ring \(formation.ring ?? "?") of \(formation.members), but the packets show "
+                        "node \(node) reported ring \(formation.ring ?? "?") of \(formation.members), "
+                            + "but the packets show "
                             + (seen.first.map { "ring \($0.formation.ring ?? "?") of \($0.formation.members)" }
                                 ?? "no further ring")
                     )

@@ -26,7 +26,10 @@ public struct FixtureProposal {
         func table(_ title: String, _ counts: [String: Int]) {
             guard !counts.isEmpty else { return }
             text +=
-                "\(title): \(counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", "))\n"
+                """
+                \(title): \
+                \(counts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", "))\n
+                """
         }
         table("dialects", timeline.dialects)
         table("messages", timeline.messages)
@@ -101,20 +104,27 @@ public struct FixtureProposal {
             }
             try draft.write(full, settings, expected, summary: nil)
             return "written: \(directory)/fixture.yaml, expected.yaml\n" + expected.behaviour.yaml
-                + "Remove what the scenario does not guarantee. Check another recording with: ringbridge fixtures verify \(full) --capture FILE\n"
+                + "Remove what the scenario does not guarantee. Check another recording with: "
+                + "ringbridge fixtures verify \(full) --capture FILE\n"
         }
         let reported = try draft.expectations(settings, reading.timeline, directory: directory)
         guard settings.reports.isEmpty || reported?.hasEvents == true else {
             throw FixtureError(
                 settings.reports.joined(separator: ", "),
-                "yields no expectation within the capture; see \(Documentation.path("docs/reference/fixtures.md")) for the format, or use --behaviour instead of --report"
+                """
+                yields no expectation within the capture; see \(Documentation.path("docs/reference/fixtures.md")) for \
+                the format, or use --behaviour instead of --report
+                """
             )
         }
         try draft.write(full, settings, reported ?? reading.timeline.draft(), summary: reading.summary)
         var text = "written: \(directory)/fixture.yaml, expected.yaml\(reading.summary == nil ? "" : ", summary.txt")\n"
         if reported == nil {
             text +=
-                "expected.yaml is a draft from the decoder itself. Compare it with what the daemons reported, then remove «draft: true»\n"
+                """
+                expected.yaml is a draft from the decoder itself. Compare it with what the daemons reported, \
+                then remove «draft: true»\n
+                """
             text += "and set «source» to the origin of the values.\n"
         }
         return text + "check it with: ringbridge fixtures verify \(full)\n"

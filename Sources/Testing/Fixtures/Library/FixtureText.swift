@@ -40,7 +40,10 @@ public enum FixtureText {
         text += "\n\n" + timeline(expected)
         for reception in expected.receptions {
             text +=
-                "\n\(reception.receiver) on node \(reception.node) received by \(reception.service.rawValue), \(reception.hash.rawValue):\n"
+                """
+                \n\(reception.receiver) on node \(reception.node) received by \(reception.service.rawValue), \
+                \(reception.hash.rawValue):\n
+                """
             for message in reception.messages { text += "    \(message.line)\n" }
         }
         if !settings.requirements.isEmpty {

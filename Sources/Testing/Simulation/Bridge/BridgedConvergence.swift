@@ -65,7 +65,10 @@ extension BridgedCluster {
                 violations.append(
                     Violation(
                         "both sides have all members",
-                        "legacy node \(nodeIDs[host.number]) is \(engine.state) with \(members(of: host)), \(engine.quorum)"
+                        """
+                        legacy node \(nodeIDs[host.number]) is \(engine.state) with \(members(of: host)), \
+                        \(engine.quorum)
+                        """
                     )
                 )
                 continue

@@ -313,7 +313,10 @@ public struct ExtendedVirtualSynchrony {
                     if let other = cameFrom[move.to]?[member], other != move.from {
                         report(
                             "a transitional configuration holds those that move together",
-                            "process \(process) has node \(member) with it from \(move.from) to \(move.to), which came from \(other)"
+                            """
+                            process \(process) has node \(member) with it from \(move.from) to \(move.to), \
+                            which came from \(other)
+                            """
                         )
                     }
                 }

@@ -77,7 +77,8 @@ extension RingHistory.Fact: CustomStringConvertible {
         case .delivered(let label): "gets \(label)"
         case .deliveredDamaged(let node): "gets a damaged message of node \(node)"
         case .configuration(let configuration):
-            "\(configuration.isTransitional ? "transitional" : "regular") \(configuration.ring) \(configuration.members)"
+            "\(configuration.isTransitional ? "transitional" : "regular") \(configuration.ring) "
+                + "\(configuration.members)"
                 + " joined \(configuration.joined) left \(configuration.left)"
         case .state(let text): text
         }

@@ -64,7 +64,8 @@ extension LegacyCluster {
             }
             return Violation(
                 "one cluster of all",
-                "host \(host.number) (\(history.profiles[host.number].rawValue)) is \(engine.state) in generation \(engine.generation) \(members(of: host)) of \(expected), "
+                "host \(host.number) (\(history.profiles[host.number].rawValue)) is \(engine.state) in "
+                    + "generation \(engine.generation) \(members(of: host)) of \(expected), "
                     + "\(engine.quorum.totalVotes) votes",
                 exception: disputedElection
             )

@@ -112,7 +112,10 @@ extension LegacyHistory.Fact: CustomStringConvertible {
         case .left(let reason): "left: \(reason)"
         case .member(let id, let isUp): "member \(id) \(isUp ? "up" : "down")"
         case .view(let generation, let members, let quorum):
-            "generation \(generation) \(members) quorum \(quorum.quorum) votes \(quorum.totalVotes) of \(quorum.expectedVotes)"
+            """
+            generation \(generation) \(members) quorum \(quorum.quorum) votes \(quorum.totalVotes) of \
+            \(quorum.expectedVotes)
+            """
         case .barrier(let name, let result): "barrier \(name) \(result)"
         case .runs(let isRunning): isRunning ? "goes on" : "is stopped"
         case .state(let text): text

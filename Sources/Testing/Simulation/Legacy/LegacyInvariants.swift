@@ -92,7 +92,8 @@ public struct LegacyInvariants {
                         report(
                             before == label.number
                                 ? "nothing is delivered twice" : "messages of a sender keep their order",
-                            "process \(name(process)) got \(label) of \(name(label.process)) on port \(port) after number \(before) "
+                            "process \(name(process)) got \(label) of \(name(label.process)) on port \(port) "
+                                + "after number \(before) "
                                 + "at \(record.time.seconds)",
                             exception: exception(
                                 for: label,
@@ -153,7 +154,8 @@ public struct LegacyInvariants {
                         if arrivals[label]?[receiver].map({ $0 > record.time }) ?? true {
                             report(
                                 "an acknowledgement means received",
-                                "\(label) of \(name(process)), sent at \(since.seconds) and acknowledged at \(record.time.seconds), "
+                                "\(label) of \(name(process)), sent at \(since.seconds) and acknowledged at "
+                                    + "\(record.time.seconds), "
                                     + "never reached \(name(receiver))",
                                 exception: history.isOriginal(process) ? .staleAcknowledgement : nil
                             )
@@ -231,7 +233,8 @@ public struct LegacyInvariants {
                 {
                     report(
                         "members of one generation agree",
-                        "generation \(view.generation): \(view.members) \(view.quorum) at process \(name(view.process)), "
+                        "generation \(view.generation): \(view.members) \(view.quorum) at process "
+                            + "\(name(view.process)), "
                             + "\(other.members) \(other.quorum) at \(name(other.process))",
                         exception: disagreement(view, other) ?? disagreement(other, view)
                     )
@@ -245,7 +248,8 @@ public struct LegacyInvariants {
                     }
                     report(
                         "one quorate component at the most",
-                        "\(view.members) at process \(name(view.process)) and \(other.members) at \(name(other.process)) "
+                        "\(view.members) at process \(name(view.process)) and \(other.members) at "
+                            + "\(name(other.process)) "
                             + "from \(view.from.seconds)",
                         exception: known
                     )

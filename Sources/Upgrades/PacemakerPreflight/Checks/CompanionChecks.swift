@@ -23,10 +23,19 @@ extension PacemakerUpgrade {
                 .note(
                     device?.place ?? cib.place,
                     device == nil
-                        ? "the cluster uses SBD with a watchdog only, which was tested with relay failures, but not through a whole upgrade"
-                        : "the cluster uses SBD with a disk, which was tested through a whole upgrade of virtual machines",
+                        ? """
+                        the cluster uses SBD with a watchdog only, which was tested with relay failures, \
+                        but not through a whole upgrade
+                        """
+                        : """
+                        the cluster uses SBD with a disk, which was tested through a whole upgrade of virtual \
+                        machines
+                        """,
                     remedy:
-                        "copy its configuration to each upgraded node, and enable sbd.service there (\(Documentation.path("docs/upgrade/shared-storage.md#sbd")))"
+                        """
+                        copy its configuration to each upgraded node, \
+                        and enable sbd.service there (\(Documentation.path("docs/upgrade/shared-storage.md#sbd")))
+                        """
                 )
             ]
     }
@@ -36,9 +45,15 @@ extension PacemakerUpgrade {
         return withoutQuorum("Pacemaker keeps managing resources whose locks are frozen", needs: "freeze") + [
             .note(
                 place,
-                "the cluster uses the DLM, which was tested through a whole upgrade with GFS2, lvmlockd and SBD, but not with power fencing",
+                """
+                the cluster uses the DLM, which was tested through a whole upgrade with GFS2, lvmlockd and SBD, \
+                but not with power fencing
+                """,
                 remedy:
-                    "copy /etc/dlm/dlm.conf to each upgraded node, and install the drop-ins (\(Documentation.path("docs/upgrade/shared-storage.md#dlm-gfs2-and-lvmlockd")))"
+                    """
+                    copy /etc/dlm/dlm.conf to each upgraded node, and install the drop-ins \
+                    (\(Documentation.path("docs/upgrade/shared-storage.md#dlm-gfs2-and-lvmlockd")))
+                    """
             )
         ]
     }

@@ -72,7 +72,10 @@ struct FenceRace {
                     cib.place,
                     "it is unknown whether \(last) wins a fence race, because \(error.reason)",
                     remedy:
-                        "use plain values for the upgrade (\(Documentation.path("docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race")))"
+                        """
+                        use plain values for the upgrade \
+                        (\(Documentation.path("docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race")))
+                        """
                 )
             ]
         }

@@ -36,7 +36,10 @@ struct FenceTimeouts {
         return [
             .warn(
                 cib.place,
-                "a fence delay can outlast the fence timeout, and Pacemaker before \(Self.fixed) may then fence a node again after it has rejoined",
+                """
+                a fence delay can outlast the fence timeout, and Pacemaker before \(Self.fixed) may then fence a node \
+                again after it has rejoined
+                """,
                 remedy: "raise that timeout by \(longest) s, or shorten the delays"
             ).listing(details)
         ]

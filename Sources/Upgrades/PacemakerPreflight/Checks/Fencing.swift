@@ -82,7 +82,10 @@ struct Fencing {
                     cib.place,
                     "fencing is disabled (\(option) is false), so a node that fails during the upgrade is not cut off",
                     remedy:
-                        "configure and test fencing for every node, then run `crm_attribute --name \(option) --update true`"
+                        """
+                        configure and test fencing for every node, \
+                        then run `crm_attribute --name \(option) --update true`
+                        """
                 )
             ]
         }
@@ -272,7 +275,10 @@ struct Fencing {
         }
         if let kdump = devices.first(where: \.isKdump) {
             let reason =
-                "\(kdump.resource.id) fails unless the node has crashed, and with it its whole fencing level; give it a level of its own"
+                """
+                \(kdump.resource.id) fails unless the node has crashed, and with it its whole fencing level; \
+                give it a level of its own
+                """
             return Attempt(devices: devices, ability: .no(reason: reason))
         }
         return Attempt(devices: devices, ability: devices.map { $0.abilities[index] }.min() ?? .yes)

@@ -4,7 +4,10 @@ import Reporting
 extension PacemakerUpgrade {
     var source: [Finding] {
         let size =
-            "\(Phrase.count(cib.nodes.count, "node")), \(Phrase.count(cib.resources.count { $0.kind == .primitive }, "resource"))"
+            """
+            \(Phrase.count(cib.nodes.count, "node")), \
+            \(Phrase.count(cib.resources.count { $0.kind == .primitive }, "resource"))
+            """
         switch cib.origin {
         case .file: return [.ok("read \(cib.place.file): \(size)")]
         case .live: return [.ok("read the live CIB with `cibadmin --query`: \(size)")]
@@ -45,7 +48,10 @@ extension PacemakerUpgrade {
                     cib.place,
                     "cluster-name is \(name) in the CIB, but cluster_name is \(clusterName) in corosync.conf",
                     remedy:
-                        "pass the CIB of this cluster, or correct the property with `crm_attribute --name cluster-name --update NAME`"
+                        """
+                        pass the CIB of this cluster, or correct the property with `crm_attribute --name cluster-name \
+                        --update NAME`
+                        """
                 )
             )
         }
@@ -60,7 +66,10 @@ extension PacemakerUpgrade {
                 member.place,
                 "Pacemaker knows node \(member.id) as \(known.name), not as \(name)",
                 remedy:
-                    "set name: \(known.name), or pass the CIB of this cluster; under another name Pacemaker sees a new node"
+                    """
+                    set name: \(known.name), or pass the CIB of this cluster; \
+                    under another name Pacemaker sees a new node
+                    """
             )
         }
         if let known = cib.nodes.first(where: { $0.name == member.name }) {

@@ -47,7 +47,9 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     cib.place,
-                    "fail counts can keep resources off the nodes that they must move to: \(Phrase.shortList(failures))",
+                    """
+                    fail counts can keep resources off the nodes that they must move to: \(Phrase.shortList(failures))
+                    """,
                     remedy: "fix the cause, then run `crm_resource --cleanup`"
                 )
             )
@@ -61,7 +63,10 @@ extension PacemakerUpgrade {
             findings.append(
                 .fail(
                     cib.place,
-                    "maintenance-mode is true, so standby moves nothing, and resources die with the node that is upgraded",
+                    """
+                    maintenance-mode is true, so standby moves nothing, \
+                    and resources die with the node that is upgraded
+                    """,
                     remedy: "run `crm_attribute --name maintenance-mode --update false`"
                 )
             )
@@ -82,9 +87,15 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     first.place,
-                    "unmanaged resources do not move when their node is upgraded: \(Phrase.shortList(unmanaged.map(\.id)))",
+                    """
+                    unmanaged resources do not move when their node is upgraded: \
+                    \(Phrase.shortList(unmanaged.map(\.id)))
+                    """,
                     remedy:
-                        "remove is-managed=false and maintenance=true from them and from the defaults (is-managed-default), or stop them"
+                        """
+                        remove is-managed=false and maintenance=true from them and from the defaults \
+                        (is-managed-default), or stop them
+                        """
                 )
             )
         }
@@ -139,14 +150,20 @@ extension PacemakerUpgrade {
             let allowed = nodes.indices.filter { placement.permits(preferences[$0]) != false }
             guard allowed.count == 1 else { continue }
             let line =
-                "\(resource.id) can run only on \(nodes[allowed[0]].name)\(hasRemoteNodes ? ", unless a remote node takes it" : "")"
+                """
+                \(resource.id) can run only on \
+                \(nodes[allowed[0]].name)\(hasRemoteNodes ? ", unless a remote node takes it" : "")
+                """
             if preferences.contains(where: \.isBannedByCommand) { stranded.append(line) } else { pinned.append(line) }
         }
         var findings: [Finding] = []
         let leftovers = cib.locations.filter(\.isFromCommand)
         if let first = leftovers.first {
             let summary =
-                "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.shortList(leftovers.map(\.id)))"
+                """
+                constraints are left over from `crm_resource --move` or `--ban`: \
+                \(Phrase.shortList(leftovers.map(\.id)))
+                """
             let remedy = "remove each with `crm_resource --clear --resource RESOURCE`"
             findings.append(
                 stranded.isEmpty || hasRemoteNodes
@@ -162,7 +179,10 @@ extension PacemakerUpgrade {
         }
         if !pinned.isEmpty, !hasRemoteNodes {
             let summary =
-                "location constraints tie \(Phrase.count(pinned.count, "resource")) to one node, whose upgrade means downtime for them"
+                """
+                location constraints tie \(Phrase.count(pinned.count, "resource")) to one node, \
+                whose upgrade means downtime for them
+                """
             findings.append(.note(cib.place, summary).listing(pinned))
         }
         return findings
@@ -193,9 +213,15 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     first.place,
-                    "resource-stickiness is not above 0 for \(Phrase.shortList(loose.map(\.id))), which may move between healthy nodes",
+                    """
+                    resource-stickiness is not above 0 for \(Phrase.shortList(loose.map(\.id))), \
+                    which may move between healthy nodes
+                    """,
                     remedy:
-                        "run `crm_attribute --type rsc_defaults --name resource-stickiness --update 1`, and remove lower values from resources"
+                        """
+                        run `crm_attribute --type rsc_defaults --name resource-stickiness --update 1`, \
+                        and remove lower values from resources
+                        """
                 )
             )
         }
@@ -206,7 +232,10 @@ extension PacemakerUpgrade {
         }
         if !returning.isEmpty {
             let summary =
-                "location scores outweigh the stickiness of \(Phrase.shortList(returning)), which may move back after a node's upgrade"
+                """
+                location scores outweigh the stickiness of \(Phrase.shortList(returning)), \
+                which may move back after a node's upgrade
+                """
             findings.append(.note(cib.place, summary))
         }
         return findings.isEmpty ? [.ok("no resource lacks a positive resource-stickiness")] : findings

@@ -101,10 +101,14 @@ extension PacemakerUpgrade {
             let value = clone.meta[.cloneNodeMax].value
             var finding = forPacemaker3(
                 clone.place,
-                "\(clone.id) has \(value.map { "clone-node-max=\($0)" } ?? "a rule for clone-node-max") and no globally-unique; "
+                "\(clone.id) has \(value.map { "clone-node-max=\($0)" } ?? "a rule for clone-node-max") and no "
+                    + "globally-unique; "
                     + "above 1, Pacemaker 3 makes the clone unique and restarts all its instances",
                 remedy:
-                    "run `crm_resource --resource \(clone.id) --meta --set-parameter globally-unique --parameter-value false`"
+                    """
+                    run `crm_resource --resource \(clone.id) --meta --set-parameter globally-unique --parameter-value \
+                    false`
+                    """
             )
             if isSimulated || value == nil { finding?.severity = .warning }
             findings.append(finding)

@@ -60,7 +60,8 @@ extension SystemRelease {
                 "\(new) has glibc's new collation, which corrupts the text indexes on a replica of \(resource)"
             let remedy =
                 "unless its databases use the C or an ICU collation, send no query to an upgraded replica, "
-                + "and REINDEX before clients use the new primary; see \(Documentation.path("docs/upgrade/applications.md"))"
+                + "and REINDEX before clients use the new primary; "
+                + "see \(Documentation.path("docs/upgrade/applications.md"))"
             findings.append(.warn(nil, summary, remedy: remedy))
         }
         return findings

@@ -52,7 +52,10 @@ struct SchedulerComparison {
             "not checked: what a newer Pacemaker would stop or move, and which agents it lacks"
                 + (target.hostFailure.map { " (on this host, \($0))" } ?? ""),
             remedy:
-                "pass the root directory of the new system with --new-root, or run `check` again on the first upgraded node"
+                """
+                pass the root directory of the new system with --new-root, \
+                or run `check` again on the first upgraded node
+                """
         )
     }
 
@@ -87,7 +90,10 @@ struct SchedulerComparison {
         let harmless = extra.filter { !$0.isDisruptive }.map(\.text)
         if disruptions.isEmpty, !harmless.isEmpty {
             let summary =
-                "Pacemaker \(new.version) also plans \(Phrase.count(harmless.count, "action")) without interrupting anything"
+                """
+                Pacemaker \(new.version) also plans \(Phrase.count(harmless.count, "action")) without interrupting \
+                anything
+                """
             findings.append(.note(nil, summary).listing(harmless))
         }
         if !converted.warnings.isEmpty {
@@ -107,16 +113,23 @@ struct SchedulerComparison {
             let hint = target.old == nil ? "; if the cluster has actions pending, wait for them or pass --old-root" : ""
             return .fail(
                 cib.place,
-                "when the last old node leaves, \(name) would take \(Phrase.count(disruptions.count, "disruptive action"))"
+                "when the last old node leaves, \(name) would take "
+                    + "\(Phrase.count(disruptions.count, "disruptive action"))"
                     + (baseline.map { ", \($0)" } ?? ""),
                 remedy:
-                    "change the options, stickiness or constraints of these resources until both versions agree, or stop them first\(hint)"
+                    """
+                    change the options, stickiness or constraints of these resources until both versions agree, \
+                    or stop them first\(hint)
+                    """
             ).listing(disruptions)
         }
         guard let baseline else {
             return .note(
                 cib.place,
-                "\(name) accepts the CIB, but what it would stop or move was not checked, because the CIB has no status section",
+                """
+                \(name) accepts the CIB, but what it would stop or move was not checked, \
+                because the CIB has no status section
+                """,
                 remedy: "pass the output of `cibadmin --query` with --cib, or the old system with --old-root"
             )
         }
@@ -185,7 +198,10 @@ struct SchedulerComparison {
                 cib.place,
                 "crm_simulate of Pacemaker \(tools.version) \(tools.location) rejects the CIB",
                 remedy:
-                    "run that version's `crm_verify --verbose --xml-file FILE` on a copy, and fix what it reports while all nodes are old"
+                    """
+                    run that version's `crm_verify --verbose --xml-file FILE` on a copy, \
+                    and fix what it reports while all nodes are old
+                    """
             ).listing(details)
         case .broken(let tools, let reason):
             .fail(

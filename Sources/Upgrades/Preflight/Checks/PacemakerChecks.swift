@@ -31,7 +31,8 @@ extension PreflightInput {
             about: "two nodes: guard",
             "without the guard, a relay failure makes both nodes fence each other",
             remedy:
-                "install corosync's drop-in from /usr/share/ringbridge on the upgraded node: it starts the guard, which replaces a "
+                "install corosync's drop-in from /usr/share/ringbridge on the upgraded node: it starts the guard, "
+                + "which replaces a "
                 + "failed relay before the token timeout (\(old.timers.token.milliseconds) ms)"
         )
     }

@@ -69,7 +69,10 @@ extension UpgradeCheck {
                 )
             } else if plan.pacemaker == nil, let name = old.pacemakerName, name != new.pacemakerName {
                 let summary =
-                    "node \(new.id) is named \(new.name), but \(name) in the old file, and there is no CIB to show which name Pacemaker uses"
+                    """
+                    node \(new.id) is named \(new.name), but \(name) in the old file, \
+                    and there is no CIB to show which name Pacemaker uses
+                    """
                 results.append(
                     .warn(
                         new.place,
@@ -80,7 +83,10 @@ extension UpgradeCheck {
             }
             if old.address != new.address, old.hostName != nil || new.hostName != nil {
                 let summary =
-                    "node \(new.id) has ring0_addr: \(new.address), but \(old.address) in the old file; they may resolve differently on other nodes"
+                    """
+                    node \(new.id) has ring0_addr: \(new.address), but \(old.address) in the old file; \
+                    they may resolve differently on other nodes
+                    """
                 results.append(.warn(new.place, summary, remedy: "set ring0_addr: \(old.address) in the new file"))
             }
         }
@@ -101,7 +107,9 @@ extension UpgradeCheck {
             let least = plan.old.timers.token.milliseconds * 6 / 5
             guard old < least else { return [.ok("\(old) ms in both files")] }
             let summary =
-                "consensus is \(old) ms, but corosync.conf(5) requires at least 1.2 times the token timeout, \(least) ms"
+                """
+                consensus is \(old) ms, but corosync.conf(5) requires at least 1.2 times the token timeout, \(least) ms
+                """
             return [
                 .warn(
                     plan.old.place(of: "totem.consensus"),
@@ -133,10 +141,15 @@ extension UpgradeCheck {
         let new = plan.new.networksInUse
         let relay = plan.new.relayPort
         let summary =
-            "\(ClusterPorts.list(plan.old.networks)) for old nodes, \(ClusterPorts.list(new)) for upgraded nodes, \(relay) for the relay"
+            """
+            \(ClusterPorts.list(plan.old.networks)) for old nodes, \(ClusterPorts.list(new)) for upgraded nodes, \
+            \(relay) for the relay
+            """
         guard !(new.map(\.port) + [relay]).allSatisfy(ClusterPorts.open.contains) else { return [.ok(summary)] }
         let usual =
-            "firewalls usually open only \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound) for corosync"
+            """
+            firewalls usually open only \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound) for corosync
+            """
         return [
             .note(
                 plan.new.placeOfPort,

@@ -42,7 +42,10 @@ extension UpgradeCheck {
         func addresses(_ conf: CorosyncConf) -> Set<String> { Set(conf.nodes.flatMap { $0.addresses.dropFirst() }) }
         guard plan.mayUseDLM, plan.files.areComparable, addresses(plan.old) != addresses(plan.new) else { return [] }
         let summary =
-            "the files differ in ring1_addr or further links, so the DLM would know each node by different addresses on old and upgraded nodes"
+            """
+            the files differ in ring1_addr or further links, \
+            so the DLM would know each node by different addresses on old and upgraded nodes
+            """
         guard plan.pacemaker == nil else {
             return [
                 .fail(
@@ -81,7 +84,10 @@ extension PreflightInput {
         Finding(
             severity,
             at: new.place(of: path),
-            "\(path) is \(new[path]?.value ?? "not set"), but \(old[path]?.value ?? "not set") in the old file: \(consequence)",
+            """
+            \(path) is \(new[path]?.value ?? "not set"), but \(old[path]?.value ?? "not set") in the old file: \
+            \(consequence)
+            """,
             remedy: old[path].map { "set \($0.line) in the new file" } ?? "remove it from the new file"
         )
     }

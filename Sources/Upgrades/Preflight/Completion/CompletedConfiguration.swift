@@ -45,7 +45,10 @@ public struct CompletedConfiguration: Sendable {
                 member.place,
                 "node \(member.id) (\(member.addresses[0])) has left the ring",
                 remedy:
-                    "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, delete its lines"
+                    """
+                    start it and save the output of `corosync-cmapctl` again; if it has been removed for good, \
+                    delete its lines
+                    """
             )
         }
         let ids = Set(running.members.map(\.id))
@@ -55,7 +58,10 @@ public struct CompletedConfiguration: Sendable {
                     node.place,
                     "Pacemaker knows node \(node.id) (\(node.name)), which is not in the ring",
                     remedy:
-                        "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, run `crm_node --remove \(node.name)`"
+                        """
+                        start it and save the output of `corosync-cmapctl` again; if it has been removed for good, \
+                        run `crm_node --remove \(node.name)`
+                        """
                 )
             )
         }

@@ -59,7 +59,10 @@ public struct CorosyncConversion: Sendable {
         }
         editor.note(
             .toDo,
-            "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both"
+            """
+            copy the new file to each node when it is upgraded, and the old one under another name: \
+            the relay reads both
+            """
         )
         self.text = editor.finished()
         editor.noteObjections(
@@ -90,7 +93,10 @@ extension ConversionEditor {
         where seen.insert(error.problem).inserted {
             let isInOld = error.place.file == old.file.file
             let text =
-                "fix this\(isInOld ? "" : " in the new file"), or the relay will not start: \(error.problem); \(error.remedy)"
+                """
+                fix this\(isInOld ? "" : " in the new file"), or the relay will not start: \(error.problem); \
+                \(error.remedy)
+                """
             note(.toDo, isInOld ? error.place : old.file, text)
         }
     }

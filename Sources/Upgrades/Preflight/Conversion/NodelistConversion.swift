@@ -50,7 +50,10 @@ extension ConversionEditor {
             note(
                 .toDo,
                 node.place,
-                "node \(node.id) has no name, so Pacemaker uses `uname -n`: keep the host name when you upgrade it, or \(withCIB)"
+                """
+                node \(node.id) has no name, so Pacemaker uses `uname -n`: keep the host name when you upgrade it, \
+                or \(withCIB)
+                """
             )
         }
         if !hasCIB, let node = nodes.first(where: { $0.hostName != nil && $0.hostName != $0.pacemakerName }) {

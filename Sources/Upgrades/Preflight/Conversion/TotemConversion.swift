@@ -43,7 +43,10 @@ extension ConversionEditor {
             "\(old.unfragmentedMTU)",
             comment: Self.mtuComment,
             because:
-                "packets grow on their way to corosync 2 and must not need IP fragments; remove it when all nodes are upgraded"
+                """
+                packets grow on their way to corosync 2 and must not need IP fragments; \
+                remove it when all nodes are upgraded
+                """
         )
         convertAddressFamily()
         convertInterfaces()
@@ -68,7 +71,10 @@ extension ConversionEditor {
             guard old.protection != nil else { return }
             note(
                 .toDo,
-                "secure the cluster network: with --udpu, upgraded nodes communicate without encryption or authentication"
+                """
+                secure the cluster network: with --udpu, upgraded nodes communicate without encryption or \
+                authentication
+                """
             )
             return note(.toDo, "\(copyKey): the relay needs it to talk to the old nodes")
         }
@@ -80,7 +86,10 @@ extension ConversionEditor {
         set("crypto_cipher", "\(cipher.name)", because: "upgraded nodes encrypt their packets with AES")
         set("crypto_hash", "\(hash.name)", because: "upgraded nodes authenticate their packets with SHA-256 or better")
         let makeKey =
-            "unless the cluster has a key, create one with `corosync-keygen -k \(old.keyPath)`, and copy it to all nodes, with mode 0400"
+            """
+            unless the cluster has a key, create one with `corosync-keygen -k \(old.keyPath)`, \
+            and copy it to all nodes, with mode 0400
+            """
         note(.toDo, old.protection == nil ? makeKey : copyKey)
     }
 
@@ -122,7 +131,10 @@ extension ConversionEditor {
             ? "; `firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range" : ""
         note(
             .toDo,
-            "open UDP ports \(port) (corosync 3) and \(port + 1) (relay) between all nodes, in addition to \(oldPorts)\(range)"
+            """
+            open UDP ports \(port) (corosync 3) and \(port + 1) (relay) between all nodes, \
+            in addition to \(oldPorts)\(range)
+            """
         )
     }
 
@@ -135,7 +147,10 @@ extension ConversionEditor {
         addToTotem(["interface {", "    linknumber: 1", "    mcastport: \(port)", "}"])
         note(
             .changed,
-            "ring 1 becomes link 1 of knet, which \(isActive ? "sends over both links" : "switches to it when link 0 fails")"
+            """
+            ring 1 becomes link 1 of knet, which \
+            \(isActive ? "sends over both links" : "switches to it when link 0 fails")
+            """
         )
     }
 }

@@ -87,7 +87,10 @@ package struct NetworkFindings: Sendable {
                 )
             } else {
                 let finding =
-                    "\(list) answer for \(name(address)): two hosts have the address, or one has two interfaces in this network"
+                    """
+                    \(list) answer for \(name(address)): two hosts have the address, \
+                    or one has two interfaces in this network
+                    """
                 results.append(
                     .warn(
                         finding,
@@ -139,7 +142,10 @@ package struct NetworkFindings: Sendable {
         for (port, hosts) in endpoints(ports, .nothing) {
             results.append(
                 .warn(
-                    "no reply from \(names(hosts)) on port \(port): a firewall drops the probe, or a program listens on the port",
+                    """
+                    no reply from \(names(hosts)) on port \(port): a firewall drops the probe, \
+                    or a program listens on the port
+                    """,
                     remedy: "\(remedy); on an upgraded node this is expected, because the relay listens",
                     about: subject
                 )
@@ -164,9 +170,15 @@ package struct NetworkFindings: Sendable {
         guard lost.isEmpty else {
             return [
                 .fail(
-                    "packets of \(largestSize) bytes do not reach \(names(lost)), but small ones do: IP fragments are dropped",
+                    """
+                    packets of \(largestSize) bytes do not reach \(names(lost)), but small ones do: \
+                    IP fragments are dropped
+                    """,
                     remedy:
-                        "allow IP fragments in the firewall, or lower netmtu in the new file (\(Documentation.path("docs/reference/preflight.md#packet-size")))",
+                        """
+                        allow IP fragments in the firewall, or lower netmtu in the new file \
+                        (\(Documentation.path("docs/reference/preflight.md#packet-size")))
+                        """,
                     about: subject
                 )
             ]

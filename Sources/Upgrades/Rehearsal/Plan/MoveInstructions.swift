@@ -12,7 +12,10 @@ enum MoveInstructions {
         }
         let second = settings.secondAddresses[node].map { ", " + add("\($0)", to: settings.secondInterface) } ?? ""
         return [
-            "stop the cluster's services, then `fence_tool leave` and `cman_tool leave`; never `leave force`, which gets the node fenced",
+            """
+            stop the cluster's services, then `fence_tool leave` and `cman_tool leave`; never `leave force`, \
+            which gets the node fenced
+            """,
             "`ip addr del \(legacyAddress)/PREFIX dev \(settings.legacyInterface ?? "INTERFACE")`; "
                 + "wait until `ringbridge status` shows no proxy for it",
             "\(add(totemAddress, to: settings.totemInterface))\(second); make the change persistent across reboots",
@@ -29,10 +32,19 @@ enum MoveInstructions {
             "`systemctl stop pacemaker`, `systemctl stop corosync`, `systemctl mask corosync pacemaker`",
             "upgrade the system; it keeps the name \(node) and the address \(address)",
             "install Ringbridge, and put both corosync.conf and the key into /etc/corosync",
-            "copy each drop-in from /usr/share/ringbridge into /etc/systemd/system/UNIT.service.d, for corosync, pacemaker and dlm",
+            """
+            copy each drop-in from /usr/share/ringbridge into /etc/systemd/system/UNIT.service.d, for corosync, \
+            pacemaker and dlm
+            """,
             "`systemctl unmask corosync pacemaker`, `systemctl disable corosync pacemaker`, `systemctl daemon-reload`",
-            "`systemctl start corosync`, which starts the relay and the guard; `corosync-quorumtool` lists all \(count) nodes",
-            "`systemctl start pacemaker`, whose drop-in sets the CIB aside, then `crm node online` or `pcs node unstandby`",
+            """
+            `systemctl start corosync`, which starts the relay and the guard; \
+            `corosync-quorumtool` lists all \(count) nodes
+            """,
+            """
+            `systemctl start pacemaker`, whose drop-in sets the CIB aside, \
+            then `crm node online` or `pcs node unstandby`
+            """,
             "continue when `ringbridge status` exits with 0 and names the next node",
         ]
     }

@@ -81,7 +81,10 @@ struct Diagnosis {
                 .critical,
                 "brief packet loss splits the cluster, and healthy nodes are fenced",
                 cause:
-                    "the token times out after \(timing.token.milliseconds) ms, and a network can drop everything for \(InjectedFault.outage.length), as when a switch port restarts",
+                    """
+                    the token times out after \(timing.token.milliseconds) ms, and a network can drop everything for \
+                    \(InjectedFault.outage.length), as when a switch port restarts
+                    """,
                 remedy: "set token: 1000 or more in both files, and run `corosync-cfgtool -R` before the upgrade"
             )
         case .keepsMembers:
@@ -152,7 +155,10 @@ struct Diagnosis {
             "in a partition both nodes keep quorum, and each fences the other",
             cause: "two_node gives each node quorum on its own",
             remedy: plan.kind == .relay
-                ? "set pcmk_delay_base on the fence device of the old node, so that it wins (\(Documentation.path("docs/upgrade/two-node-clusters.md")))"
+                ? """
+                set pcmk_delay_base on the fence device of the old node, \
+                so that it wins (\(Documentation.path("docs/upgrade/two-node-clusters.md")))
+                """
                 : UpgradeSchedule.bridgedPairRemedy
         )
     }

@@ -147,7 +147,10 @@ struct RehearsalPage {
         let bars = order.filter { plan.votes(of: $0) > 0 }.map { place in
             let node = plan.nodes[place]
             return
-                "<span\(place == step.node ? " class=\"away\"" : "") style=\"flex-grow:\(plan.votes(of: place))\">\(html(node.name))</span>"
+                """
+                <span\(place == step.node ? " class=\"away\"" : "") \
+                style=\"flex-grow:\(plan.votes(of: place))\">\(html(node.name))</span>
+                """
         }
         let mark = min(100, Double(needed) / Double(all) * 100)
         return "<div class=\"votes\" aria-hidden=\"true\">\(bars.joined())<i style=\"left:\(mark)%\">needed</i></div>"

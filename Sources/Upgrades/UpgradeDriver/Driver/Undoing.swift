@@ -59,7 +59,10 @@ extension Driver {
             visit.departure?.instances.filter { $0.isPromoted && $0.node == node.name }.map(\.resource) ?? []
         for service in plan.replicated where service.mayNeedOperator && primaries.contains(service.resource) {
             lines.append(
-                "If \(service.resource) was demoted there, it needs you before it starts: see \(Documentation.path("docs/upgrade/applications.md"))."
+                """
+                If \(service.resource) was demoted there, it needs you before it starts: \
+                see \(Documentation.path("docs/upgrade/applications.md")).
+                """
             )
         }
         return lines.joined(separator: "\n")

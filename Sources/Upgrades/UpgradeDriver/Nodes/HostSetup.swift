@@ -63,6 +63,7 @@ package struct HostSetup: Codable, Sendable, Equatable {
     }
 
     package static let conversion =
-        "on the old system, run `certutil -K -X -d sql:\(certificateDirectory) -f \(certificateDirectory)/pwdfile.txt`, "
+        "on the old system, run `certutil -K -X -d sql:\(certificateDirectory) -f "
+        + "\(certificateDirectory)/pwdfile.txt`, "
         + "which converts them to cert9.db, and save that directory for the new one"
 }

@@ -82,6 +82,9 @@ extension [ResourceInstance] {
     func remedy(forStranded resources: [String]) -> String {
         contains { $0.isPromoted && resources.contains($0.resource) }
             ? "no replica can be promoted, so wait for it or repair it, and check the constraints"
-            : "check the constraints and the nodes' capacity, or pass --allow-stop for a resource that belongs to this node"
+            : """
+            check the constraints and the nodes' capacity, \
+            or pass --allow-stop for a resource that belongs to this node
+            """
     }
 }

@@ -18,7 +18,8 @@ extension Driver {
         let unrestored = progress.completed.filter(\.leftSystemUnrestored).map(\.node)
         if !unrestored.isEmpty {
             outcome.notes.append(
-                "The system of \(Phrase.commaList(unrestored)) was not restored, because its upgrade had not taken effect. "
+                "The system of \(Phrase.commaList(unrestored)) was not restored, "
+                    + "because its upgrade had not taken effect. "
                     + "Check what else that attempt has changed."
             )
         }

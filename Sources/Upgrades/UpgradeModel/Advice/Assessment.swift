@@ -87,7 +87,10 @@ public struct Assessment: Sendable, Equatable {
 
     private static func problems(of relay: RelayState) -> [Problem] {
         let text =
-            "no guard watches this relay: start ringbridge-guard, or a relay that fails leaves this node cut off but running"
+            """
+            no guard watches this relay: start ringbridge-guard, \
+            or a relay that fails leaves this node cut off but running
+            """
         return relay.problems.map { Problem(.relay, $0) }
             + (relay.hasGuard || relay.progress == .aside ? [] : [Problem(.guard, text)])
     }
@@ -118,7 +121,10 @@ public struct Assessment: Sendable, Equatable {
             if !relay.unrecorded.isEmpty {
                 advise(
                     .wait,
-                    "wait: the relay of \(Phrase.commaList(relay.unrecorded)) has not recorded the state of the upgrade yet"
+                    """
+                    wait: the relay of \(Phrase.commaList(relay.unrecorded)) has not recorded the state of the upgrade \
+                    yet
+                    """
                 )
             } else if relay.completion == .reopened {
                 advise(.rollBack, "the upgrade is reopened: roll back a node, or \(stop)")
@@ -127,7 +133,10 @@ public struct Assessment: Sendable, Equatable {
             }
         } else if !silent.isEmpty {
             let text =
-                "the relay of \(Phrase.commaList(silent.map(\.name))) sends no keepalives, although that node is in the ring"
+                """
+                the relay of \(Phrase.commaList(silent.map(\.name))) sends no keepalives, \
+                although that node is in the ring
+                """
             problems.append(Problem(.relay, "\(text): wait a few seconds, then run `ringbridge status` there"))
         } else if old.isEmpty {
             advise(.wait, "wait: every node is upgraded, and the relays are testing the direct paths")
@@ -137,7 +146,10 @@ public struct Assessment: Sendable, Equatable {
                 caution = ", the last old node"
                 if let pacemaker, pacemaker.isMixed != false {
                     caution +=
-                        "; this is the point of no return: once it has left, even for a restart, no older Pacemaker can join"
+                        """
+                        ; this is the point of no return: once it has left, even for a restart, \
+                        no older Pacemaker can join
+                        """
                 }
             } else if UpgradeOrder.isHalfWay(upgraded: relay.nodes.count - old.count, of: relay.nodes.count) {
                 caution = "; do not pause here, with exactly half of the nodes upgraded"

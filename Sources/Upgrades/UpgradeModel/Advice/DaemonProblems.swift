@@ -8,7 +8,10 @@ extension CorosyncState {
         // An idle ring holds the token for a fifth of the timeout.
         if let token, let tokenWait, tokenWait > token / 2 {
             let text =
-                "corosync has not had the token for \(tokenWait) ms (timeout \(token) ms): a node is about to be lost, or hangs"
+                """
+                corosync has not had the token for \(tokenWait) ms (timeout \(token) ms): a node is about to be lost, \
+                or hangs
+                """
             problems.append(Problem(.noProgress, "\(text); wait for the new membership"))
         } else if isGathering {
             problems.append(
@@ -19,7 +22,10 @@ extension CorosyncState {
             )
         } else if lacksVotes {
             let text =
-                "a node has joined, but corosync has not received its votes: wait, and check the network if that persists"
+                """
+                a node has joined, but corosync has not received its votes: wait, \
+                and check the network if that persists
+                """
             problems.append(Problem(.noProgress, text))
         } else if isRetransmitting {
             let text = "the ring is stalled: this node keeps retransmitting a packet that does not reach a member"
@@ -37,7 +43,10 @@ extension CorosyncState {
                 quorum.total >= quorum.needed
                 ? "wait_for_all needs all \(quorum.expected)" : "\(quorum.needed) are needed"
             let text =
-                "this node has no quorum: \(quorum.total) \(quorum.total == 1 ? "vote is" : "votes are") present, and \(cause); bring back the missing votes"
+                """
+                this node has no quorum: \(quorum.total) \(quorum.total == 1 ? "vote is" : "votes are") present, \
+                and \(cause); bring back the missing votes
+                """
             problems.append(Problem(.noQuorum, text))
         }
         let remedies: [(Device, String, String)] = [
@@ -89,12 +98,18 @@ extension PacemakerState {
         }
         if !failures.isEmpty {
             let text =
-                "Pacemaker reports failures (\(Phrase.commaList(failures))): fix their cause, then run `crm_resource --cleanup`"
+                """
+                Pacemaker reports failures (\(Phrase.commaList(failures))): fix their cause, \
+                then run `crm_resource --cleanup`
+                """
             problems.append(Problem(.pacemakerFailure, text))
         }
         if !failedFencing.isEmpty {
             let text =
-                "the last fencing of \(Phrase.commaList(failedFencing)) has failed: fix the fence device, then run `stonith_admin --cleanup --broadcast --history '*'`"
+                """
+                the last fencing of \(Phrase.commaList(failedFencing)) has failed: fix the fence device, \
+                then run `stonith_admin --cleanup --broadcast --history '*'`
+                """
             problems.append(Problem(.pacemakerFailure, text))
         }
         if !pending.isEmpty || isIdle == false {

@@ -33,7 +33,10 @@ public struct Problem: Sendable, Equatable {
     static func unknown(_ what: String, _ reason: String) -> Problem {
         Problem(
             .unknown,
-            "\(what) is unknown (\(reason)): run `ringbridge status` again as root, and read the daemon's log if that persists"
+            """
+            \(what) is unknown (\(reason)): run `ringbridge status` again as root, \
+            and read the daemon's log if that persists
+            """
         )
     }
 }

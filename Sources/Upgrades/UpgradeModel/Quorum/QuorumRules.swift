@@ -77,7 +77,9 @@ package struct QuorumRules: Sendable, Hashable {
         if tieBreaker != nil, nodeVotes % 2 == 1, !waitsForAll {
             if lastManStanding {
                 let problem =
-                    "auto_tie_breaker and last_man_standing need wait_for_all with an odd number of votes (\(nodeVotes))"
+                    """
+                    auto_tie_breaker and last_man_standing need wait_for_all with an odd number of votes (\(nodeVotes))
+                    """
                 refusal = Refusal(key: "auto_tie_breaker", problem: problem, remedy: "set wait_for_all: 1")
             }
             tieBreaker = nil
@@ -97,7 +99,10 @@ package struct QuorumRules: Sendable, Hashable {
                 )
             } else if number("device.votes") == nil, written != nil || nodeVotes != votes.count {
                 let problem =
-                    "quorum.device.votes is missing, and has no default with expected_votes or with quorum_votes other than 1"
+                    """
+                    quorum.device.votes is missing, and has no default with expected_votes or with quorum_votes other \
+                    than 1
+                    """
                 refusal = Refusal(key: "device.model", problem: problem, remedy: "set votes in the device section")
             } else if let written, device.votes > 0, written < device.votes + 2 {
                 let problem =

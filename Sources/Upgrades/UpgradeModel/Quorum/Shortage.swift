@@ -18,7 +18,10 @@ extension Partition {
         let all = rules.nodeVotes + (rules.device?.votes ?? 0)
         if rest.margin.isQuorate {
             let cause =
-                "without \(name), the others depend on the quorum device, and wait_for_all can block them while lms decides"
+                """
+                without \(name), the others depend on the quorum device, \
+                and wait_for_all can block them while lms decides
+                """
             return Shortage(cause: cause, remedy: "remove wait_for_all for the upgrade", key: "wait_for_all")
         }
         if margin.expected > all {

@@ -35,7 +35,10 @@ extension UpgradeSchedule {
                 ignoresQuorum ? .warning : .critical,
                 about: "margin",
                 at: side.place(shortage.key),
-                "step \(index + 1) loses quorum\(ignoresQuorum ? ", which Pacemaker ignores (no-quorum-policy=ignore)" : ""): \(shortage.cause)",
+                """
+                step \(index + 1) loses \
+                quorum\(ignoresQuorum ? ", which Pacemaker ignores (no-quorum-policy=ignore)" : ""): \(shortage.cause)
+                """,
                 remedy: kind == .bridge && nodes.count == 2 ? Self.bridgedPairRemedy : shortage.remedy
             )
         }
@@ -70,7 +73,10 @@ extension UpgradeSchedule {
         }
         if rules.twoNode, nodes.count > 2 {
             let summary =
-                "two_node is set with \(nodes.count) nodes, so a single node has quorum on its own: a partition is a split brain"
+                """
+                two_node is set with \(nodes.count) nodes, so a single node has quorum on its own: \
+                a partition is a split brain
+                """
             fail(
                 "two_node",
                 "two_node",
@@ -92,13 +98,19 @@ extension UpgradeSchedule {
                     ? .ok("the quorum device favours \(last.name), which stays old longer")
                     : .warn(
                         side.place("device.net.tie_breaker"),
-                        "in a partition the quorum device favours \(first.name), which is upgraded first, and the old node is lost",
+                        """
+                        in a partition the quorum device favours \(first.name), which is upgraded first, \
+                        and the old node is lost
+                        """,
                         remedy: "upgrade \(last.name) first (--first \(last.name)), or set tie_breaker: \(last.id)"
                     )
             )
         }
         let order =
-            "\(first.name), then \(last.name). Plan both for one window: beside a newer Pacemaker, \(last.name) cannot rejoin after a restart"
+            """
+            \(first.name), then \(last.name). Plan both for one window: beside a newer Pacemaker, \
+            \(last.name) cannot rejoin after a restart
+            """
         return findings.map { $0.about("two nodes: tie-breaker") } + [.ok(order, about: "two nodes: order")]
     }
 }

@@ -15,7 +15,10 @@ extension FieldDescriptions {
         "cman.cmd": "which message it is, on its port",
         "cman.remote_port": "target port of the acknowledged message",
         "cman.status":
-            "ACK: bit 0 says that nobody listens (the daemon of 2005 inverts it); service manager: 1 positive, 2 negative, 3 wait",
+            """
+        ACK: bit 0 says that nobody listens (the daemon of 2005 inverts it); service manager: 1 positive, \
+        2 negative, 3 wait
+        """,
         "cman.port": "port that is asked about",
         "cman.listening": "whether somebody listens on the port; 0 in the question",
         "cman.tag": "tells answers apart; echoed",
