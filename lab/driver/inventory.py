@@ -1,6 +1,7 @@
 """Records what is on the nodes and in the CIB, for the judge to compare."""
 
 import re
+from pathlib import Path
 
 from lab.driver import tree
 from lab.driver.server import KEPT, Server
@@ -21,6 +22,8 @@ def record(site: Site, moment: str) -> None:
 
 def _of(node: Server) -> dict[str, object]:
     files = tree.read(node.host.path("/"), DIRECTORIES, node.prefix)
+    # An --output below /tmp makes the database's volume appear there.
+    files = {path: entry for path, entry in files.items() if not Path("/", path).is_relative_to(node.volume)}
     settings = node.host.run("corosync-cmapctl", "totem.", timeout=60).text if node.runs("corosync") else ""
     return {
         "files": {path: str(entry) for path, entry in files.items()},
