@@ -1,6 +1,8 @@
 import Dissection
 import Reporting
 
+import struct Dissection.TextTable
+
 extension AnalysisReport {
     /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
     private static let lineLimit = 200
