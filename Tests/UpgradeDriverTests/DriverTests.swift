@@ -176,7 +176,7 @@ import UpgradeDriver
         let entries = admin.cluster.journal.count
         let outcome = try admin.driver().rollBack(nil)
         #expect(
-            outcome.gate == .pointOfNoReturn && outcome.text.contains("Stop Pacemaker")
+            outcome.gate == .pointOfNoReturn && outcome.text.contains("rollback.md#roll-back")
                 && admin.cluster.journal.count == entries
         )
     }

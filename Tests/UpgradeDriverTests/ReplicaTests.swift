@@ -98,10 +98,11 @@ import UpgradeModel
             #expect(admin.cluster.serviceNode == nil && admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
             admin.cluster.listener = { _ in }
             if givesUpWrites {
-                _ = try admin.driver { $0.accepted = [.primaryRuns] }.rollBack(nil)
+                _ = try admin.driver { $0.accepted = [.primaryRuns] }.apply()
                 #expect(admin.cluster.serviceNode == "node1")
                 #expect(admin.cluster.harm.contains("node1 was promoted with stale data"))
             } else {
+                admin.unlock()
                 admin.cluster.nodes[primary].active = units
                 #expect(try admin.completeWithOperator().outcome == .finished)
                 #expect(admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")

@@ -39,12 +39,6 @@ extension Driver {
 
     func abandonVisit(gates: [GateDefinition] = []) throws {
         guard let visit = progress.visit, let current = procedure.currentVisit else { return }
-        var gates = gates
-        if visit.hasStarted(.standby), !current.staleCopyChecks.isEmpty {
-            // A ban could keep a replica from becoming the primary that the gate waits for.
-            if !progress.constraints.isEmpty { try run([procedure.constraintRemoval()]) }
-            gates.append(current.gate(.online, current.staleCopyChecks))
-        }
         try run(current.abandonment(of: visit, gates: gates))
         guard availability.gaps.contains(where: { $0.end == nil }) else { return }
         let gate = procedure.visit(current.node, .rollback).gate(.next, [.clusterRecovered] + current.replicas)

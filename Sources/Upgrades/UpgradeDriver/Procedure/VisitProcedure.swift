@@ -23,7 +23,12 @@ struct VisitProcedure {
     /// `gates` precede its return to service.
     func abandonment(of visit: Visit, gates: [GateDefinition] = []) -> [Step] {
         var restart: [Step] = []
-        var actions = (progress.constraints + node.connectionSettings + [.standby(node: node.name)]).map(Action.restore)
+        // The bans go first: one could keep a replica from becoming the primary that the gate waits for.
+        var actions = progress.constraints.map(Action.restore)
+        if visit.hasStarted(.standby), !staleCopyChecks.isEmpty {
+            actions.append(.wait(gate(.online, staleCopyChecks)))
+        }
+        actions += (node.connectionSettings + [.standby(node: node.name)]).map(Action.restore)
         if visit.hasStarted(.stop), let departure = visit.departure {
             let unchanged = VisitProcedure(plan: plan, progress: progress, hooks: hooks, node: node, purpose: .restart)
             restart = unchanged.starting(stopsFirst: false)
