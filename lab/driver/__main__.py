@@ -1,4 +1,7 @@
-"""Runs `ringbridge upgrade` over ssh against clusters in namespaces: named cases, or plans drawn from seeds. See docs/internals/laboratory.md."""
+"""Runs `ringbridge upgrade` over ssh against clusters in namespaces: named cases, or plans drawn from seeds.
+
+See docs/internals/laboratory.md.
+"""
 
 import argparse
 import fnmatch
