@@ -1,18 +1,19 @@
 import Bridging
+import CmanNode
 import Simulation
 import StatusAPI
 
 @testable import BridgeProgram
 
 extension BridgedScenario {
-    /// The same runs, in which the verdict of `ringbridge status` is checked too. The verdict lacks what the bridge's
-    /// process observes on the network, which can only add problems.
+    /// The same runs, in which the verdict of `ringbridge status` is checked too. Of the observations of the
+    /// bridge's process, the verdict has only the overdue HELLOs. The others can only add problems.
     var checkingHealth: BridgedScenario {
         var scenario = self
         let nodes = (1...UInt32(legacy + totem)).map {
             StatusDocument.Node(id: $0, name: "node\($0)", votes: 1, legacyAddress: "", totemAddress: "")
         }
-        scenario.healthVerdict = { status in
+        scenario.healthVerdict = { status, helloAges in
             let document = StatusDocument(
                 cluster: "alpha",
                 processID: 1,
@@ -28,7 +29,12 @@ extension BridgedScenario {
                 problems: [],
                 nextStep: ""
             )
-            return UpgradeAdvice(document, UpgradeCircumstances()).problems.isEmpty
+            var circumstances = UpgradeCircumstances()
+            for member in document.legacy.natives {
+                guard let age = helloAges[member.id] else { continue }
+                circumstances.noteSilence(age, of: member.id, helloPeriod: CmanTimers().hello)
+            }
+            return UpgradeAdvice(document, circumstances).problems.isEmpty
         }
         return scenario
     }

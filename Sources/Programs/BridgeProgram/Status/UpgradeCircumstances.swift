@@ -74,6 +74,12 @@ extension UpgradeCircumstances {
         }
     }
 
+    /// Records the legacy member `id` as silent if its HELLO is overdue.
+    mutating func noteSilence(_ silence: Interval, of id: UInt32, helloPeriod: Interval) {
+        guard silence > helloPeriod + max(helloPeriod / 2, .seconds(2)) else { return }
+        silentMembers[id] = Int(silence.milliseconds / 1000)
+    }
+
     /// Adds the bridge's observations at `now`. `isMember` returns whether a node is a native member of a side.
     mutating func add(
         _ sightings: Sightings,
@@ -88,11 +94,9 @@ extension UpgradeCircumstances {
         if let silence = sightings.silenceOnLegacy(at: now), silence > settings.legacyTimers.hello * 3 / 2 {
             legacySilence = Int(silence.milliseconds / 1000)
         }
-        let hello = settings.legacyTimers.hello
         for node in settings.nodes where isMember(node.id, .legacy) {
-            guard let silence = sightings.silence(of: node.id, at: now), silence > hello + max(hello / 2, .seconds(2))
-            else { continue }
-            silentMembers[node.id] = Int(silence.milliseconds / 1000)
+            guard let silence = sightings.silence(of: node.id, at: now) else { continue }
+            noteSilence(silence, of: node.id, helloPeriod: settings.legacyTimers.hello)
         }
         departures = history.departures
         for node in settings.nodes {

@@ -18,6 +18,8 @@ package final class BridgeHost: SimulatedHost {
     package private(set) var engine: BridgeEngine?
     /// Addresses that are held.
     package private(set) var held: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
+    /// When this process last received a HELLO from each address.
+    private(set) var lastHellos: [IPAddress: Instant] = [:]
     /// The configuration of the next process, including all that this one stores.
     package var configuration: BridgeEngineConfiguration
     /// Called with each event of the bridge.
@@ -59,6 +61,7 @@ package final class BridgeHost: SimulatedHost {
     package func start(seed: UInt64) {
         guard standIns == nil else { return }
         engine = BridgeEngine(configuration: configuration, seed: seed)
+        lastHellos = [:]
         network.bringUp(number)
         command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
@@ -121,6 +124,9 @@ package final class BridgeHost: SimulatedHost {
     ) {
         standIns?.receive(datagram, from: source, to: destination, viaGroup: viaGroup, on: network)
         let side: SideID = destination.port == RingTransport.port ? .totem : .legacy
+        if side == .legacy, case .hello = CmanPacket(shapeOf: datagram).body {
+            lastHellos[source.address] = network.now
+        }
         let arrival: BridgeArrival =
             viaGroup ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)
         command { engine, now, effects in

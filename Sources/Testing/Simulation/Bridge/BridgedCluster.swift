@@ -195,7 +195,12 @@ package final class BridgedCluster {
         guard let bridge, !network.isPaused(2 * count) else { return }
         // RHEL 5 members do not announce which nodes they have disallowed (docs/limitations.md#the-bridge).
         let isSplit = !isWhole && !totemHosts.contains { $0.engine?.cmanDisallowed.isEmpty == false }
-        statusSamples.append(StatusSample(time: network.now, status: bridge.status(at: network.now), isSplit: isSplit))
+        let now = network.now
+        var helloAges: [UInt32: Interval] = [:]
+        for id in nodeIDs { helloAges[id] = bridgeHost?.lastHellos[Self.legacyEndpoint(id).address].map { now - $0 } }
+        statusSamples.append(
+            StatusSample(time: now, status: bridge.status(at: now), helloAges: helloAges, isSplit: isSplit)
+        )
     }
 
     /// Makes this a control run: from `time` on there is no bridge.

@@ -5,11 +5,13 @@ import EngineKit
 struct StatusSample {
     var time: Instant
     var status: BridgeStatus
+    var helloAges: [UInt32: Interval]
     var isSplit: Bool
 }
 
-/// Whether `ringbridge status` would call a bridge with this status healthy.
-package typealias HealthVerdict = @Sendable (BridgeStatus) -> Bool
+/// Whether `ringbridge status` would call a bridge healthy, given its status and the age of the last HELLO that it has
+/// received from each node.
+package typealias HealthVerdict = @Sendable (BridgeStatus, _ helloAges: [UInt32: Interval]) -> Bool
 
 /// Checks the verdict `healthy` against what the nodes and their applications saw.
 extension BridgedCluster {
@@ -30,7 +32,7 @@ extension BridgedCluster {
             if count != refusals.count { refusals = (count, count > refusals.count ? sample.time : nil) }
             let hasRefused = refusals.grown.map { sample.time - $0 < Self.messageTolerance } ?? false
             let delay = delays.first { $0.overdue.contains(sample.time) }
-            guard hasRefused || delay != nil || sample.isSplit, isHealthy(sample.status) else {
+            guard hasRefused || delay != nil || sample.isSplit, isHealthy(sample.status, sample.helloAges) else {
                 wronglyHealthySince = nil
                 continue
             }
