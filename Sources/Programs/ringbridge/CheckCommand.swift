@@ -53,7 +53,7 @@ struct CheckCommand: ParsableCommand {
     @Flag(
         help: ArgumentHelp(
             "Also probe the other nodes for address conflicts, blocked ports and clock skew.",
-            discussion: "Takes a few seconds, and does not disturb the running cluster."
+            discussion: "Takes a few seconds (13 s with --config), and does not disturb the running cluster."
         )
     )
     var network = false

@@ -13,7 +13,8 @@ struct ConvertCommand: ParsableCommand {
         discussion: """
             Prepares a rolling upgrade with the relay, from corosync 2 or from corosync 3 over udpu. Writes the new \
             file to standard output, and the changes, their reasons and the remaining tasks to standard error. It \
-            never overwrites its input. Run it once, and copy the result to every node. See \
+            never overwrites its input. Run it once, and copy the result to every node. It assumes corosync 2's \
+            defaults, so a corosync 3 file must set token and secauth. See \
             \(Documentation.path("docs/reference/preflight.md")).
 
             Example:

@@ -47,7 +47,7 @@ struct DriverOptions: ParsableArguments {
     @Option(help: ArgumentHelp("How long to wait for a gate to pass.", valueName: "seconds"))
     var timeout = Int(defaults.timeout)
 
-    @Option(help: ArgumentHelp("How long to wait for a hook. It is never killed.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("How long to wait for a hook, which then keeps running.", valueName: "seconds"))
     var hookTimeout = Int(defaults.hookTimeout)
 
     @Option(help: ArgumentHelp("How long to wait for a replica that is catching up.", valueName: "seconds"))

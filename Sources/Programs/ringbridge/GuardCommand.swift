@@ -8,7 +8,7 @@ struct GuardCommand: ParsableCommand {
         commandName: "guard",
         abstract: "Watchdog for the relay: replace a relay that crashes or hangs, or else fail the node.",
         discussion: """
-            A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, \
+            A node that is cut off could stay quorate and fence the healthy nodes. If no relay comes back in time, \
             the guard therefore kills corosync. If SBD or a DLM lockspace is active, it also resets the host, so that \
             the node cannot write after it counts as fenced. It reads the same files as the relay. Exit status: 0 it \
             was stopped, 1 the system is temporarily out of resources, 2 a file cannot be used. See \

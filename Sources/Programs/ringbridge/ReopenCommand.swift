@@ -9,7 +9,7 @@ struct ReopenCommand: ParsableCommand {
         commandName: "reopen",
         abstract: "Reopen a completed upgrade, so that a node can be rolled back.",
         discussion: """
-            Run it on any one node while the relays of all nodes run. They stay bypassed, but listen on the old port \
+            Run it on any one node while all relays are running. They stay bypassed, but listen on the old port \
             again, and carry the ring again when an old node returns. Exit status: 0 a node can be rolled back, 1 not \
             every relay has confirmed, 2 the record cannot be used. See \
             \(Documentation.path("docs/upgrade/rollback.md")).

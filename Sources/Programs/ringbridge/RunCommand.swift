@@ -10,10 +10,11 @@ struct RunCommand: ParsableCommand {
         abstract: "Run the bridge, which joins a cman cluster and a corosync ring into one cluster.",
         discussion: """
             Runs on a host that reaches both the legacy cman cluster and the Totem ring. Each node gets a proxy on the \
-            other side, so that both sides share one membership and one quorum, and exchange messages. Logs to \
-            standard error. SIGTERM withdraws all proxies cleanly and releases their addresses; SIGHUP reloads the \
-            configuration. Exit status: 0 it was stopped, 1 it exited before all proxies were withdrawn, 2 a file or \
-            an address cannot be used. See \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
+            other side, so that both sides see the same members and votes, and exchange messages. It does not carry \
+            services, fencing, the DLM or GFS. Logs to standard error. SIGTERM withdraws all proxies cleanly and \
+            releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
+            before all proxies were withdrawn, 2 a file or an address cannot be used. See \
+            \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME

@@ -12,7 +12,7 @@ struct SetCIBAsideCommand: ParsableCommand {
         discussion: """
             Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left \
             unmanaged. The files are moved only while corosync has an old node's Pacemaker in its process groups, and \
-            no symbolic link is followed that root does not own. See \(Documentation.path("docs/upgrade/relay.md")).
+            symbolic links are followed only if root owns them. See \(Documentation.path("docs/upgrade/relay.md")).
             """
     )
 

@@ -16,7 +16,7 @@ struct UpgradeCommand: ParsableCommand {
             Run it on a workstation outside the cluster. It installs patches, upgrades the operating system or the \
             transport, or changes the ring's key or addresses. Every subcommand can be interrupted and repeated. Exit \
             status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot \
-            be used, 3 a node waits for you to upgrade its system, 4 a replica waits for you to run a command. See \
+            be used, 3 a node waits for you to upgrade its system, 4 a former primary needs manual recovery. See \
             \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
 
             Example:
@@ -54,7 +54,7 @@ struct UpgradeCommand: ParsableCommand {
 
         @Flag(
             name: [.long, .customLong("no-way-back")],
-            help: "Stop the last node with the old Pacemaker, once the services have survived on the new system."
+            help: "Also upgrade the last node that has the old Pacemaker. A rollback then needs downtime."
         )
         var pastPointOfNoReturn = false
 

@@ -49,7 +49,7 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "Install the updates of each node's package manager: apt, dnf or zypper. This needs no hooks.")
     var patch = false
 
-    @Option(help: "By default relay for udp or udpu to corosync 3, reload with a Reload option, otherwise rolling.")
+    @Option(help: "By default relay from udp or udpu to corosync 3, reload for a new key or address, else rolling.")
     var method: UpgradePlan.Method?
 
     @Option(
@@ -62,7 +62,7 @@ struct UpgradePlanCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The Pacemaker of the new systems, such as 3, if --release does not imply it.",
+            "The Pacemaker version of the new systems, such as 3, if --release does not imply it.",
             valueName: "version"
         )
     )
@@ -71,7 +71,7 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "Leave the operating systems alone: change the transport only, or just restart the cluster stack.")
     var keepSystem = false
 
-    @Flag(help: "Do not reboot a node after its system is upgraded.")
+    @Flag(help: "With --patch, never reboot a node; otherwise, do not wait for a reboot after its upgrade.")
     var noReboot = false
 
     @Flag(help: "With --patch, reboot every node, even if no update needs it.")
@@ -90,21 +90,21 @@ struct UpgradePlanCommand: ParsableCommand {
 
     @OptionGroup var overrides: CheckOverrides
 
-    @Flag(help: "Reload: enable encryption, with a new key.")
+    @Flag(help: "Enable encryption with a new key, by reloading corosync.conf.")
     var encrypt = false
 
-    @Flag(help: "Reload: replace the key.")
+    @Flag(help: "Replace the key, by reloading corosync.conf.")
     var newKey = false
 
     @Option(
         help: ArgumentHelp(
-            "Reload: a node's new address, which it must already have; give one for each node.",
+            "Move the ring to this address, which the node must already have; give one for each node.",
             valueName: "node=address"
         )
     )
     var address: [String] = []
 
-    @Option(help: ArgumentHelp("Reload: the knet link that gets the new addresses.", valueName: "number"))
+    @Option(help: ArgumentHelp("With --address: the knet link that gets the new addresses.", valueName: "number"))
     var link = 0
 
     @Option(

@@ -19,7 +19,7 @@ struct FixturesVerifyCommand: ParsableCommand {
     var names: [String] = []
 
     @Option(
-        help: ArgumentHelp("Check only fixtures whose name contains this, like the argument.", valueName: "pattern")
+        help: ArgumentHelp("The same as the argument <name>.", valueName: "pattern")
     )
     var only: [String] = []
 
