@@ -8,7 +8,10 @@ struct DecodeOutput: ParsableArguments {
         case text, fields, csv, json, ndjson, ek, pdml, sequence
     }
 
-    @Option(name: .customShort("T"), help: "The output format; sequence draws arrows between the nodes.")
+    @Option(
+        name: .customShort("T"),
+        help: ArgumentHelp("The output format; sequence draws arrows between the nodes.", valueName: "format")
+    )
     var format = Format.text
 
     @Flag(name: .customShort("V"), help: "With -T text: show all fields of every packet.")
@@ -43,11 +46,13 @@ struct DecodeOutput: ParsableArguments {
 
     @Option(
         name: .customShort("t"),
-        help:
+        help: ArgumentHelp(
             """
             Timestamps: r since the first packet, a or u UTC time, ad or ud with the date, d or dd since the previous \
             packet, e epoch.
-            """
+            """,
+            valueName: "style"
+        )
     )
     var times = TextRenderer.TimeColumn.relative
 

@@ -19,7 +19,7 @@ struct ManualCommand: ParsableCommand {
         help: ArgumentHelp("The directory to write to; it is created if necessary.", valueName: "directory"),
         completion: .directory
     )
-    var folder: String
+    var directory: String
 
     @Option(
         name: .customLong("configuration"),
@@ -55,7 +55,7 @@ struct ManualCommand: ParsableCommand {
     }
 
     private func write(_ text: String, to place: String) throws {
-        let path = "\(folder)/\(place)"
+        let path = "\(directory)/\(place)"
         for (index, character) in zip(path.indices, path) where character == "/" && index != path.startIndex {
             mkdir(String(path[..<index]), 0o755)
         }
