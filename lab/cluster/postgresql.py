@@ -159,4 +159,6 @@ class PostgreSQL(Database):
         """A standby must not replicate from itself while it still has the virtual address."""
         name = node.host.name
         source = f"host={self._address} target_session_attrs=primary connect_timeout=2 application_name={name}"
+        # The WAL receiver ignores connect_timeout, and would wait forever if the address moves while it connects.
+        source += " keepalives_idle=5 keepalives_interval=1 tcp_user_timeout=10000"
         return f"cluster_name = '{name}'\nprimary_conninfo = '{source}'\n"
