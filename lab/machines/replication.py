@@ -145,7 +145,11 @@ def moves(evidence: Evidence) -> list[Move]:
     found: list[Move] = []
     # The node that a resource or the primary role has left, and has not been replaced on.
     vacated: dict[tuple[str, bool], Move] = {}
+    # The client can write a moment before Pacemaker logs the first start of its address.
+    planned = min((event.time for event in _events(evidence, Kind.FORECAST)), default=0.0)
     for line, task, resource in _operations(evidence):
+        if line.time < planned:
+            continue
         visit, phase = _phase(evidence, line.time)
         is_role = task in ("promote", "demote")
         if resource == _FENCE_DEVICE or (resource == _CLONE and not is_role and line.node == visit):
