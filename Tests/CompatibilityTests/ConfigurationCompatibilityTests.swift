@@ -5,6 +5,9 @@ import Testing
 
 /// Configuration files of earlier versions say what they said.
 @Suite struct ConfigurationCompatibilityTests {
+    /// The released values are listed by the names that internal properties had then.
+    private static let renamedProperties = ["stateFolder": "stateDirectory", "nodeBeside": "localNodeName"]
+
     /// Beside each file stands what it was read as, value by value (`*.values`). Whoever renames a property renames it
     /// there too.
     @Test(arguments: Release.all) func filesAreReadToTheSameValues(_ release: Release) throws {
@@ -35,7 +38,10 @@ import Testing
                 Issue.record("\(path) was empty, and now has the values of this build")
             }
             for line in released {
-                #expect(values.contains(line), "\(name), which said: \(line)")
+                let current = Self.renamedProperties.reduce(line) {
+                    $0.replacing("\($1.key) = ", with: "\($1.value) = ")
+                }
+                #expect(values.contains(current), "\(name), which said: \(line)")
             }
         }
     }
