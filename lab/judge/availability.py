@@ -66,11 +66,20 @@ def silence(evidence: Evidence, node: int, time: float, limit: float | None = No
     lives = [life for life in evidence.lives if life.node == node and booted < life.connected <= time][-1:]
     if not lives or (lives[0].disconnected or time) < time:
         return None
-    signs = [delivery.time for life in lives for delivery in life.deliveries] + [
-        view.time for life in lives for view in life.groups
-    ]
-    seconds = time - max((sign for sign in signs if sign <= time), default=time)
+    seconds = time - max((sign for sign in _signs(lives) if sign <= time), default=time)
     return seconds if seconds > (limit or 3 * evidence.token(time) + 2) else None
+
+
+def _signs(lives: list[Life]) -> list[float]:
+    """When these witnesses received anything."""
+    return [event.time for life in lives for events in (life.deliveries, life.groups) for event in events]
+
+
+def _rest_of_silence(evidence: Evidence, node: int, time: float) -> float:
+    """A stall counts in full, because a control is not observed at the same moment of it."""
+    signs = _signs([life for life in evidence.lives if life.node == node])
+    end: float = min((sign for sign in signs if sign > time), default=evidence.journal[-1]["time"])
+    return end - time
 
 
 def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
@@ -83,7 +92,7 @@ def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> I
                 time,
                 f"node{node} has received no message for {seconds:.0f} s",
                 [node],
-                seconds,
+                seconds + _rest_of_silence(evidence, node, seen["asked"]),
             )
         elif not quorum:
             yield evidence.finding(

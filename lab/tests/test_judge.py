@@ -178,6 +178,16 @@ class AvailabilityTests(JudgeCase):
         self.logs = {node: log[:18] for node, log in self.logs.items()}
         self.assert_finds("ring-stalled", "status-hides-trouble")
 
+    def test_a_stall_counts_until_it_ends(self):
+        self.logs = {node: log[:18] for node, log in self.logs.items()}
+        self.logs[1] += ["50 group 1,2,3"]
+        self.event(70, "end")
+        stalls = [finding for finding in self.verdict().findings if finding.check == "ring-stalled"]
+        self.assertEqual(max(finding.seconds for finding in stalls), 56)
+        self.logs = {node: [*log[:18], "50 group 1,2,3"] for node, log in self.logs.items()}
+        stalls = [finding for finding in self.verdict().findings if finding.check == "ring-stalled"]
+        self.assertEqual(max(finding.seconds for finding in stalls), 36)
+
     def test_without_a_relay_one_corosync_3_must_report_a_stall(self):
         self.logs = {node: log[:18] for node, log in self.logs.items()}
         self.status["program"] = "node"
