@@ -83,7 +83,10 @@ class Administrator:
             hook = self._site.workstation.path(f"{installation.HOOKS}/before-online")
             hook.write_text(installation.hook_script("before-online"))
             hook.chmod(0o755)
-        if self._call(*self.plan_arguments())[0] != 0:
+        self.hooks.is_planning = True
+        code = self._call(*self.plan_arguments())[0]
+        self.hooks.is_planning = False
+        if code != 0:
             return False
         if plan.ending is Ending.FINISH and not (plan.faults or plan.kill_everywhere or plan.restart):
             line = f"ringbridge upgrade apply {DIRECTORY} --dry-run --json"

@@ -23,6 +23,8 @@ class Hooks:
     def __init__(self, site: Site, faults: Faults, kill_driver: Callable[[], None]) -> None:
         self.hanging: list[threading.Event] = []
         """Setting one lets its hook go on."""
+        self.is_planning = False
+        """`plan` runs the hook `healthy` too, but the faults are meant for the upgrade."""
         self._site = site
         self._faults = faults
         self._kill_driver = kill_driver
@@ -32,7 +34,7 @@ class Hooks:
         """Runs the hook that `words` name, for the node that they name."""
         name, node, call = words[1], self._site.named(words[2]), next(self._calls)
         self._site.journal.record("hook", name=name, node=node.number, call=call)
-        mishaps = [fault.mishap for fault in self._faults.due(name, "in")]
+        mishaps = [] if self.is_planning else [fault.mishap for fault in self._faults.due(name, "in")]
         for mishap in mishaps:
             if mishap is not Mishap.OLD_SYSTEM:
                 self._faults.record(mishap, node)
