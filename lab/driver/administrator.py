@@ -187,6 +187,9 @@ class Administrator:
         is_doomed = any(fault.mishap in LASTING for fault in self.faults.pending) or bool(self.faults.repairs)
         is_doomed = is_doomed or any(node.excuse for node in self._site.servers.values())
         words = ["--settle", "1", "--timeout", str(IMPATIENT if is_doomed else PATIENT)]
+        if any(fault.mishap is Mishap.STALE_REPLICA for fault in self._plan.faults):
+            # A broken replica may claim to be catching up, and the default limit of an hour would outlast the run.
+            words += ["--sync-timeout", str(PATIENT)]
         return words + (["--hook-timeout", str(HOOK_TIMEOUT)] if self._is_hasty() and verb != "finish" else [])
 
     def _repair(self, waits_for_hook: bool) -> None:
