@@ -102,6 +102,14 @@ import UpgradeModel
         }
     }
 
+    /// As in campaign seed 47249, where a node had rejoined a ring that could not synchronise.
+    @Test func aStalledRingDoesNotShowWherePacemakerRuns() {
+        var cluster = Cluster("uoo")
+        cluster.corosync.quorum?.total = 2
+        cluster.corosync.pacemakerNodes = [1]
+        #expect(cluster.assessment.problems.map(\.kind) == [.noProgress])
+    }
+
     @Test func whatIsNormalDuringAnUpgradeIsNoProblem() {
         var cluster = Cluster("uoo")
         cluster.corosync.tokenWait = 6000

@@ -31,6 +31,8 @@ extension CorosyncState {
             let text = "the ring is stalled: this node keeps retransmitting a packet that does not reach a member"
             problems.append(Problem(.noProgress, "\(text); check the MTU, and that the network passes IP fragments"))
         }
+        // corosync rebuilds its process groups after a membership change, so a stalled ring may list only some.
+        let hasCurrentGroups = problems.isEmpty
         let present = Set(members.map(\.id))
         let missing = Set(nodes.map(\.id) + expected).subtracting(present).sorted().map(name)
         var others = unidentified.isEmpty ? [] : ["at least one of \(Phrase.commaList(unidentified))"]
@@ -62,7 +64,9 @@ extension CorosyncState {
                 problems.append(Problem(.quorumDevice, "\(text) \(Phrase.commaList(names)): \(remedy)"))
             }
         }
-        if let running = pacemakerNodes.map(Set.init), !running.isEmpty, !present.isSubset(of: running) {
+        if hasCurrentGroups, let running = pacemakerNodes.map(Set.init), !running.isEmpty,
+            !present.isSubset(of: running)
+        {
             let names = Phrase.commaList(present.subtracting(running).sorted().map(name))
             problems.append(Problem(.pacemakerStopped, "Pacemaker does not run on \(names): start it"))
         }
