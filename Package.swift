@@ -530,7 +530,7 @@ let package = Package(
             [
                 "Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit",
                 "WireFormat", "CmanWire",
-                "Bridging", "BridgeProgram", "StatusAPI",
+                "Bridging", "BridgeProgram", "Sides", "StatusAPI",
             ]
         ),
         // Replays the captured daemons with our engines.

@@ -1,6 +1,7 @@
 import Bridging
 import EngineKit
 import LinuxRuntime
+import Sides
 import StatusAPI
 import Testing
 
@@ -20,6 +21,23 @@ import Testing
         let late = StatusTests.advice(status, circumstances)
         #expect(late.problems == ["no node has been heard since the bridge started, 35 s ago"])
         #expect(late.nextStep.contains("UDP port 6809"))
+    }
+
+    @Test func aDoubtfulRingClosesTheNextStep() {
+        let status = StatusTests.document(legacy: [1, 2], totem: [3])
+        var circumstances = UpgradeCircumstances()
+        circumstances.ring = RingDoubts(timeSinceStall: .seconds(1))
+        #expect(StatusTests.advice(status, circumstances).problems.isEmpty)
+        circumstances.ring = RingDoubts(timeSinceStall: .zero)
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.hasPrefix("wait, or fix this first: the ring stalls")
+        )
+        let departed = StatusTests.document(legacy: [1], totem: [3])
+        #expect(StatusTests.advice(departed, circumstances).nextStep.hasPrefix("node2 is down"))
+        circumstances.ring = RingDoubts(unconfirmedMerge: [3])
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.contains("node3 rejoined the ring without a restart")
+        )
     }
 
     /// A bridge that starts in mid-upgrade detects the legacy members first.

@@ -169,6 +169,34 @@ import TotemWire
         for id in [3, 4] as [UInt32] {
             #expect(lab.processor(id)?.cmanDisallowed == [])
         }
+        #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [])
+    }
+
+    @Test(arguments: rings + [.corosync3]) func onlyLostPacketsStallTheRing(_ generation: TotemGeneration) {
+        let lab = agreed(generation)
+        lab.run(for: .seconds(10))
+        lab.sendFromTotem(3, numbers: 1...200)
+        #expect(!lab.run(atMost: .seconds(60)) { $0.bridge?.ringDoubts(at: $0.now).timeSinceStall == .zero })
+        lab.cutTotem(true)
+        lab.run(for: .seconds(3))
+        // With short timeouts, the proxies have already formed a ring of their own.
+        let isAlone = lab.bridge?.status(at: lab.now).sides.totem.natives.isEmpty
+        #expect(isAlone == (generation < .corosync2))
+        #expect(lab.bridge?.ringDoubts(at: lab.now).timeSinceStall == (isAlone == true ? nil : .zero))
+        lab.cutTotem(false)
+        lab.run(for: .seconds(60))
+        #expect(lab.bridge?.ringDoubts(at: lab.now).timeSinceStall != .zero)
+    }
+
+    /// The ring splits into the bridge and two inquorate members, which then disallow each other in silence.
+    @Test func aMergeOfMembersWithOldStateIsUnconfirmed() {
+        let lab = agreed(.openais080)
+        #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [])
+        lab.cutTotem(true)
+        lab.isolateTotem(4, for: .seconds(40))
+        #expect(lab.run(atMost: .seconds(60)) { $0.processor(3)?.cmanDisallowed.contains(4) == true })
+        lab.run(for: .seconds(1))
+        #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [3, 4], "\(lab.description)")
     }
 
     /// After a partition between two RHEL 5 members, the quorate one kills the other. Proxies must not make the wrong

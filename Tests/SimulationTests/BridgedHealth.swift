@@ -7,13 +7,14 @@ import StatusAPI
 
 extension BridgedScenario {
     /// The same runs, in which the verdict of `ringbridge status` is checked too. Of the observations of the
-    /// bridge's process, the verdict has only the overdue HELLOs. The others can only add problems.
+    /// bridge's process, the verdict has only the HELLOs and `RingDoubts`. The others only add problems.
     var checkingHealth: BridgedScenario {
         var scenario = self
         let nodes = (1...UInt32(legacy + totem)).map {
             StatusDocument.Node(id: $0, name: "node\($0)", votes: 1, legacyAddress: "", totemAddress: "")
         }
-        scenario.healthVerdict = { status, helloAges in
+        scenario.healthVerdict = { seen in
+            let status = seen.status
             let document = StatusDocument(
                 cluster: "alpha",
                 processID: 1,
@@ -30,8 +31,10 @@ extension BridgedScenario {
                 nextStep: ""
             )
             var circumstances = UpgradeCircumstances()
+            circumstances.ring = seen.ring
             for member in document.legacy.natives {
-                guard let age = helloAges[member.id] else { continue }
+                guard let (hello, age) = seen.hellos[member.id] else { continue }
+                if age <= Sightings.memory { circumstances.legacyViews[member.id] = Sightings.View(hello) }
                 circumstances.noteSilence(age, of: member.id, helloPeriod: CmanTimers().hello)
             }
             return UpgradeAdvice(document, circumstances).problems.isEmpty

@@ -1,4 +1,5 @@
 import EngineKit
+import Sides
 import Simulation
 import Testing
 
@@ -15,9 +16,37 @@ import Testing
         #expect(scenario.checkingHealth.run(seed: seed).violations.isEmpty)
     }
 
+    /// The legacy nodes form two clusters, so only the member counts in their HELLOs show it.
+    @Test func aSplitLegacySideIsNotHealthy() throws {
+        let scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-everything" })
+        #expect(scenario.checkingHealth.run(seed: 901_059).violations.isEmpty)
+    }
+
+    /// In the first two, members of RHEL 5 disallow nodes without announcing it. In the others, packet loss delays the
+    /// ring's messages before they reach the bridge.
+    @Test(
+        arguments: [
+            ("bridge-openais-0.80-everything", 1), ("bridge-openais-0.80-everything", 115),
+            ("bridge-openais-0.80-everything", 900_255), ("bridge-kernel-everything", 900_215),
+            ("bridge-kernel-everything", 900_221), ("bridge-kernel-everything", 900_223),
+            ("bridge-kernel-everything", 900_243),
+        ] as [(String, UInt64)]
+    )
+    func aDoubtfulRingIsNotHealthy(family: String, seed: UInt64) throws {
+        var scenario = try #require(BridgedFamilies.all.first { $0.name == family })
+        let verdict = try #require(scenario.checkingHealth.healthVerdict)
+        #expect(scenario.checkingHealth.run(seed: seed).violations.isEmpty)
+        scenario.healthVerdict = { observation in
+            var withoutDoubts = observation
+            withoutDoubts.ring = RingDoubts()
+            return verdict(withoutDoubts)
+        }
+        #expect(scenario.run(seed: seed).violations.map(\.invariant) == ["healthy is true"])
+    }
+
     @Test func aStatusThatIsAlwaysHealthyIsCaught() throws {
         var scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-cuts" })
-        scenario.healthVerdict = { _, _ in true }
+        scenario.healthVerdict = { _ in true }
         #expect(scenario.run(seed: 1).violations.map(\.invariant) == ["healthy is true"])
     }
 }

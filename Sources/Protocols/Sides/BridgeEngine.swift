@@ -175,6 +175,12 @@ public struct BridgeEngine: Sendable {
     /// The engines of the legacy proxies, for the simulator's control runs.
     package var legacyEngines: [CmanNode] { (sides.legacy[0] as? LegacySide)?.proxies.map(\.node) ?? [] }
 
+    /// The reasons to doubt the ring that `status` does not contain.
+    package func ringDoubts(at now: Instant) -> RingDoubts {
+        let side = sides.totem[0]
+        return RingDoubts(unconfirmedMerge: side.unconfirmedMerge, timeSinceStall: side.timeSinceStall(at: now))
+    }
+
     /// The token rotation times of all Totem proxies together.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 

@@ -38,6 +38,12 @@ protocol SideAdapter: SideSuccession {
     /// The boot time of member `node`, in nanoseconds since 1970; nil if the side does not report it.
     func bootTime(of node: UInt32) -> UInt64?
 
+    /// See `RingDoubts`.
+    var unconfirmedMerge: [UInt32] { get }
+
+    /// See `RingDoubts`.
+    func timeSinceStall(at now: Instant) -> Interval?
+
     /// The proxies' token rotation times; empty on a side without a ring.
     var tokenRotations: DurationHistogram { get }
 
@@ -56,6 +62,10 @@ extension SideAdapter {
     func ringMembers(of node: UInt32) -> [UInt32]? { nil }
 
     func bootTime(of node: UInt32) -> UInt64? { nil }
+
+    var unconfirmedMerge: [UInt32] { [] }
+
+    func timeSinceStall(at now: Instant) -> Interval? { nil }
 
     var tokenRotations: DurationHistogram { DurationHistogram() }
 

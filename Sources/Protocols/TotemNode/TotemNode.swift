@@ -25,11 +25,19 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// holds the token.
     package internal(set) var rotations = DurationHistogram()
 
+    /// Whether it keeps up with the ring's messages.
+    package internal(set) var progress = DeliveryProgress()
+
     /// Members of the last regular configuration, in the order of the ring; empty before the first.
     public internal(set) var members: [UInt32] = []
 
     /// The ring whose commit token this processor saw last. While `state` is operational it is the ring of `members`.
     public var ring: TotemRingID { TotemRingID(ringID) }
+
+    /// The ring from which each member of `ring` came, according to the commit token.
+    package var formerRings: [UInt32: TotemRingID] {
+        Dictionary(zip(newMembers, commitToken.entries.map { TotemRingID($0.ring) })) { first, _ in first }
+    }
 
     /// Whether the services have not yet synchronised in this ring. Messages sent now go ahead of those queued earlier.
     public var isWaitingForSynchronisation: Bool { awaitsTransAck }

@@ -11,8 +11,10 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
     var state: TotemState { get }
     var ring: TotemRingID { get }
     var members: [UInt32] { get }
+    var formerRings: [UInt32: TotemRingID] { get }
     var counters: TotemCounters { get }
     var rotations: DurationHistogram { get }
+    var progress: DeliveryProgress { get }
     var hasWaitingMessages: Bool { get }
     var pausesWhileSynchronising: Bool { get set }
     var companions: [UInt32]? { get set }

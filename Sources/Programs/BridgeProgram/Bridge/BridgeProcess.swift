@@ -330,6 +330,7 @@ public struct BridgeProcess: LoopParticipant {
         circumstances.add(sightings, history, of: settings, at: now) { node, side in
             status.sides[side].natives.contains { $0.id == node }
         }
+        circumstances.ring = engine.ringDoubts(at: now)
         if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
             circumstances.hostProblems.append(SendFailureWatch.describe(error))
         }

@@ -123,7 +123,7 @@ struct Sightings {
         guard id == place.node else { return note(.id(id), of: place, at: now) }
         faults[place] = nil
         hear(place, at: now)
-        views[id] = (View(members: Int(hello.members), isQuorate: hello.flags & CmanHello.quorateFlag != 0), now)
+        views[id] = (View(hello), now)
     }
 
     private mutating func observeTotem(
@@ -220,5 +220,11 @@ extension BridgeArrival {
         switch self {
         case .group(let side, _), .proxy(_, let side, _): side
         }
+    }
+}
+
+extension Sightings.View {
+    init(_ hello: CmanHello) {
+        self.init(members: Int(hello.members), isQuorate: hello.flags & CmanHello.quorateFlag != 0)
     }
 }

@@ -1,5 +1,6 @@
 import Bridging
 import EngineKit
+import Sides
 import StatusAPI
 import UpgradeModel
 
@@ -27,6 +28,8 @@ struct UpgradeAdvice {
         self.circumstances = circumstances
         problems = detectedProblems()
         let missing = absences()
+        // A departure explains a stall, and has better advice.
+        if missing.isEmpty { problems += stallProblems }
         nextStep = step(missing)
         problems += missing.map(\.problem)
     }
@@ -78,7 +81,25 @@ struct UpgradeAdvice {
             problems.append("the two sides have not converged: they do not list the same members yet")
         }
         if problems.isEmpty { problems = viewMismatches }
-        return problems + [status.legacy, status.totem].flatMap(messageProblems)
+        return problems + mergeProblems + [status.legacy, status.totem].flatMap(messageProblems)
+    }
+
+    private var mergeProblems: [String] {
+        let merged = Set(circumstances.ring.unconfirmedMerge)
+        guard !merged.isEmpty else { return [] }
+        return [
+            """
+            \(names(merged)) rejoined the ring without a restart, so members may have disallowed nodes: \
+            proceed only if `cman_tool nodes` shows no disallowed node on any ring node
+            """
+        ]
+    }
+
+    private var stallProblems: [String] {
+        guard let time = circumstances.ring.timeSinceStall else { return [] }
+        // The messages that a stall has delayed are overdue before they count as a backlog.
+        guard time == .zero || time <= Self.backlogLimit && !status.legacy.queues.isEmpty else { return [] }
+        return ["the ring stalls, which delays its messages: if this persists, check the network for packet loss"]
     }
 
     /// A node that is upgraded now would lose its backlog, and an application may depend on what was refused.

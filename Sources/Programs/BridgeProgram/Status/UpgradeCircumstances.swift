@@ -5,6 +5,7 @@ import Configuration
 import EngineKit
 import LinuxRuntime
 import Reporting
+import Sides
 import StatusAPI
 import TotemSecurity
 import TotemWire
@@ -29,6 +30,7 @@ struct UpgradeCircumstances: Sendable {
     var legacySilence: Int?
     /// The seconds since the last HELLO of each legacy member whose HELLO is overdue, by id.
     var silentMembers: [UInt32: Int] = [:]
+    var ring = RingDoubts()
     /// The fault of each node that is heard, by id: its name, address, cause and remedy.
     var faults: [UInt32: String] = [:]
     /// Other problems of the bridge's host or network.

@@ -95,6 +95,12 @@ extension ClusterProcessor {
     /// the first cman.
     package var cmanJoinTime: UInt64 { services.cmanJoinTime }
 
+    /// The join time and DIRTY flag in the last TRANSITION of `node`; nil before its first, and with the first cman.
+    package func cmanAnnouncement(of node: UInt32) -> (joinTime: UInt64, isDirty: Bool)? {
+        guard let known = services.cman?.nodes[node], let joinTime = known.joinTime else { return nil }
+        return (joinTime, known.flags.contains(.dirty))
+    }
+
     /// The ports that programs of member `node` listen to, ascending; nil while they are not known.
     package func cmanPorts(of node: UInt32) -> [UInt8]? { services.cmanPorts(of: node) }
 

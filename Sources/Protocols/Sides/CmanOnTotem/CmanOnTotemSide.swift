@@ -30,6 +30,7 @@ struct CmanOnTotemSide: RingSide {
     var barriers: [String: Set<UInt32>] = [:]
     /// Barriers for which a member has sent COMPLETE.
     var completedBarriers: [String] = []
+    var merges = RingMerges()
     private var lastQuorum: CmanOnTotemQuorum?
     var reports: [SideReport] = []
     var refusedPackets: UInt64 = 0
@@ -115,6 +116,8 @@ struct CmanOnTotemSide: RingSide {
 
     func bootTime(of node: UInt32) -> UInt64? { authority.flatMap { ring.all[$0].processor.bootTime(of: node) } }
 
+    var unconfirmedMerge: [UInt32] { ring.natives.isEmpty ? [] : merges.unconfirmed }
+
     func votes(of node: UInt32) -> UInt32? { lastQuorum?.votes[node] }
 
     /// Runs after every input: proxies join in turn, and announce their nodes' open ports.
@@ -166,6 +169,7 @@ struct CmanOnTotemSide: RingSide {
     // MARK: Reporting changes
 
     mutating func reportServices(of authority: Int, isOperational: Bool) {
+        merges.complete(ring.all[authority].processor, natives: ring.natives.keys)
         enquiries = enquiries.filter { ring.natives[$0.key] != nil }
         if let quorum = ring.all[authority].processor.cmanQuorum, quorum != lastQuorum {
             lastQuorum = quorum

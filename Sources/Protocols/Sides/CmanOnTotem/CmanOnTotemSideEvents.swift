@@ -25,6 +25,9 @@ extension CmanOnTotemSide {
             guard !membership.isTransitional else { return }
             ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
             joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
+            if generation == .openais080 {
+                merges.enter(membership, from: ring.all[index].processor.totem[0].formerRings)
+            }
         case .cman(let event): handle(event, of: index, at: now, into: &effects)
         case .killed:
             // The sighting has already supplied the details.

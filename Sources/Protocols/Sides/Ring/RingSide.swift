@@ -67,6 +67,15 @@ extension RingSide {
         ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) }
     }
 
+    /// The first proxy that delivers a message reports it, so the side stalls only if all proxies do.
+    func timeSinceStall(at now: Instant) -> Interval? {
+        let hold = ring.configuration.totem.timers.hold
+        let times = ring.all.filter(\.isMember).map {
+            $0.processor.totem[0].progress.timeSinceStall(at: now, hold: hold)
+        }
+        return ring.natives.isEmpty || times.contains(nil) ? nil : times.compactMap { $0 }.max()
+    }
+
     /// The authoritative proxy: the lowest ready one on the largest ring.
     var authority: Int? {
         var best: Int?

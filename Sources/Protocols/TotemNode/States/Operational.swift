@@ -43,6 +43,7 @@ extension TotemNode {
         recovery.hasReceivedAll = true
         oldRingID = ringID
         counters.ringsFormed += 1
+        progress.catchUp(at: now, hold: configuration.timers.hold)
         change(to: .operational, into: &effects)
         restartPauseCheck(at: now)
     }

@@ -70,6 +70,9 @@ extension TotemNode {
         passing.lastAllReceivedUpTo = token.allReceivedUpTo
         forward = sendMessages(previous: previousAllReceivedUpTo, into: &effects) || forward
         updateAllReceivedUpTo()
+        if state == .operational, received.allReceivedUpTo == token.sequence {
+            progress.catchUp(at: now, hold: configuration.timers.hold)
+        }
         if token.allReceivedUpTo == previousAllReceivedUpTo, token.allReceivedUpToAddress != 0 {
             passing.stuckVisits += 1
         } else {

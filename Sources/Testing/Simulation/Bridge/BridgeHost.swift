@@ -18,8 +18,8 @@ package final class BridgeHost: SimulatedHost {
     package private(set) var engine: BridgeEngine?
     /// Addresses that are held.
     package private(set) var held: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
-    /// When this process last received a HELLO from each address.
-    private(set) var lastHellos: [IPAddress: Instant] = [:]
+    /// The last HELLO that this process has received from each address.
+    private(set) var lastHellos: [IPAddress: (hello: CmanHello, time: Instant)] = [:]
     /// The configuration of the next process, including all that this one stores.
     package var configuration: BridgeEngineConfiguration
     /// Called with each event of the bridge.
@@ -124,8 +124,10 @@ package final class BridgeHost: SimulatedHost {
     ) {
         standIns?.receive(datagram, from: source, to: destination, viaGroup: viaGroup, on: network)
         let side: SideID = destination.port == RingTransport.port ? .totem : .legacy
-        if side == .legacy, case .hello = CmanPacket(shapeOf: datagram).body {
-            lastHellos[source.address] = network.now
+        if side == .legacy, case .hello = CmanPacket(shapeOf: datagram).body,
+            case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body
+        {
+            lastHellos[source.address] = (hello, network.now)
         }
         let arrival: BridgeArrival =
             viaGroup ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)

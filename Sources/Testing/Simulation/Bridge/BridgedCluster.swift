@@ -193,14 +193,12 @@ package final class BridgedCluster {
         schedule(.sampleStatus, at: network.now + .seconds(1))
         // `ringbridge status` recognises a stopped process by the age of its answer.
         guard let bridge, !network.isPaused(2 * count) else { return }
-        // RHEL 5 members do not announce which nodes they have disallowed (docs/limitations.md#the-bridge).
-        let isSplit = !isWhole && !totemHosts.contains { $0.engine?.cmanDisallowed.isEmpty == false }
         let now = network.now
-        var helloAges: [UInt32: Interval] = [:]
-        for id in nodeIDs { helloAges[id] = bridgeHost?.lastHellos[Self.legacyEndpoint(id).address].map { now - $0 } }
-        statusSamples.append(
-            StatusSample(time: now, status: bridge.status(at: now), helloAges: helloAges, isSplit: isSplit)
-        )
+        var seen = BridgeObservation(status: bridge.status(at: now), ring: bridge.ringDoubts(at: now))
+        for id in nodeIDs {
+            seen.hellos[id] = bridgeHost?.lastHellos[Self.legacyEndpoint(id).address].map { ($0.hello, now - $0.time) }
+        }
+        statusSamples.append(StatusSample(time: now, seen: seen, isSplit: !isWhole))
     }
 
     /// Makes this a control run: from `time` on there is no bridge.

@@ -1,17 +1,25 @@
 import Bridging
+import CmanWire
 import EngineKit
+import Sides
 
-/// The bridge's status at one moment, and whether the nodes were not one cluster then.
+/// What the bridge knows at one moment.
+package struct BridgeObservation: Sendable {
+    package var status: BridgeStatus
+    package var ring: RingDoubts
+    /// The last HELLO from each node.
+    package var hellos: [UInt32: (hello: CmanHello, age: Interval)] = [:]
+}
+
+/// An observation, and whether the nodes were not one cluster then.
 struct StatusSample {
     var time: Instant
-    var status: BridgeStatus
-    var helloAges: [UInt32: Interval]
+    var seen: BridgeObservation
     var isSplit: Bool
 }
 
-/// Whether `ringbridge status` would call a bridge healthy, given its status and the age of the last HELLO that it has
-/// received from each node.
-package typealias HealthVerdict = @Sendable (BridgeStatus, _ helloAges: [UInt32: Interval]) -> Bool
+/// Whether `ringbridge status` would call a bridge healthy.
+package typealias HealthVerdict = @Sendable (BridgeObservation) -> Bool
 
 /// Checks the verdict `healthy` against what the nodes and their applications saw.
 extension BridgedCluster {
@@ -27,12 +35,13 @@ extension BridgedCluster {
         var refusals: (count: UInt64, grown: Instant?) = (0, nil)
         var wronglyHealthySince: Instant?
         for sample in statusSamples {
-            let count = SideID.allCases.reduce(0) { $0 + sample.status.counters.refused[$1].values.reduce(0, +) }
+            let refused = sample.seen.status.counters.refused
+            let count = SideID.allCases.reduce(0) { $0 + refused[$1].values.reduce(0, +) }
             // A new process counts from zero.
             if count != refusals.count { refusals = (count, count > refusals.count ? sample.time : nil) }
             let hasRefused = refusals.grown.map { sample.time - $0 < Self.messageTolerance } ?? false
             let delay = delays.first { $0.overdue.contains(sample.time) }
-            guard hasRefused || delay != nil || sample.isSplit, isHealthy(sample.status, sample.helloAges) else {
+            guard hasRefused || delay != nil || sample.isSplit, isHealthy(sample.seen) else {
                 wronglyHealthySince = nil
                 continue
             }

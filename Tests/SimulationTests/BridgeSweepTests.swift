@@ -2,21 +2,23 @@ import Foundation
 import Simulation
 import Testing
 
-/// Counts the healthy kernels that are lost beside a failing bridge
+/// Runs seeds of the bridge without stopping at a failure. Counts the failures, and the healthy kernels that are lost
 /// (docs/internals/simulation.md#kernels-beside-a-failing-bridge).
-@Suite struct KernelLossTests {
+@Suite struct BridgeSweepTests {
     private func report(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 
-    @Test(arguments: BridgedFamilies.all.filter { $0.bridgeFaults != nil })
-    func everyLossIsTheKernelsOwn(scenario: BridgedScenario) {
-        let seeds = SeedRange.seeds(of: scenario.name, count: 1)
+    @Test(arguments: BridgedFamilies.all)
+    func noSeedFails(scenario: BridgedScenario) {
+        // By default, `BridgedTests` covers the other families.
+        let seeds = SeedRange.seeds(of: scenario.name, count: scenario.bridgeFaults == nil ? 0 : 1)
         guard let first = seeds.first else { return }
         var counts: [KernelLoss: Int] = [:]
         var failures = 0
         for seed in seeds {
             let result = scenario.checkingHealth.run(seed: seed)
-            let broken = result.violations.first.map { "\($0.invariant): \($0.detail)" }
-            #expect(broken == nil, "\(scenario.name) \(seed)")
+            for violation in result.violations {
+                Issue.record("\(scenario.name) \(seed): \(violation.invariant): \(violation.detail)")
+            }
             if !result.violations.isEmpty { failures += 1 }
             guard let loss = result.kernelLoss else { continue }
             counts[loss, default: 0] += 1
