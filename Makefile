@@ -6,20 +6,25 @@
 RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
 
-# Suites by the target that runs them. `make test` runs every suite that is not named here, so a new one cannot be left out.
-# `make test-long`: those that compute for half a minute or more, and those that run programs against real timers.
-LONG := Fixtures|Fuzz|Simulation|WiresharkPlugin|RingGateway
+# Line tables are enough for backtraces. Plain `swift build` keeps all debug information.
+DEBUG := -debug-info-format none -Xswiftc -gline-tables-only
+
+PARTS := core bridge relay decoder outages upgrade command
+
+# `longSuites` of Package.swift, by the way in which they run. In CI, `make test` runs every suite that is not named here,
+# so a new one cannot be left out.
+COMPUTING := Dissection|Fixtures|Fuzz|RingGateway|Sides|Simulation|WiresharkPlugin
 PROGRAMS := Laboratory|Program
-# `make check` does not optimise and installs no programs, so it skips these as well.
-NOT_IN_CHECK := Compatibility|Dissection|Sides
+LONG := $(COMPUTING)|$(PROGRAMS)|Compatibility|Interop
 
 # `make test-interop` runs these one after the other, and then its other suites: all at once, their daemons starve two cores.
 RINGS := ^InteropTests\.RingInteropTests
 BRIDGES := ^InteropTests\.Bridge
 
-RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
+FULL_BUILD := env RINGBRIDGE_OPTIMISED=1 RINGBRIDGE_SUITES=all
+RUN_TESTS := $(FULL_BUILD) swift test --scratch-path .build-test --skip-build
 
-.PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
+.PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
 	test-patching measure-rates lint package test-package test-reproducible bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
@@ -27,8 +32,11 @@ RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --
 
 help:
 	@echo "make demo   build, and upgrade a small cluster on the loopback interface"
-	@echo "make test   build, and run the quick suites; TESTS=NAME runs the matching Swift tests of any suite instead"
-	@echo "make test-long  the simulator, the fixture library, the fuzz seeds, the Wireshark plugin and programs"
+	@echo "make test   build, and run the quick tests of all parts"
+	@echo "make test PART=NAME  build and test one part: $(PARTS)"
+	@echo "make test SUITES=A,B  build and run only these suites, quick or long"
+	@echo "make test TESTS=PATTERN  the matching tests of PART or SUITES, or else of the full test build"
+	@echo "make test-long  the simulator, the fixture library, fuzz seeds, programs, earlier releases and the judges"
 	@echo "make test-interop  real corosync in namespaces, and Pacemaker's schedulers (root)"
 	@echo "make test-all  test, test-long and test-interop"
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
@@ -37,74 +45,79 @@ help:
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
-	@echo "make check  debug build of what changed, the quick unit tests, formatting"
+	@echo "make check  test and lint, with warnings as errors"
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make package  the static executable, its packages, an SBOM and SHA256SUMS, in dist/"
 	@echo "make test-package  build the packages, and install, upgrade and remove them (root); PROGRAM=FILE skips the build"
 	@echo "make test-reproducible  build the packages again in a fresh clone, and compare them with dist/"
-	@echo "make lint   check the formatting of Swift, and Python and shell scripts"
+	@echo "make lint   check the formatting and imports of Swift, and Python and shell scripts"
 	@echo "make check-api  compare the libraries' API with that of the last release"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
 	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
 	@echo "make bench-decode  the decoder against tshark and tcpdump"
 
-imports:
+build:
 	@scripts/setup build
-	@scripts/check-imports
-
-build: imports
 	swift build $(RELEASE) $(FLAGS) --product ringbridge
 
 # Not optimised: built in a third of the time, and fast enough for six nodes.
 demo:
 	@scripts/setup build
-	swift build --product ringbridge
+	swift build $(DEBUG) --product ringbridge
 	.build/debug/ringbridge demo
 
-# A debug build, with all its checks, whose hot modules are optimised (Package.swift). Line tables are enough for backtraces; `make check`
-# builds with all debug information.
+# The full test build: a debug build of all suites, with all its checks, whose hot modules are optimised (Package.swift).
 build-tests:
-	@scripts/setup test
-	@scripts/check-imports
-	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests -debug-info-format none \
-		-Xswiftc -gline-tables-only
+	@scripts/setup long
+	$(FULL_BUILD) swift build --scratch-path .build-test --build-tests $(DEBUG)
 
+# TESTS alone can match any suite.
+FULL ?= $(if $(PART)$(SUITES),,$(TESTS))
+
+ifneq ($(FULL),)
 test: build-tests
-ifdef TESTS
-	$(RUN_TESTS) --filter '$(TESTS)'
+	$(if $(PART)$(SUITES),$(error FULL=1 builds all parts and suites; choose tests with TESTS=PATTERN))
+	$(RUN_TESTS) $(if $(TESTS),--filter '$(TESTS)',--skip '^($(LONG))Tests\.')
 else
-	$(RUN_TESTS) --skip '^($(LONG)|$(PROGRAMS)|Compatibility|Interop)Tests\.'
-	$(RUN_TESTS) --filter '^CompatibilityTests\.'
-	python3 -m unittest discover -s lab/tests -t .
+test:
+	$(if $(filter-out $(PARTS),$(PART))$(word 2,$(PART)),$(error PART must be one of: $(PARTS)))
+	@scripts/setup test
+	RINGBRIDGE_PART=$(PART) RINGBRIDGE_SUITES=$(SUITES) swift test $(DEBUG) $(if $(TESTS),--filter '$(TESTS)')
 endif
 
 test-long: build-tests
-	$(RUN_TESTS) --filter '^($(LONG))Tests\.'
+	$(RUN_TESTS) --filter '^($(COMPUTING))Tests\.'
+	$(RUN_TESTS) --filter '^CompatibilityTests\.'
 	scripts/test-live '^($(PROGRAMS))Tests\.' -- $(RUN_TESTS)
+	python3 -m unittest discover -s lab/tests -t .
 
-test-interop: build-tests
+setup-interop:
+	@scripts/setup interop
+
+test-interop: setup-interop build-tests
 	scripts/test-live '$(RINGS)' -- $(RUN_TESTS)
 	scripts/test-live '$(BRIDGES)' -- $(RUN_TESTS)
 	scripts/test-live '^InteropTests\.' '$(RINGS)|$(BRIDGES)' -- $(RUN_TESTS)
 
-test-all: test test-long test-interop
+test-all: setup-interop
+	@$(MAKE) --no-print-directory FULL=1 test test-long test-interop
 
-test-faults: build-tests
+test-faults: setup-interop build-tests
 	python3 -m lab.regressions $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
-test-upgrade: build-tests
+test-upgrade: setup-interop build-tests
 	python3 -m lab.driver $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
-test-patching: build-tests
+test-patching: setup-interop build-tests
 	python3 -m lab.patching $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
-campaign: build-tests
+campaign: setup-interop build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
 
 # A failure in one program must not cost the figures of the others. Repeat the command to resume.
 measure-rates: OUTAGES = .build/outages/$(SEEDS)
-measure-rates: build-tests
+measure-rates: setup-interop build-tests
 	$(if $(SEEDS),,$(error name the seeds, as in SEEDS=1..200))
 	status=0; \
 	python3 -m lab.campaign --seeds $(SEEDS) $(OPTIONS) || status=1; \
@@ -114,13 +127,11 @@ measure-rates: build-tests
 	exit $$status
 
 # The guests' switch comes from ringbridge-lab, which is part of the test build.
-test-machines: build-tests package
+test-machines: setup-interop build-tests package
 	python3 -m lab.machines $(SCENARIOS)
 
-check: imports
-	swift build --build-tests
-	swift test --skip-build --skip '^($(LONG)|$(PROGRAMS)|$(NOT_IN_CHECK)|Interop)Tests\.'
-	@$(MAKE) --no-print-directory lint
+check: export RINGBRIDGE_STRICT = 1
+check: test lint
 
 MINUTES ?= 12
 
@@ -135,19 +146,20 @@ sanitize: build-tests
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Benchmarks Fuzzing
 	scripts/lint
+	scripts/check-imports
 
 .PHONY: check-api
 check-api:
 	@scripts/setup build
-	scripts/check-api 159edb5
+	scripts/check-api c602605
 
 package:
-	@scripts/setup build
+	@scripts/setup package
 	scripts/package
 
 # It compiles the whole program a second time, so CI leaves it out.
 test-package:
-	@scripts/setup test
+	@scripts/setup test-package
 	scripts/test-package $(if $(PROGRAM),--program '$(PROGRAM)')
 
 test-reproducible: package

@@ -2,66 +2,6 @@
 
 import PackageDescription
 
-let settings: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .treatAllWarnings(as: .error),
-]
-
-/// `make test` uses a debug build with optimised engines, codecs and decoder, because tests run them on millions of
-/// packets. For other modules, optimising would cost more time than it saves. Unsafe flags make a package unusable as a
-/// dependency, so they depend on a variable that other users do not set.
-let optimised: [SwiftSetting] =
-    Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
-
-/// The directories of Sources, which are the sections of docs/internals/architecture.md.
-enum Layer: String {
-    case foundations = "Foundations"
-    case protocols = "Protocols"
-    case upgrades = "Upgrades"
-    case analysis = "Analysis"
-    case host = "Host"
-    case programs = "Programs"
-    case testing = "Testing"
-    case system = "System"
-
-    func path(_ module: String) -> String { "Sources/\(rawValue)/\(module)" }
-}
-
-/// A module and its dependencies. A module imports only modules declared above it in this file.
-func module(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings)
-}
-
-/// A module on the packet path.
-func hotModule(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings + optimised)
-}
-
-func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .testTarget(name: "\(name)Tests", dependencies: dependencies, swiftSettings: settings)
-}
-
-/// The commit of the checkout, for `ringbridge --version`.
-let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.hasUncommittedChanges ? "+" : "")" } ?? ""
-
-/// Modules for `scripts/fuzz` and `make bench`. They are hidden from other users, because a product's API must stay
-/// stable.
-let internals: [Product] =
-    Context.environment["RINGBRIDGE_INTERNALS"] == nil
-    ? []
-    : [
-        .library(
-            name: "RingbridgeInternals",
-            targets: [
-                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
-                "RingGateway",
-                "UpgradeAgent", "CompatWire", "Applications",
-            ]
-        )
-    ]
-
 let package = Package(
     name: "ringbridge",
     products: [
@@ -79,653 +19,664 @@ let package = Package(
             name: "RingbridgeDecoding",
             targets: ["WireFormat", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection"]
         ),
-    ] + internals,
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-    ],
-    targets: [
-        // Bytes and engine contracts.
-        hotModule("WireFormat", in: .foundations),
-        hotModule("EngineKit", in: .foundations, ["WireFormat"]),
-
-        // Protocols: layouts.
-        hotModule("CmanWire", in: .protocols, ["WireFormat"]),
-        hotModule("TotemWire", in: .protocols, ["WireFormat"]),
-        .systemLibrary(
-            name: "CCrypto",
-            path: Layer.system.path("CCrypto"),
-            pkgConfig: "libcrypto",
-            providers: [.apt(["libssl-dev"])]
-        ),
-        hotModule("TotemSecurity", in: .protocols, ["WireFormat", "CCrypto"]),
-
-        // Protocols: engines without I/O.
-        hotModule("CmanNode", in: .protocols, ["CmanWire", "EngineKit", "WireFormat"]),
-        hotModule("TotemNode", in: .protocols, ["TotemWire", "EngineKit", "WireFormat"]),
-        hotModule("KnetNode", in: .protocols, ["TotemSecurity", "TotemWire", "EngineKit", "WireFormat"]),
-        hotModule("ClusterServices", in: .protocols, ["TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
-
-        // The bridge: translation, and its adapters to the engines.
-        hotModule("Bridging", in: .protocols, ["EngineKit"]),
-        hotModule(
-            "Sides",
-            in: .protocols,
-            [
-                "Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit",
-                "WireFormat",
-            ]
-        ),
-
-        // The relay: one ring over two wires.
-        hotModule("RingRelay", in: .protocols, ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
-
-        // The gateway: CPG groups between two rings.
-        hotModule(
-            "RingGateway",
-            in: .protocols,
-            ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]
-        ),
-
-        // Packets.
-        .systemLibrary(
-            name: "CPcap",
-            path: Layer.system.path("CPcap"),
-            pkgConfig: "libpcap",
-            providers: [.apt(["libpcap-dev"])]
-        ),
-        .systemLibrary(
-            name: "CZlib",
-            path: Layer.system.path("CZlib"),
-            pkgConfig: "zlib",
-            providers: [.apt(["zlib1g-dev"])]
-        ),
-        .systemLibrary(
-            name: "CZstd",
-            path: Layer.system.path("CZstd"),
-            pkgConfig: "libzstd",
-            providers: [.apt(["libzstd-dev"])]
-        ),
-        .systemLibrary(
-            name: "CLZ4",
-            path: Layer.system.path("CLZ4"),
-            pkgConfig: "liblz4",
-            providers: [.apt(["liblz4-dev"])]
-        ),
-        .systemLibrary(name: "CBzip2", path: Layer.system.path("CBzip2"), providers: [.apt(["libbz2-dev"])]),
-        hotModule("Captures", in: .analysis, ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
-        hotModule(
-            "Dissection",
-            in: .analysis,
-            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]
-        ),
-        // Scripts and styles are compiled in, so that the program stays a single file.
-        .target(
-            name: "WiresharkPlugin",
-            dependencies: ["Dissection", "CmanWire", "TotemWire", "WireFormat"],
-            path: Layer.analysis.path("WiresharkPlugin"),
-            resources: ["reading", "recognition", "services", "rings", "totem", "knet", "cman", "entry"].map {
-                .embedInCode("Runtime/\($0).lua")
-            },
-            swiftSettings: settings
-        ),
-        .target(
-            name: "Reporting",
-            dependencies: ["CCrypto"],
-            path: Layer.foundations.path("Reporting"),
-            resources: [.embedInCode("Pages/house.css")],
-            swiftSettings: settings
-        ),
-        .systemLibrary(
-            name: "CArchive",
-            path: Layer.system.path("CArchive"),
-            pkgConfig: "libarchive",
-            providers: [.apt(["libarchive-dev", "liblzma-dev", "libbz2-dev", "nettle-dev"])]
-        ),
-        module("ClusterLogs", in: .analysis, ["CArchive"]),
-        .target(
-            name: "OutageAnalysis",
-            dependencies: [
-                "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs",
-                "TotemSecurity",
-                "UpgradeModel",
-            ],
-            path: Layer.analysis.path("OutageAnalysis"),
-            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
-            swiftSettings: settings
-        ),
-        .systemLibrary(
-            name: "CLibYAML",
-            path: Layer.system.path("CLibYAML"),
-            pkgConfig: "yaml-0.1",
-            providers: [.apt(["libyaml-dev"])]
-        ),
-        module("YAMLReading", in: .foundations, ["CLibYAML"]),
-        hotModule(
-            "Fixtures",
-            in: .testing,
-            [
-                "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib",
-                "WireFormat", "Reporting",
-            ]
-        ),
-
-        // The simulated network.
-        hotModule("VirtualNetworking", in: .testing, ["EngineKit", "WireFormat"]),
-        hotModule(
-            "Simulation",
-            in: .testing,
-            [
-                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode",
-                "TotemNode", "TotemWire",
-                "Captures", "EngineKit", "WireFormat", "CmanWire",
-            ]
-        ),
-
-        // This host.
-        .target(name: "CLinuxNet", path: Layer.system.path("CLinuxNet")),
-        hotModule(
-            "LinuxRuntime",
-            in: .host,
-            ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", .product(name: "Logging", package: "swift-log")]
-        ),
-        .systemLibrary(
-            name: "CExpat",
-            path: Layer.system.path("CExpat"),
-            pkgConfig: "expat",
-            providers: [.apt(["libexpat1-dev"])]
-        ),
-        module(
-            "Configuration",
-            in: .foundations,
-            [
-                "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading",
-                "CExpat", "EngineKit",
-                "WireFormat", "LinuxRuntime", "Reporting",
-            ]
-        ),
-        hotModule(
-            "ClusterTransport",
-            in: .host,
-            [
-                "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity",
-                "TotemWire", "EngineKit",
-                "WireFormat", "LinuxRuntime", "ClusterServices", "Reporting",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        module("Applications", in: .upgrades, ["Reporting"]),
-        module(
-            "PacemakerPreflight",
-            in: .upgrades,
-            ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"]
-        ),
-        module("UpgradeModel", in: .upgrades, ["EngineKit", "Reporting"]),
-        module(
-            "Preflight",
-            in: .upgrades,
-            [
-                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices",
-                "UpgradeModel",
-                "PacemakerPreflight", "TotemSecurity", "ClusterTransport",
-            ]
-        ),
-        .target(
-            name: "Rehearsal",
-            dependencies: [
-                "Preflight", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices",
-                "RingRelay",
-                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel", "PacemakerPreflight",
-            ],
-            path: Layer.upgrades.path("Rehearsal"),
-            resources: [.embedInCode("Report/rehearsal.css")],
-            swiftSettings: settings
-        ),
-
-        // Queries of the local daemons.
-        module(
-            "DaemonQueries",
-            in: .host,
-            ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "UpgradeModel"]
-        ),
-
-        // The status documents of bridges and relays, and their client.
-        module(
-            "StatusAPI",
-            in: .host,
-            [
-                "Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting", "DaemonQueries",
-                "RingRelay",
-                "UpgradeModel",
-            ]
-        ),
-
-        // `ringbridge upgrade`: the driver without I/O, and the agent on each node, with the relay's units compiled in.
-        module("UpgradeDriver", in: .upgrades, ["Applications", "UpgradeModel", "EngineKit", "Reporting"]),
-        .target(
-            name: "UpgradeAgent",
-            dependencies: [
-                "UpgradeDriver", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries",
-                "EngineKit", "LinuxRuntime",
-                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel",
-                "Preflight",
-                "WireFormat", "TotemNode", "Applications",
-            ],
-            path: Layer.upgrades.path("UpgradeAgent"),
-            resources: ["ringbridge-relay.service", "ringbridge-guard.service"].map { .embedInCode("Units/\($0)") }
-                + ["corosync", "pacemaker", "dlm"].map { .embedInCode("Units/\($0)-ringbridge.conf") },
-            swiftSettings: settings
-        ),
-
-        // Hosts in Linux namespaces that run real daemons, and the program through which scripts control them.
-        module("Laboratory", in: .testing),
-        .executableTarget(
-            name: "ringbridge-lab",
-            dependencies: ["Laboratory"],
-            path: Layer.testing.path("ringbridge-lab"),
-            swiftSettings: settings
-        ),
-
-        // Whether two builds of corosync can share a cluster: the cases, the wire diff, and their runner.
-        hotModule("CompatWire", in: .testing, ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"]),
-        .target(name: "CCompat", path: Layer.system.path("CCompat")),
-        .target(
-            name: "Compat",
-            dependencies: [
-                "CompatWire", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures",
-                "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
-            ],
-            path: Layer.testing.path("Compat"),
-            resources: [.embedInCode("Report/compat.css")],
-            swiftSettings: settings
-        ),
-
-        // Programs.
-        hotModule(
-            "NodeProgram",
-            in: .programs,
-            [
-                "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity",
-                "TotemWire",
-                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        hotModule(
-            "BridgeProgram",
-            in: .programs,
-            [
-                "Preflight", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
-                "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport",
-                "LinuxRuntime",
-                "Reporting", "StatusAPI", "UpgradeModel", .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        hotModule(
-            "RelayProgram",
-            in: .programs,
-            [
-                "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
-                "WireFormat",
-                "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "UpgradeModel",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "UpgradeWorkstation",
-            dependencies: [
-                "UpgradeDriver", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal",
-                "Reporting", "TotemWire",
-                "UpgradeAgent", "UpgradeModel", "Preflight", "WireFormat", "ClusterServices", "CLinuxNet",
-                "Applications",
-            ],
-            path: Layer.upgrades.path("UpgradeWorkstation"),
-            resources: [
-                "check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper",
-            ]
-            .map { .embedInCode("Hooks/\($0).sh") } + [.embedInCode("Report/report.css")],
-            swiftSettings: settings
-        ),
-        .systemLibrary(
-            name: "CSSL",
-            path: Layer.system.path("CSSL"),
-            pkgConfig: "openssl",
-            providers: [.apt(["libssl-dev"])]
-        ),
-        hotModule(
-            "GatewayProgram",
-            in: .programs,
-            [
-                "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime",
-                "Reporting", "RingGateway",
-                "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        // The only module that speaks HTTP.
-        .target(
-            name: "MonitorProgram",
-            dependencies: [
-                "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries",
-                "EngineKit",
-                "UpgradeModel", .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
-            ],
-            path: Layer.programs.path("MonitorProgram"),
-            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
-            swiftSettings: settings
-        ),
-        module(
-            "RecorderProgram",
-            in: .programs,
-            [
-                "Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        module(
-            "DemoProgram",
-            in: .programs,
-            [
-                "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport",
-                "LinuxRuntime", "StatusAPI",
-                "UpgradeDriver",
-            ]
-        ),
-        .target(
-            name: "CBuild",
-            path: Layer.system.path("CBuild"),
-            cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]
-        ),
-        .executableTarget(
-            name: "ringbridge",
-            dependencies: [
-                "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram",
-                "Configuration",
-                "Fixtures", "OutageAnalysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "Preflight",
-                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI",
-                "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeDriver", "UpgradeWorkstation", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram",
-                "Compat",
-                "EngineKit", "TotemNode", "WireFormat",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: Layer.programs.path("ringbridge"),
-            swiftSettings: settings
-        ),
-
-        // Shared by several test suites: the captures, temporary directories, and datagrams from text.
-        .target(
-            name: "TestSupport",
-            dependencies: [
-                "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat",
-                "ClusterTransport", "LinuxRuntime",
-                "StatusAPI", "UpgradeModel",
-            ],
-            path: "Tests/TestSupport",
-            swiftSettings: settings
-        ),
-        // Shared by the suites that run programs on laboratory hosts.
-        .target(
-            name: "LaboratorySupport",
-            dependencies: ["Laboratory", "TestSupport"],
-            path: "Tests/LaboratorySupport",
-            swiftSettings: settings
-        ),
-        tests("Laboratory", ["ringbridge-lab", "Laboratory", "LaboratorySupport", "TestSupport", "EngineKit"]),
-        tests(
-            "Compat",
-            [
-                "Captures", "Compat", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport",
-                "WireFormat",
-            ]
-        ),
-        tests("WireFormat", ["WireFormat"]),
-        tests("EngineKit", ["EngineKit", "WireFormat"]),
-        tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),
-        tests("TotemWire", ["TestSupport", "TotemWire", "Captures", "WireFormat"]),
-        tests("TotemSecurity", ["TestSupport", "TotemSecurity", "Captures", "WireFormat"]),
-        tests(
-            "CmanNode",
-            ["TestSupport", "VirtualNetworking", "CmanNode", "CmanWire", "Captures", "EngineKit", "WireFormat"]
-        ),
-        tests(
-            "TotemNode",
-            ["TestSupport", "VirtualNetworking", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
-        ),
-        tests(
-            "KnetNode",
-            ["TestSupport", "KnetNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat"]
-        ),
-        tests(
-            "ClusterServices",
-            [
-                "TestSupport", "VirtualNetworking", "ClusterServices", "TotemNode", "TotemWire", "EngineKit",
-                "WireFormat",
-            ]
-        ),
-        tests("Bridging", ["Bridging", "EngineKit"]),
-        tests(
-            "Sides",
-            [
-                "Simulation", "VirtualNetworking", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
-                "TotemNode", "TotemWire",
-                "EngineKit", "WireFormat", "TestSupport", "Captures",
-            ]
-        ),
-        tests("RingRelay", ["TestSupport", "VirtualNetworking", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
-        tests(
-            "RelayProgram",
-            [
-                "TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI",
-                "DaemonQueries",
-                "Reporting", "UpgradeModel",
-            ]
-        ),
-        tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
-        tests(
-            "Simulation",
-            [
-                "Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit",
-                "WireFormat", "CmanWire",
-                "Bridging", "BridgeProgram", "Sides", "StatusAPI",
-            ]
-        ),
-        // Replays the captured daemons with our engines.
-        .target(
-            name: "DaemonReplay",
-            dependencies: [
-                "Fixtures", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "TotemSecurity",
-                "Captures", "EngineKit",
-                "WireFormat",
-            ],
-            path: "Tests/DaemonReplay",
-            exclude: ["Results"],
-            swiftSettings: settings + optimised
-        ),
-        tests(
-            "Fixtures",
-            [
-                "Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat",
-                "EngineKit",
-            ]
-        ),
-        // Reads tshark's full output for all captures.
-        .testTarget(
-            name: "WiresharkPluginTests",
-            dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection"],
-            swiftSettings: settings + optimised
-        ),
-        tests(
-            "OutageAnalysis",
-            [
-                "TestSupport", "OutageAnalysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting",
-                "ClusterLogs",
-                "TotemSecurity",
-            ]
-        ),
-        tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"]),
-        tests(
-            "Dissection",
-            ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]
-        ),
-        tests(
-            "Configuration",
-            [
-                "TestSupport", "Configuration", "YAMLReading", "Sides", "ClusterServices", "CmanNode", "KnetNode",
-                "TotemNode",
-                "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "LinuxRuntime", "Reporting",
-            ]
-        ),
-        tests("Applications", ["Applications", "EngineKit"]),
-        .testTarget(
-            name: "PacemakerPreflightTests",
-            dependencies: [
-                "PacemakerPreflight", "Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting",
-                "TestSupport",
-            ],
-            exclude: ["Cases"],
-            swiftSettings: settings
-        ),
-        tests(
-            "Preflight",
-            [
-                "TestSupport", "Preflight", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode",
-                "TotemNode",
-                "PacemakerPreflight", "TotemSecurity", "WireFormat", "ClusterTransport",
-            ]
-        ),
-        tests("Rehearsal", ["TestSupport", "Rehearsal", "Preflight", "Configuration", "Reporting", "UpgradeModel"]),
-        tests("Reporting", ["Reporting"]),
-        tests(
-            "LinuxRuntime",
-            [
-                "CLinuxNet", "ClusterTransport", "EngineKit", "TestSupport", "WireFormat", "LinuxRuntime",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "UpgradeModelTests",
-            dependencies: ["UpgradeModel", "Reporting"],
-            exclude: ["Recorded"],
-            swiftSettings: settings
-        ),
-        .testTarget(
-            name: "DaemonQueriesTests",
-            dependencies: ["DaemonQueries", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeModel"],
-            swiftSettings: settings
-        ),
-        tests("StatusAPI", ["LinuxRuntime", "TestSupport", "StatusAPI", "Reporting", "UpgradeModel"]),
-        tests(
-            "ClusterTransport",
-            [
-                "TestSupport", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat",
-                "LinuxRuntime",
-                "ClusterTransport", .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        tests(
-            "BridgeProgram",
-            [
-                "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire",
-                "Captures", "CmanWire",
-                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
-                "Reporting",
-                "Preflight", "CmanNode", .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        tests(
-            "MonitorProgram",
-            [
-                "TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI",
-                "UpgradeModel",
-            ]
-        ),
-        .testTarget(
-            name: "UpgradeDriverTests",
-            dependencies: ["Applications", "EngineKit", "UpgradeDriver", "UpgradeModel", "Reporting"],
-            exclude: ["Golden"],
-            swiftSettings: settings
-        ),
-        tests(
-            "UpgradeWorkstation",
-            [
-                "UpgradeWorkstation", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeDriver",
-                "DaemonQueries",
-                "UpgradeModel", "Reporting", "PacemakerPreflight", "Applications", "WireFormat",
-            ]
-        ),
-        tests(
-            "RecorderProgram",
-            [
-                "RecorderProgram", "Captures", "ClusterTransport", "EngineKit", "TestSupport",
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        // Simulates whole rings.
-        .testTarget(
-            name: "RingGatewayTests",
-            dependencies: [
-                "ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking",
-                "WireFormat",
-            ],
-            swiftSettings: settings + optimised
-        ),
-        tests(
-            "GatewayProgram",
-            [
-                "Configuration", "EngineKit", "GatewayProgram", "LaboratorySupport", "LinuxRuntime", "RingGateway",
-                "TestSupport",
-                "WireFormat",
-            ]
-        ),
-        tests("NodeProgram", ["NodeProgram", "EngineKit"]),
-        // Whole programs over loopback.
-        tests(
-            "Program",
-            [
-                "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "KnetNode", "Laboratory",
-                "LaboratorySupport",
-                "TotemNode", "TotemSecurity", "TotemWire", "Captures", "WireFormat", "Bridging", "ClusterTransport",
-                "LinuxRuntime",
-                "StatusAPI",
-            ]
-        ),
-        // Tests the current program against the files, output and command lines of released versions.
-        .testTarget(
-            name: "CompatibilityTests",
-            dependencies: [
-                "ringbridge", "TestSupport", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib",
-                "EngineKit",
-                "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "BridgeProgram",
-            ],
-            exclude: ["Released", "recorded-tool"],
-            swiftSettings: settings
-        ),
-        // The fuzz targets without libFuzzer, so that running their seed corpus needs no further build.
-        .target(
-            name: "FuzzSupport",
-            dependencies: [
-                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection",
-                "EngineKit",
-                "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
-                "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
-                "Applications",
-            ],
-            path: "Fuzzing/Sources/Fuzz",
-            swiftSettings: settings
-        ),
-        tests("Fuzz", ["FuzzSupport", "TestSupport"]),
-        // Checks the links, citations and source positions in pages and sources.
-        tests("Documentation"),
-        // Whole programs against real corosync in network namespaces; needs root.
-        .testTarget(
-            name: "InteropTests",
-            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures", "Compat"],
-            exclude: ["Client"],
-            swiftSettings: settings
-        ),
     ]
 )
+
+// Modules for `scripts/fuzz` and `make bench`. They are hidden from other users, because a product's API must stay
+// stable.
+if variable("RINGBRIDGE_INTERNALS") != nil {
+    package.products.append(
+        .library(
+            name: "RingbridgeInternals",
+            targets: [
+                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
+                "RingGateway", "UpgradeAgent", "CompatWire", "Applications",
+            ]
+        )
+    )
+}
+
+let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
+let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
+func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-nio") }
+
+/// The commit of the checkout, for `ringbridge --version`.
+let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.hasUncommittedChanges ? "+" : "")" } ?? ""
+
+// MARK: Core
+
+Part.core.systemLibrary("CCrypto", pkgConfig: "libcrypto")
+Part.core.systemLibrary("CExpat", pkgConfig: "expat")
+Part.core.systemLibrary("CLZ4", pkgConfig: "liblz4")
+Part.core.systemLibrary("CLibYAML", pkgConfig: "yaml-0.1")
+Part.core.cModule("CLinuxNet")
+Part.core.systemLibrary("CPcap", pkgConfig: "libpcap")
+Part.core.systemLibrary("CZlib", pkgConfig: "zlib")
+Part.core.systemLibrary("CZstd", pkgConfig: "libzstd")
+Part.core.module("WireFormat", isHot: true)
+Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], isHot: true)
+Part.core.module("EngineKit", ["WireFormat"], isHot: true)
+Part.core.module("TotemWire", ["WireFormat"], isHot: true)
+Part.core.module("TotemNode", ["EngineKit", "TotemWire", "WireFormat"], isHot: true)
+Part.core.module("ClusterServices", ["EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
+Part.core.module("CmanWire", ["WireFormat"], isHot: true)
+Part.core.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], isHot: true)
+Part.core.module("TotemSecurity", ["CCrypto", "WireFormat"], isHot: true)
+Part.core.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
+Part.core.module("Reporting", ["CCrypto"], embedding: ["Pages/house.css"])
+Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], isHot: true)
+Part.core.module("YAMLReading", ["CLibYAML"])
+Part.core.module(
+    "Configuration",
+    [
+        "CExpat", "ClusterServices", "CmanNode", "EngineKit", "KnetNode", "LinuxRuntime", "Reporting", "TotemNode",
+        "TotemSecurity", "TotemWire", "WireFormat", "YAMLReading",
+    ]
+)
+Part.core.module(
+    "ClusterTransport",
+    [
+        "CLinuxNet", "Captures", "ClusterServices", "CmanNode", "Configuration", "EngineKit", "KnetNode",
+        "LinuxRuntime", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", logging,
+    ],
+    isHot: true
+)
+Part.core.module("UpgradeModel", ["EngineKit", "Reporting"])
+Part.core.module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"])
+Part.core.module("Laboratory")
+Part.core.module(
+    "NodeProgram",
+    [
+        "ClusterServices", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode",
+        "LinuxRuntime", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", logging,
+    ],
+    isHot: true
+)
+Part.core.module("PreflightKit", ["ClusterTransport", "Configuration", "Reporting", "TotemSecurity", "WireFormat"])
+Part.core.module("StatusAPI", ["CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime"])
+Part.core.module("VirtualNetworking", ["EngineKit", "WireFormat"], isHot: true)
+Part.core.executable("ringbridge-lab", ["Laboratory"])
+
+Part.core.testSupport(
+    "TestSupport",
+    [
+        "CZlib", "CZstd", "Captures", "ClusterTransport", "EngineKit", "LinuxRuntime", "TotemSecurity", "TotemWire",
+        "WireFormat",
+    ]
+)
+Part.core.testSupport("LaboratorySupport", ["Laboratory", "TestSupport"])
+Part.core.tests("Captures", ["CLZ4", "CPcap", "CZstd", "Captures", "TestSupport", "WireFormat"])
+Part.core.tests(
+    "ClusterServices",
+    ["ClusterServices", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
+)
+Part.core.tests(
+    "ClusterTransport",
+    [
+        "Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TestSupport", "TotemNode",
+        "TotemWire", "WireFormat", logging,
+    ]
+)
+Part.core.tests(
+    "CmanNode",
+    ["Captures", "CmanNode", "CmanWire", "EngineKit", "TestSupport", "VirtualNetworking", "WireFormat"]
+)
+Part.core.tests("CmanWire", ["Captures", "CmanWire", "TestSupport", "WireFormat"])
+Part.core.tests(
+    "Configuration",
+    [
+        "ClusterServices", "CmanNode", "Configuration", "EngineKit", "KnetNode", "Reporting", "TestSupport",
+        "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", "YAMLReading",
+    ]
+)
+Part.core.tests("DaemonQueries", ["DaemonQueries", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeModel"])
+Part.core.tests("EngineKit", ["EngineKit", "WireFormat"])
+Part.core.tests(
+    "KnetNode",
+    ["Captures", "EngineKit", "KnetNode", "TestSupport", "TotemSecurity", "TotemWire", "WireFormat"]
+)
+Part.core.tests("Laboratory", ["EngineKit", "Laboratory", "LaboratorySupport", "TestSupport", "ringbridge-lab"])
+Part.core.tests(
+    "LinuxRuntime",
+    ["CLinuxNet", "ClusterTransport", "EngineKit", "LinuxRuntime", "TestSupport", "WireFormat", logging]
+)
+Part.core.tests("NodeProgram", ["EngineKit", "NodeProgram"])
+Part.core.tests(
+    "PreflightKit",
+    ["ClusterTransport", "Configuration", "PreflightKit", "Reporting", "TotemSecurity", "WireFormat"]
+)
+Part.core.tests("Reporting", ["Reporting"])
+Part.core.tests("StatusAPI", ["LinuxRuntime", "StatusAPI", "TestSupport"])
+Part.core.tests(
+    "TotemNode",
+    ["Captures", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
+)
+Part.core.tests("TotemSecurity", ["Captures", "TestSupport", "TotemSecurity", "WireFormat"])
+Part.core.tests("TotemWire", ["Captures", "TestSupport", "TotemWire", "WireFormat"])
+Part.core.tests("UpgradeModel", ["Reporting", "UpgradeModel"], exclude: ["Recorded"])
+Part.core.tests("WireFormat", ["WireFormat"])
+
+// MARK: Bridge
+
+Part.bridge.module(
+    "BridgeConfiguration",
+    [
+        "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TotemWire",
+        "WireFormat",
+    ]
+)
+Part.bridge.module(
+    "BridgePreflight",
+    ["BridgeConfiguration", "ClusterServices", "Configuration", "PreflightKit", "Reporting", "UpgradeModel"]
+)
+Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
+Part.bridge.module(
+    "BridgeStatusAPI",
+    ["Bridging", "ClusterServices", "EngineKit", "Reporting", "StatusAPI", "UpgradeModel"]
+)
+Part.bridge.module(
+    "Sides",
+    ["Bridging", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "TotemNode", "TotemWire", "WireFormat"],
+    isHot: true
+)
+Part.bridge.module(
+    "BridgeProgram",
+    [
+        "BridgeConfiguration", "BridgeStatusAPI", "Bridging", "ClusterServices", "ClusterTransport", "CmanNode",
+        "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting", "Sides",
+        "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat", logging,
+    ],
+    isHot: true
+)
+
+Part.bridge.tests(
+    "BridgeConfiguration",
+    [
+        "BridgeConfiguration", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "Sides",
+        "TestSupport", "TotemSecurity", "TotemWire", "WireFormat",
+    ]
+)
+Part.bridge.tests(
+    "BridgeProgram",
+    [
+        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures",
+        "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime", "PreflightKit",
+        "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat",
+        logging,
+    ]
+)
+Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
+Part.bridge.tests(
+    "Sides",
+    [
+        "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Sides", "Simulation",
+        "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+    ]
+)
+
+// MARK: Relay
+
+Part.relay.systemLibrary("CSSL", pkgConfig: "openssl")
+Part.relay.module("RingRelay", ["EngineKit", "KnetNode", "TotemWire", "WireFormat"], isHot: true)
+Part.relay.module(
+    "RelayStatusAPI",
+    ["EngineKit", "LinuxRuntime", "Reporting", "RingRelay", "StatusAPI", "UpgradeModel"]
+)
+Part.relay.module("RingGateway", ["ClusterServices", "EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
+Part.relay.module(
+    "GatewayProgram",
+    [
+        "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "RelayStatusAPI",
+        "Reporting", "RingGateway", "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", logging,
+    ],
+    isHot: true
+)
+Part.relay.module(
+    "RelayConfiguration",
+    ["Configuration", "EngineKit", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat"]
+)
+Part.relay.module(
+    "RelayProgram",
+    [
+        "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "KnetNode", "LinuxRuntime",
+        "RelayConfiguration", "RelayStatusAPI", "Reporting", "RingRelay", "StatusAPI", "TotemNode", "TotemSecurity",
+        "TotemWire", "UpgradeModel", "WireFormat", logging,
+    ],
+    isHot: true
+)
+
+Part.relay.testSupport("RelayTestSupport", ["RelayStatusAPI", "TestSupport", "UpgradeModel"])
+Part.relay.tests(
+    "GatewayProgram",
+    [
+        "Configuration", "EngineKit", "GatewayProgram", "LaboratorySupport", "LinuxRuntime", "RingGateway",
+        "TestSupport", "WireFormat",
+    ]
+)
+Part.relay.tests(
+    "RelayConfiguration",
+    ["Configuration", "EngineKit", "RelayConfiguration", "TestSupport", "TotemWire"]
+)
+Part.relay.tests(
+    "RelayProgram",
+    [
+        "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "RelayConfiguration", "RelayProgram",
+        "RelayStatusAPI", "RelayTestSupport", "Reporting", "RingRelay", "StatusAPI", "TestSupport", "UpgradeModel",
+    ]
+)
+Part.relay.tests("RelayStatusAPI", ["RelayStatusAPI", "RelayTestSupport", "TestSupport", "UpgradeModel"])
+Part.relay.tests(
+    "RingGateway",
+    ["ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"],
+    isHot: true
+)
+Part.relay.tests(
+    "RingRelay",
+    ["EngineKit", "RingRelay", "TestSupport", "TotemWire", "VirtualNetworking", "WireFormat"]
+)
+
+// MARK: Simulator
+
+Part.simulator.module(
+    "Simulation",
+    [
+        "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "KnetNode", "RingRelay",
+        "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+    ],
+    isHot: true
+)
+
+Part.simulator.tests(
+    "Simulation",
+    [
+        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire", "EngineKit", "Sides",
+        "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+    ]
+)
+
+// MARK: Decoder
+
+Part.decoder.systemLibrary("CBzip2")
+Part.decoder.cModule("CCompat")
+Part.decoder.module(
+    "Dissection",
+    ["CBzip2", "Captures", "CmanWire", "TotemSecurity", "TotemWire", "WireFormat"],
+    isHot: true
+)
+Part.decoder.module("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
+Part.decoder.module(
+    "Fixtures",
+    [
+        "CZlib", "Captures", "CmanWire", "Dissection", "Reporting", "TotemSecurity", "TotemWire", "WireFormat",
+        "YAMLReading",
+    ],
+    isHot: true
+)
+Part.decoder.module(
+    "Compat",
+    [
+        "CCompat", "Captures", "CompatWire", "Dissection", "Fixtures", "Laboratory", "LinuxRuntime", "Reporting",
+        "TotemWire", "WireFormat",
+    ],
+    embedding: ["Report/compat.css"]
+)
+Part.decoder.module(
+    "RecorderProgram",
+    ["Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire", logging]
+)
+Part.decoder.module(
+    "WiresharkPlugin",
+    ["CmanWire", "Dissection", "TotemWire", "WireFormat"],
+    embedding: ["reading", "recognition", "services", "rings", "totem", "knet", "cman", "entry"]
+        .map { "Runtime/\($0).lua" }
+)
+
+Part.decoder.testSupport(
+    "DaemonReplay",
+    [
+        "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Fixtures", "TotemNode", "TotemSecurity",
+        "TotemWire", "WireFormat",
+    ],
+    isHot: true,
+    exclude: ["Results"]
+)
+Part.decoder.tests(
+    "Compat",
+    ["Captures", "Compat", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport", "WireFormat"]
+)
+Part.decoder.tests(
+    "Dissection",
+    ["Captures", "CmanWire", "Dissection", "TestSupport", "TotemSecurity", "TotemWire", "WireFormat"]
+)
+Part.decoder.tests(
+    "Fixtures",
+    ["Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "WireFormat"]
+)
+Part.decoder.tests(
+    "RecorderProgram",
+    ["Captures", "ClusterTransport", "EngineKit", "RecorderProgram", "TestSupport", logging]
+)
+Part.decoder.tests("WiresharkPlugin", ["Captures", "Dissection", "TestSupport", "WiresharkPlugin"], isHot: true)
+
+// MARK: Outages
+
+Part.outages.systemLibrary("CArchive", pkgConfig: "libarchive")
+Part.outages.module("ClusterLogs", ["CArchive"])
+Part.outages.module(
+    "OutageAnalysis",
+    [
+        "Captures", "ClusterLogs", "CmanWire", "Dissection", "Reporting", "TotemSecurity", "TotemWire", "UpgradeModel",
+        "WireFormat",
+    ],
+    embedding: ["Page/page.css", "Page/page.js"]
+)
+
+Part.outages.tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"])
+Part.outages.tests(
+    "OutageAnalysis",
+    [
+        "Captures", "ClusterLogs", "Dissection", "Fixtures", "OutageAnalysis", "Reporting", "TestSupport",
+        "TotemSecurity", "WireFormat",
+    ]
+)
+
+// MARK: Upgrade
+
+Part.upgrade.module("Applications", ["Reporting"])
+Part.upgrade.module("PacemakerPreflight", ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"])
+Part.upgrade.module(
+    "Preflight",
+    [
+        "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "PacemakerPreflight", "PreflightKit",
+        "RelayConfiguration", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat",
+    ]
+)
+Part.upgrade.module(
+    "Rehearsal",
+    [
+        "BridgeConfiguration", "BridgePreflight", "Bridging", "ClusterServices", "CmanNode", "Configuration",
+        "EngineKit", "PacemakerPreflight", "Preflight", "RelayConfiguration", "Reporting", "RingRelay", "Sides",
+        "Simulation", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat",
+    ],
+    embedding: ["Report/rehearsal.css"]
+)
+Part.upgrade.module(
+    "StatusQueries",
+    [
+        "Applications", "BridgeStatusAPI", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight",
+        "RelayStatusAPI", "Reporting", "StatusAPI", "UpgradeModel",
+    ]
+)
+Part.upgrade.module("UpgradeDriver", ["Applications", "EngineKit", "Reporting", "UpgradeModel"])
+Part.upgrade.module(
+    "UpgradeAgent",
+    [
+        "Applications", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit",
+        "LinuxRuntime", "PacemakerPreflight", "Preflight", "PreflightKit", "RelayConfiguration", "RelayStatusAPI",
+        "Reporting", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel",
+        "WireFormat",
+    ],
+    embedding: ["Units/ringbridge-relay.service", "Units/ringbridge-guard.service"]
+        + ["corosync", "pacemaker", "dlm"].map { "Units/\($0)-ringbridge.conf" }
+)
+Part.upgrade.module(
+    "UpgradeWorkstation",
+    [
+        "Applications", "CLinuxNet", "ClusterServices", "Configuration", "EngineKit", "LinuxRuntime",
+        "PacemakerPreflight", "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire",
+        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
+    ],
+    embedding: ["check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper"]
+        .map { "Hooks/\($0).sh" } + ["Report/report.css"]
+)
+
+Part.upgrade.tests("Applications", ["Applications", "EngineKit"])
+Part.upgrade.tests(
+    "PacemakerPreflight",
+    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Reporting", "TestSupport"],
+    exclude: ["Cases"]
+)
+Part.upgrade.tests(
+    "Preflight",
+    [
+        "Configuration", "EngineKit", "KnetNode", "PacemakerPreflight", "Preflight", "PreflightKit",
+        "RelayConfiguration", "Reporting", "TestSupport", "TotemNode", "TotemWire",
+    ]
+)
+Part.upgrade.tests(
+    "Rehearsal",
+    ["BridgeConfiguration", "Configuration", "Preflight", "Rehearsal", "Reporting", "TestSupport", "UpgradeModel"]
+)
+Part.upgrade.tests(
+    "StatusQueries",
+    ["RelayStatusAPI", "RelayTestSupport", "Reporting", "StatusAPI", "StatusQueries", "TestSupport", "UpgradeModel"]
+)
+Part.upgrade.tests(
+    "UpgradeDriver",
+    ["Applications", "EngineKit", "Reporting", "UpgradeDriver", "UpgradeModel"],
+    exclude: ["Golden"]
+)
+Part.upgrade.tests(
+    "UpgradeWorkstation",
+    [
+        "Applications", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Reporting", "TestSupport",
+        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
+    ]
+)
+
+// MARK: Command
+
+Part.command.cModule("CBuild", [.define("BUILD_COMMIT", to: "\"\(commit)\"")])
+Part.command.module(
+    "DemoProgram",
+    [
+        "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "EngineKit", "LinuxRuntime", "NodeProgram",
+        "StatusAPI", "StatusQueries", "UpgradeDriver", "WireFormat",
+    ]
+)
+Part.command.module(
+    "MonitorProgram",
+    [
+        "BridgeStatusAPI", "Bridging", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "RelayStatusAPI",
+        "Reporting", "StatusAPI", "StatusQueries", "UpgradeModel", "WireFormat", logging, nio("NIOCore"),
+        nio("NIOHTTP1"), nio("NIOPosix"),
+    ],
+    embedding: ["Page/page.css", "Page/page.js"]
+)
+Part.command.executable(
+    "ringbridge",
+    [
+        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "CBuild", "CLinuxNet", "Captures", "ClusterLogs",
+        "ClusterServices", "Compat", "Configuration", "DemoProgram", "Dissection", "EngineKit", "Fixtures",
+        "GatewayProgram", "LinuxRuntime", "MonitorProgram", "NodeProgram", "OutageAnalysis", "PacemakerPreflight",
+        "Preflight", "PreflightKit", "RecorderProgram", "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting",
+        "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver",
+        "UpgradeWorkstation", "WireFormat", "WiresharkPlugin", argumentParser,
+    ]
+)
+
+// The fuzz targets without libFuzzer, so that running their seed corpus needs no further build.
+Part.command.testSupport(
+    "FuzzSupport",
+    [
+        "Applications", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection",
+        "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
+        "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
+    ],
+    path: "Fuzzing/Sources/Fuzz"
+)
+Part.command.tests(
+    "Compatibility",
+    [
+        "BridgeConfiguration", "BridgeProgram", "BridgeStatusAPI", "CZlib", "ClusterTransport", "Configuration",
+        "EngineKit", "LinuxRuntime", "NodeProgram", "RelayConfiguration", "RelayStatusAPI", "RingRelay", "StatusAPI",
+        "TestSupport", "TotemSecurity", "WireFormat", "ringbridge",
+    ],
+    exclude: ["Released", "recorded-tool"]
+)
+Part.command.tests("Documentation")
+Part.command.tests("Fuzz", ["FuzzSupport", "TestSupport"])
+Part.command.tests(
+    "Interop",
+    ["Captures", "Compat", "Laboratory", "LaboratorySupport", "TestSupport", "ringbridge"],
+    exclude: ["Client"]
+)
+Part.command.tests(
+    "MonitorProgram",
+    [
+        "BridgeStatusAPI", "Bridging", "EngineKit", "LinuxRuntime", "MonitorProgram", "RelayStatusAPI",
+        "RelayTestSupport", "StatusAPI", "StatusQueries", "TestSupport", "UpgradeModel", "WireFormat",
+    ]
+)
+Part.command.tests(
+    "Program",
+    [
+        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoProgram", "KnetNode",
+        "Laboratory", "LaboratorySupport", "LinuxRuntime", "NodeProgram", "StatusQueries", "TestSupport", "TotemNode",
+        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge",
+    ]
+)
+
+// MARK: Selection
+
+/// Suites that need the optimiser, real timers or root. Plain `swift test` would run them unoptimised and all at once,
+/// so they exist only on request. The Makefile says which target runs each.
+let longSuites: Set = [
+    "Compatibility", "Dissection", "Fixtures", "Fuzz", "Interop", "Laboratory", "Program", "RingGateway", "Sides",
+    "Simulation", "WiresharkPlugin",
+]
+
+// SwiftPM compiles every declared target before it runs any test, so the unwanted ones are removed here.
+switch variable("RINGBRIDGE_SUITES") {
+case "all":
+    break
+case let names?:
+    keep(names.split(separator: ",").map { "\($0)Tests" })
+case nil:
+    let long = longSuites.map { "\($0)Tests" }
+    keep(targets { $0.isTest ? !long.contains($0.name) : $0.path?.hasPrefix("Sources/") == true })
+}
+if let part = variable("RINGBRIDGE_PART") {
+    keep(targets { $0.path?.split(separator: "/")[1].lowercased() == part })
+}
+
+@MainActor func targets(where isWanted: (Target) -> Bool) -> [String] {
+    package.targets.filter(isWanted).map(\.name)
+}
+
+/// Removes the targets that `roots` do not need, and the products that are then incomplete.
+@MainActor func keep(_ roots: [String]) {
+    var needed = Set<String>()
+    var pending = roots
+    while let name = pending.popLast() {
+        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else {
+            continue
+        }
+        for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.isSuperset(of: ($0 as? Product.Library)?.targets ?? [$0.name]) }
+}
+
+// MARK: Declaring targets
+
+/// An environment variable, or nil if it is unset or empty.
+func variable(_ name: String) -> String? {
+    Context.environment[name].flatMap { $0.isEmpty ? nil : $0 }
+}
+
+/// A hot module is on the packet path. The long suites run those on millions of packets, so their debug build optimises
+/// them; for other modules that would cost more time than it saves.
+func settings(isHot: Bool = false) -> [SwiftSetting] {
+    var settings: [SwiftSetting] = [
+        .swiftLanguageMode(.v6),
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+    ]
+    // Only on request, so that the new warnings of a later compiler do not stop a user's build.
+    if variable("RINGBRIDGE_STRICT") != nil { settings.append(.treatAllWarnings(as: .error)) }
+    // Unsafe flags make a package unusable as a dependency, so they depend on a variable that other users do not set.
+    if isHot, variable("RINGBRIDGE_OPTIMISED") != nil {
+        settings.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
+    }
+    return settings
+}
+
+/// The directories of Sources and Tests. scripts/check-imports says which may import which.
+@MainActor enum Part: String {
+    case core = "Core"
+    case bridge = "Bridge"
+    case relay = "Relay"
+    case simulator = "Simulator"
+    case decoder = "Decoder"
+    case outages = "Outages"
+    case upgrade = "Upgrade"
+    case command = "Command"
+
+    typealias Imports = [Target.Dependency]
+
+    private func sources(_ name: String) -> String { "Sources/\(rawValue)/\(name)" }
+
+    /// Scripts and styles are embedded, so that the program stays a single file.
+    func module(_ name: String, _ imports: Imports = [], isHot: Bool = false, embedding files: [String] = []) {
+        package.targets.append(
+            .target(
+                name: name,
+                dependencies: imports,
+                path: sources(name),
+                resources: files.map { .embedInCode($0) },
+                swiftSettings: settings(isHot: isHot)
+            )
+        )
+    }
+
+    func executable(_ name: String, _ imports: Imports) {
+        package.targets.append(
+            .executableTarget(name: name, dependencies: imports, path: sources(name), swiftSettings: settings())
+        )
+    }
+
+    func cModule(_ name: String, _ settings: [CSetting]? = nil) {
+        package.targets.append(.target(name: name, path: sources(name), cSettings: settings))
+    }
+
+    /// scripts/setup knows the package that provides each library.
+    func systemLibrary(_ name: String, pkgConfig: String? = nil) {
+        package.targets.append(.systemLibrary(name: name, path: sources(name), pkgConfig: pkgConfig))
+    }
+
+    func testSupport(
+        _ name: String,
+        _ imports: Imports,
+        isHot: Bool = false,
+        exclude: [String] = [],
+        path: String? = nil
+    ) {
+        package.targets.append(
+            .target(
+                name: name,
+                dependencies: imports,
+                path: path ?? "Tests/\(rawValue)/\(name)",
+                exclude: exclude,
+                swiftSettings: settings(isHot: isHot)
+            )
+        )
+    }
+
+    func tests(_ name: String, _ imports: Imports = [], isHot: Bool = false, exclude: [String] = []) {
+        package.targets.append(
+            .testTarget(
+                name: "\(name)Tests",
+                dependencies: imports,
+                path: "Tests/\(rawValue)/\(name)Tests",
+                exclude: exclude,
+                swiftSettings: settings(isHot: isHot)
+            )
+        )
+    }
+}

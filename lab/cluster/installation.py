@@ -125,7 +125,7 @@ def _check_host() -> None:
     missing = [tool for tool in ("cc", "ip", "nft", "tcpdump") if not shutil.which(tool)]
     missing += [str(path) for release in RELEASES for name in DATABASES if not (path := _root(release) / name).exists()]
     if missing:
-        raise LaboratoryError(f"missing {', '.join(missing)}: run `scripts/setup test`")
+        raise LaboratoryError(f"missing {', '.join(missing)}: run `scripts/setup interop`")
     harness_program()
 
 

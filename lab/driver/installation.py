@@ -48,7 +48,7 @@ def install(directory: Path, package: Path | None) -> Installation:
     installation = base.install(directory, package)
     for upgraded in (False, True):
         if (root := installation.system(upgraded, old_wire=False).root) and not (root / "usr/sbin/sshd").exists():
-            raise LaboratoryError(f"{root} has no sshd: run `scripts/setup test`")
+            raise LaboratoryError(f"{root} has no sshd: run `scripts/setup interop`")
     layer = directory / "driver"
     hooks = {f"{HOOKS[1:]}/{name}": hook_script(name) for name in HOOK_NAMES}
     agents = {f"usr/lib/ocf/resource.d/lab/{name}": (GUEST / name).read_text() for name in AGENTS}

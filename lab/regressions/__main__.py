@@ -54,7 +54,7 @@ def _lack(case: Case, installation: Installation) -> str | None:
     if case.plan.needs_corosync2 and not installation.corosync2:
         return "RINGBRIDGE_DAEMON names no corosync 2.4"
     if case.needs_promtool and not PROMTOOL.exists():
-        return f"{PROMTOOL} is missing: run `scripts/setup test`"
+        return f"{PROMTOOL} is missing: run `scripts/setup interop`"
     return (
         "RINGBRIDGE_RELEASE names no earlier release"
         if case.plan.needs_release and not installation.has_release

@@ -20,7 +20,7 @@ from lab.cluster.waiting import wait_until
 from lab.harness import REPOSITORY
 
 PROMTOOL = REPOSITORY / ".build/promtool"
-"""`scripts/setup test` unpacks it from Debian's prometheus package."""
+"""`scripts/setup interop` unpacks it from Debian's prometheus package."""
 SLACK = 30
 """Seconds that an expectation gets beyond the time in which a ring recovers. Only a case that fails waits that long."""
 

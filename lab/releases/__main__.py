@@ -1,6 +1,6 @@
 """Records the upgrades of a release, or hands one over to the current build on a real cluster.
 
-See Tests/CompatibilityTests/Released/README.md.
+See Tests/Command/CompatibilityTests/Released/README.md.
 """
 
 import argparse

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Self
 
-RELEASED = Path(__file__).resolve().parents[2] / "Tests/CompatibilityTests/Released"
+RELEASED = Path(__file__).resolve().parents[2] / "Tests/Command/CompatibilityTests/Released"
 
 
 @dataclass

@@ -36,7 +36,7 @@ def _options() -> argparse.Namespace:
         parser.error("run it as root: the tools run under chroot")
     for root in (options.old_root, options.new_root):
         if not (root / "usr/sbin/crm_simulate").exists():
-            parser.error(f"{root} has no crm_simulate; run `scripts/setup test`")
+            parser.error(f"{root} has no crm_simulate; run `scripts/setup interop`")
     return options
 
 

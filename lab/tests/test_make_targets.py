@@ -23,7 +23,7 @@ def measure(*variables, failing=""):
         python.write_text(PYTHON)
         python.chmod(0o755)
         environment = {"PATH": f"{directory}:{os.defpath}", "FAILING": failing}
-        command = ["make", "--silent", "--assume-old=build-tests", "measure-rates", *variables]
+        command = ["make", "--silent", "-o", "build-tests", "-o", "setup-interop", "measure-rates", *variables]
         result = subprocess.run(command, cwd=REPOSITORY, env=environment, capture_output=True, text=True, check=False)
         return result.returncode == 0, result.stdout.splitlines()
 

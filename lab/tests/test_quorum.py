@@ -12,7 +12,7 @@ from lab.quorum.configuration import corosync_conf
 from lab.quorum.draw import COROSYNC2, COROSYNC3, draw
 
 EXPERIMENTS = [draw(seed) for seed in range(1, 1001)]
-TABLE = REPOSITORY / "Tests/UpgradeModelTests/Recorded/quorum.jsonl"
+TABLE = REPOSITORY / "Tests/Core/UpgradeModelTests/Recorded/quorum.jsonl"
 
 # As corosync 2.4.6 prints it, apart from spaces at the ends of lines.
 VOTING = """\

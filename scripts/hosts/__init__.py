@@ -128,7 +128,7 @@ class Network:
     def build_client(self):
         """The program that uses corosync's process groups."""
         path = self.folder / "cpg-client"
-        run("cc", "-o", path, ROOT / "Tests/InteropTests/Client/cpg-client.c", "-lcpg")
+        run("cc", "-o", path, ROOT / "Tests/Command/InteropTests/Client/cpg-client.c", "-lcpg")
         return path
 
 

@@ -1,0 +1,98 @@
+import BridgeConfiguration
+import Bridging
+import Configuration
+import WireFormat
+
+/// The log messages for the bridge's events.
+enum BridgeLogText {
+    private static func name(of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String {
+        nodes.first { $0.id == node }.map { "\($0.name) (\(node))" } ?? "node \(node)"
+    }
+
+    /// The address and name of the other configured node at `holder` (an address with a port). That node is using the
+    /// id of `node`, which is not at fault.
+    private static func impostor(_ holder: String, of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String? {
+        for other in nodes where other.id != node {
+            for address in [other.legacyAddress, other.totemAddress]
+            where holder.hasPrefix("\(Endpoint(address, 0))".dropLast()) {
+                return "\(address) (\(other.name))"
+            }
+        }
+        return nil
+    }
+
+    static func describe(_ alarm: BridgeAlarm, nodes: [BridgeSettings.Node]) -> String {
+        switch alarm {
+        case .doubleIdentity(let node, let holder?) where impostor(holder, of: node, nodes) != nil:
+            "\(impostor(holder, of: node, nodes) ?? "") claims to be node \(node): fix the nodeid in its corosync.conf"
+        case .doubleIdentity(let node, let holder):
+            """
+            \(name(of: node, nodes)) is a native member of both sides: stop cman or corosync on that \
+            node\(holder.map { " (\($0))" } ?? "")
+            """
+        case .addressRefused(let node, let side, let holder):
+            "the \(side.name) address of \(name(of: node, nodes)) cannot be acquired: \(holder)"
+        case .unknownNode(let node, let side):
+            "node \(node) of the \(side.name) side is not in the configuration: it is not bridged"
+        case .proxyLost(let node, let side, let loss):
+            "the \(side.name) proxy of \(name(of: node, nodes)) was lost: \(describe(loss))"
+        case .refused(let refusal, let side, let node, let count):
+            """
+            refused a message or request of \(name(of: node, nodes)) from the \(side.name) side: \(refusal.rawValue), \(count) so \
+            far\(explain(refusal))
+            """
+        case .acknowledgedEarly(let side, let count):
+            "messages of the \(side.name) side are acknowledged before the ring has ordered them, \(count) so far"
+        }
+    }
+
+    /// The meaning and remedy of a refusal, if the operator can act on it (docs/upgrade/bridge.md#what-is-refused).
+    private static func explain(_ refusal: Refusal) -> String {
+        switch refusal {
+        case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"
+        case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be addressed to one node"
+        case .unmappedPort: "; ports below 3 belong to cman itself"
+        case .queueFull: "; the other side cannot keep up: reduce the application's send rate"
+        case .unsafeSize:
+            """
+            ; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, \
+            or set legacy.allowUnsafeSizes if no legacy node has that bug
+            """
+        case .barrier:
+            "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
+        case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
+        case .reconfiguration: "; change the votes on the other side, too"
+        case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""
+        }
+    }
+
+    static func describe(_ note: BridgeNote, nodes: [BridgeSettings.Node]) -> String {
+        switch note {
+        case .memberUp(let member, let side): "\(name(of: member.id, nodes)) is up on the \(side.name) side"
+        case .memberDown(let node, let departure, let side):
+            "\(name(of: node, nodes)) is down on the \(side.name) side: \(departure.rawValue)"
+        case .proxy(let node, let phase, let side): "\(side.name) proxy of \(name(of: node, nodes)): \(phase.rawValue)"
+        case .operational(let isOperational, let side):
+            """
+            the \(side.name) side is \(isOperational ? "operational" : "not operational: it cannot order messages now")
+            """
+        case .quorum(let quorum, let side):
+            """
+            \(side.name) side \(quorum.isQuorate ? "quorate" : "not quorate"): \
+            \(quorum.totalVotes) votes of \(quorum.expectedVotes), \(quorum.quorum) needed
+            """
+        case .killed(let node, let by, let side):
+            "\(name(of: node, nodes)) was killed by \(name(of: by, nodes)) of the \(side.name) side"
+        }
+    }
+
+    static func describe(_ loss: ProxyLoss) -> String {
+        switch loss {
+        case .withdrawn: "withdrawn"
+        case .joinFailed(let reason): "could not join: \(reason)"
+        case .expelled(let reason): "expelled: \(reason)"
+        case .killed: "killed"
+        case .doubleIdentity: "the real node has joined this side"
+        }
+    }
+}

@@ -1,0 +1,354 @@
+import BridgeStatusAPI
+import Bridging
+import EngineKit
+import Sides
+import UpgradeModel
+
+/// Derives the problems and the next safe upgrade step from a bridge's status.
+///
+/// There are no problems if every configured node is heard on exactly one side, both sides are quorate, and messages
+/// cross the bridge without delay or loss. An operator or a script can wait for that before the next step.
+struct UpgradeAdvice {
+    /// Worst first; empty if nothing needs attention.
+    private(set) var problems: [String] = []
+    /// The next safe step.
+    private(set) var nextStep = ""
+
+    private let status: StatusDocument
+    private let circumstances: UpgradeCircumstances
+
+    /// A message that has waited longer is overdue. A normal transition of kernel cman takes about a second.
+    private static let backlogLimit = Interval.seconds(3)
+    /// How long a refusal is reported as a problem.
+    private static let refusalMemory = Interval.seconds(10)
+
+    /// Assesses `status`, ignoring the advice that it already contains.
+    init(_ status: StatusDocument, _ circumstances: UpgradeCircumstances) {
+        self.status = status
+        self.circumstances = circumstances
+        problems = detectedProblems()
+        let missing = absences()
+        // A departure explains a stall, and has better advice.
+        if missing.isEmpty { problems += stallProblems }
+        nextStep = step(missing)
+        problems += missing.map(\.problem)
+    }
+
+    private var legacy: Set<UInt32> { Set(status.legacy.natives.map(\.id)) }
+    private var totem: Set<UInt32> { Set(status.totem.natives.map(\.id)) }
+
+    /// Whether one node has left the legacy side cleanly, and the bridge saw all others on the ring until then.
+    var isFinished: Bool {
+        guard legacy.isEmpty, totem.isEmpty, !status.isStopping, circumstances.faults.isEmpty else { return false }
+        let departures = status.nodes.map { circumstances.departures[$0.id] }
+        let rest = departures.filter { $0 != MembershipHistory.LastDeparture(side: .totem, departure: .unobserved) }
+        guard departures.count > 1, rest.count == 1, let last = rest[0] else { return false }
+        return last.side == .legacy && [.left, .removed].contains(last.departure)
+    }
+
+    // MARK: Problems
+
+    /// All problems except absent nodes.
+    private func detectedProblems() -> [String] {
+        var problems: [String] = []
+        for id in status.doubleIdentities {
+            problems.append("\(name(id)) is a native member of both sides: stop cman or corosync on that node")
+        }
+        problems += status.nodes.compactMap { circumstances.faults[$0.id] }
+        problems += circumstances.hostProblems
+        for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] {
+            problems += detectedProblems(of: side, other)
+        }
+        if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
+            problems.append("the legacy side is not quorate, according to its members: start more legacy nodes")
+        }
+        if circumstances.isTwoNode, !legacy.isEmpty, !totem.isEmpty {
+            problems.append(
+                """
+                with two_node, stopping the bridge causes a split brain: keep it running, \
+                and upgrade \(names(legacy)) soon
+                """
+            )
+        }
+        if !legacy.isEmpty, let silence = circumstances.legacySilence {
+            problems.append("no traffic from the legacy side for \(silence) s: check the network of the bridge's host")
+        } else {
+            for (id, silence) in circumstances.silentMembers.sorted(by: { $0.key < $1.key }) {
+                problems.append("no HELLO from \(name(id)) for \(silence) s: check that node and its network")
+            }
+        }
+        if !status.isConverged {
+            problems.append("the two sides have not converged: they do not list the same members yet")
+        }
+        if problems.isEmpty { problems = viewMismatches }
+        return problems + mergeProblems + [status.legacy, status.totem].flatMap(messageProblems)
+    }
+
+    private var mergeProblems: [String] {
+        let merged = Set(circumstances.ring.unconfirmedMerge)
+        guard !merged.isEmpty else { return [] }
+        return [
+            """
+            \(names(merged)) rejoined the ring without a restart, so members may have disallowed nodes: \
+            proceed only if `cman_tool nodes` shows no disallowed node on any ring node
+            """
+        ]
+    }
+
+    private var stallProblems: [String] {
+        guard let time = circumstances.ring.timeSinceStall else { return [] }
+        // The messages that a stall has delayed are overdue before they count as a backlog.
+        guard time == .zero || time <= Self.backlogLimit && !status.legacy.queues.isEmpty else { return [] }
+        return ["the ring stalls, which delays its messages: if this persists, check the network for packet loss"]
+    }
+
+    /// A node that is upgraded now would lose its backlog, and an application may depend on what was refused.
+    private func messageProblems(of side: StatusDocument.Side) -> [String] {
+        var problems = side.queues.filter { $0.oldestMilliseconds > Self.backlogLimit.milliseconds }.map {
+            """
+            \($0.messages) messages of \(name($0.sender)) are queued for the \(side.name) side, the oldest for \
+            \($0.oldestMilliseconds / 1000) s: wait until they are delivered, or reduce the send rate
+            """
+        }
+        if let refusal = side.lastRefusal, refusal.ageMilliseconds < Self.refusalMemory.milliseconds {
+            problems.append(
+                """
+                a message from the \(side.name) side was refused in the last \
+                \(Self.refusalMemory.milliseconds / 1000) s (\(refusal.reason)): see the bridge's log for the sender \
+                and the remedy
+                """
+            )
+        }
+        return problems
+    }
+
+    /// Reports the legacy members whose view of the cluster differs from that of the bridge's proxies.
+    private var viewMismatches: [String] {
+        let members = legacy.union(
+            status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id)
+        )
+        return status.legacy.natives.compactMap { native in
+            guard let view = circumstances.legacyViews[native.id] else { return nil }
+            if view.members != members.count {
+                return
+                    """
+                    \(native.name) counts \(view.members) members of the legacy side, but there are \(members.count): if this lasts \
+                    more than a few seconds, check `cman_tool nodes` on that node
+                    """
+            }
+            return view.isQuorate
+                ? nil : "\(native.name) reports that it is not quorate: check `cman_tool status` on that node"
+        }
+    }
+
+    private func detectedProblems(of side: StatusDocument.Side, _ other: StatusDocument.Side) -> [String] {
+        var problems: [String] = []
+        for proxy in side.proxies {
+            if let holder = proxy.addressHolder {
+                // A node that uses another node's id is already reported by name.
+                guard !isExplained(holder) else { continue }
+                problems.append("the \(side.name) address of \(proxy.name) is in use: \(holder)")
+            } else if proxy.failures > 0 {
+                let reason = proxy.lastLoss.map { ": \($0)" } ?? ""
+                problems.append(
+                    "the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)"
+                )
+            }
+        }
+        let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
+        if let quorum = side.quorum, hasMembers, !quorum.isQuorate {
+            problems.append("the \(side.name) side is not quorate: \(quorum.votes) votes, \(quorum.needed) needed")
+        }
+        // A side without proxies orders nothing, and need not while the other has no native members.
+        if !side.natives.isEmpty, !other.natives.isEmpty, !side.isOperational {
+            problems.append("the \(side.name) side is not operational: it cannot order messages at the moment")
+        }
+        return problems
+    }
+
+    /// Whether `holder`, an address with a port, belongs to a node whose fault is already reported.
+    private func isExplained(_ holder: String) -> Bool {
+        status.nodes.contains { node in
+            circumstances.faults[node.id] != nil
+                && [node.legacyAddress, node.totemAddress].contains {
+                    holder.hasPrefix("\($0):") || holder.hasPrefix("[\($0)]:")
+                }
+        }
+    }
+
+    // MARK: Absent nodes
+
+    private struct Absence {
+        var problem: String
+        var remedy: String
+    }
+
+    private func absences() -> [Absence] {
+        let away = status.nodes.filter { !legacy.contains($0.id) && !totem.contains($0.id) }
+        guard away.count == status.nodes.count else {
+            return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
+        }
+        let inRing = away.filter { circumstances.departures[$0.id]?.side == .totem }
+        if !inRing.isEmpty {
+            return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })]
+        }
+        if !circumstances.faults.isEmpty { return [] }
+        let age = circumstances.age
+        guard age > 12 else {
+            return [
+                Absence(
+                    problem: "no node has been heard yet: the bridge started \(age) s ago",
+                    remedy: "wait a few seconds"
+                )
+            ]
+        }
+        let cause =
+            circumstances.departures.isEmpty
+            ? "no node has been heard since the bridge started, \(age) s ago"
+            : "no node is heard any more: lost \(names(away))"
+        return [
+            Absence(
+                problem: cause,
+                remedy:
+                    """
+                    if cman is running, check that firewalls allow UDP port \(circumstances.legacyPort), and compare cluster name, \
+                    port and group address; if every node runs corosync, the upgrade is done: stop the bridge
+                    """
+            )
+        ]
+    }
+
+    /// No native legacy member is left, so the bridge has no proxy through which to see the ring. The nodes in `ring`
+    /// were last seen there; those in `rest` were not.
+    private func end(ring: [StatusDocument.Node], rest: [StatusDocument.Node]) -> Absence {
+        let silent = rest.filter { circumstances.departures[$0.id]?.departure == .died }
+        guard silent.isEmpty else {
+            return Absence(
+                problem:
+                    """
+                    the bridge has lost contact with all nodes: \(names(silent)) stopped responding, and without a legacy member it \
+                    does not see the ring, whose members were \(names(ring))
+                    """,
+                remedy:
+                    """
+                    check the network of the bridge's host first. If it works, run `cman_tool join` on \
+                    \(names(silent)), or start corosync with the Totem address. A node that was restarted too soon \
+                    gives up joining after 16 s, so join again; reboot it only if `cman_tool status` still shows \
+                    Joining after a minute
+                    """
+            )
+        }
+        let last = rest.isEmpty ? "every node" : rest.map { "\($0.name) (\($0.totemAddress))" }.joined(separator: ", ")
+        return Absence(
+            problem:
+                """
+                no node is left on the legacy side, as at the end of an upgrade: \
+                without one the bridge does not see the ring, whose last known members were \(names(ring))
+                """,
+            remedy:
+                """
+                start \(circumstances.totemDaemon) on \(last) if it is not running yet; when `\(circumstances.totemTool)` lists all \
+                \(status.nodes.count) nodes, the upgrade is done: stop the bridge, which cannot detect this itself
+                """
+        )
+    }
+
+    private func absence(_ node: StatusDocument.Node) -> Absence {
+        if node.standing == .unseen {
+            return Absence(
+                problem: "\(node.name) is not on the legacy side, and the bridge does not see the ring yet",
+                remedy: "wait until the bridge has a proxy in the ring"
+            )
+        }
+        let cause =
+            switch circumstances.departures[node.id]?.departure {
+            case .left?, .removed?: "it has left the \(circumstances.departures[node.id]?.side.name ?? "") side"
+            case .died?: "it stopped responding"
+            case .killed?: "it was killed"
+            case .unobserved?, nil: "it is heard on neither side"
+            }
+        if status.totem.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
+            return Absence(
+                problem: "\(node.name) is down: \(cause)",
+                remedy: "wait until the proxy of \(node.name) has left the ring"
+            )
+        }
+        return Absence(
+            problem: "\(node.name) is down: \(cause)",
+            remedy:
+                """
+                \(node.name) is down: give its host the address \(circumstances.totemAddresses(of: node)) and start \
+                \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if either is already running, \
+                check its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))
+                """
+        )
+    }
+
+    // MARK: The next step
+
+    private func step(_ missing: [Absence]) -> String {
+        if status.isStopping { return "none: the bridge is stopping" }
+        if let problem = problems.first { return "wait, or fix this first: \(problem)" }
+        if let first = missing.first { return first.remedy }
+        if legacy.isEmpty { return "every node is a native member of the totem side: stop the bridge" }
+        if circumstances.isTwoNode {
+            return
+                """
+                none is safe: with two_node, stopping the bridge causes a split brain; add a third node first, or stop \
+                both nodes and start both with corosync
+                """
+        }
+        let candidates = status.nodes.filter { legacy.contains($0.id) }
+        if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) {
+            return move(node)
+        }
+        let disk = circumstances.quorumDiskVotes
+        if status.legacy.quorum == nil, disk > 0,
+            let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0, disk: disk) == nil })
+        {
+            let votes = legacyVotes + UInt64(disk)
+            return
+                """
+                if `cman_tool status` shows \(votes) votes, including those of the quorum disk: \(move(node)); \
+                otherwise no step is safe
+                """
+        }
+        guard let node = candidates.last, let shortage = shortage(without: node) else { return "none" }
+        return
+            "none: without \(node.name) \(shortage); \(circumstances.hasQuorumDisk ? "make sure that the votes of the quorum disk count (`cman_tool status`), " : "")raise votes or start another node first"
+    }
+
+    private func move(_ node: StatusDocument.Node) -> String {
+        """
+        stop cman on \(node.name), remove the address \(node.legacyAddress) there, \
+        add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)
+        """
+    }
+
+    /// The votes that a side would lack without `node`; nil if both sides stay quorate. Until the bridge has a proxy on
+    /// the legacy side, that side's quorum is derived from its members and cluster.conf
+    /// (docs/protocol/cman-membership.md#quorum), and a quorum disk is assumed to add `disk` votes.
+    private func shortage(without node: StatusDocument.Node, disk: UInt32 = 0) -> String? {
+        let expected = UInt64(circumstances.legacyExpectedVotes)
+        let counted = QuorumMargin(
+            total: legacyVotes + UInt64(disk),
+            expected: expected,
+            twoNode: circumstances.isLegacyTwoNode
+        )
+        for (side, margin) in [
+            (status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, status.totem.quorum?.margin),
+        ] {
+            guard let rest = margin?.without(node.votes), !rest.isQuorate else { continue }
+            return "the \(side.name) side would have \(rest.total) of \(rest.needed) votes needed"
+        }
+        return nil
+    }
+
+    private var legacyVotes: UInt64 { status.nodes.reduce(0) { $0 + (legacy.contains($1.id) ? UInt64($1.votes) : 0) } }
+
+    private func name(_ id: UInt32) -> String { status.nodes.first { $0.id == id }?.name ?? "node \(id)" }
+
+    private func names(_ ids: Set<UInt32>) -> String { ids.sorted().map(name).joined(separator: ", ") }
+
+    private func names(_ nodes: [StatusDocument.Node]) -> String { nodes.map(\.name).joined(separator: ", ") }
+}

@@ -1,0 +1,342 @@
+import Bridging
+import ClusterServices
+import EngineKit
+import StatusAPI
+import UpgradeModel
+
+/// The snapshot of a bridge that the admin endpoint returns as JSON. The field names are stable.
+public struct StatusDocument: Codable, Sendable, Equatable {
+    /// The side on which a node is a native member, as far as the bridge knows.
+    public enum NodeState: String, Codable, Sendable, CaseIterable {
+        case legacy, totem, both
+        /// The node was a member, and has left.
+        case down
+        /// The node has not been a member since the bridge started.
+        case unheard
+        /// The node is a member of neither side, and the bridge has no proxy left that would see it.
+        case unseen
+    }
+
+    /// A configured node.
+    public struct Node: Codable, Sendable, Equatable {
+        public var id: UInt32
+        public var name: String
+        public var votes: UInt32
+        public var legacyAddress: String
+        public var totemAddress: String
+        /// Earlier versions do not report it.
+        public var standing: NodeState?
+
+        package init(
+            id: UInt32,
+            name: String,
+            votes: UInt32,
+            legacyAddress: String,
+            totemAddress: String,
+            standing: NodeState? = nil
+        ) {
+            self.id = id
+            self.name = name
+            self.votes = votes
+            self.legacyAddress = legacyAddress
+            self.totemAddress = totemAddress
+            self.standing = standing
+        }
+    }
+
+    /// A native member.
+    public struct Member: Codable, Sendable, Equatable {
+        public var id: UInt32
+        public var name: String
+        public var votes: UInt32?
+
+        package init(id: UInt32, name: String, votes: UInt32? = nil) {
+            self.id = id
+            self.name = name
+            self.votes = votes
+        }
+    }
+
+    public struct Proxy: Codable, Sendable, Equatable {
+        public var id: UInt32
+        public var name: String
+        public var phase: ProxyPhase
+        public var holdsAddress: Bool
+        /// Consecutive failed attempts.
+        public var failures: Int
+        public var lastLoss: String?
+        /// The other host that has the proxy's address.
+        public var addressHolder: String?
+
+        package init(
+            id: UInt32,
+            name: String,
+            phase: ProxyPhase,
+            holdsAddress: Bool,
+            failures: Int,
+            lastLoss: String? = nil,
+            addressHolder: String? = nil
+        ) {
+            self.id = id
+            self.name = name
+            self.phase = phase
+            self.holdsAddress = holdsAddress
+            self.failures = failures
+            self.lastLoss = lastLoss
+            self.addressHolder = addressHolder
+        }
+    }
+
+    /// Quorum as a side's members see it.
+    public struct Quorum: Codable, Sendable, Equatable {
+        public var isQuorate: Bool
+        public var needed: UInt32
+        public var votes: UInt32
+        public var expected: UInt32
+
+        package var margin: QuorumMargin {
+            QuorumMargin(total: UInt64(votes), expected: UInt64(expected), needed: UInt64(needed), isQuorate: isQuorate)
+        }
+
+        package init(isQuorate: Bool, needed: UInt32, votes: UInt32, expected: UInt32) {
+            self.isQuorate = isQuorate
+            self.needed = needed
+            self.votes = votes
+            self.expected = expected
+        }
+    }
+
+    /// One sender's messages that are queued for a side.
+    public struct Queue: Codable, Sendable, Equatable {
+        public var sender: UInt32
+        public var messages: Int
+        public var bytes: Int
+        public var oldestMilliseconds: Int64
+
+        package init(sender: UInt32, messages: Int, bytes: Int, oldestMilliseconds: Int64) {
+            self.sender = sender
+            self.messages = messages
+            self.bytes = bytes
+            self.oldestMilliseconds = oldestMilliseconds
+        }
+    }
+
+    /// The ports on which a native member's programs listen.
+    public struct Listener: Codable, Sendable, Equatable {
+        public var node: UInt32
+        public var ports: [UInt8]
+
+        package init(node: UInt32, ports: [UInt8]) {
+            self.node = node
+            self.ports = ports
+        }
+    }
+
+    /// Counts the messages of a side's native members by outcome.
+    public struct Counters: Codable, Sendable, Equatable {
+        /// Ordered on the other side.
+        public var carried: UInt64
+        /// Acknowledged before they were ordered.
+        public var acknowledgedEarly: UInt64
+        /// Meant for no native member of the other side.
+        public var withoutRecipient: UInt64
+        /// To ports on which no program of the other side was known to listen.
+        public var withoutListener: UInt64
+        /// Refused, by reason.
+        public var refused: [String: UInt64]
+        /// Packets of this side that proxies refused: malformed, from another cluster, or unexpected.
+        public var refusedPackets: UInt64
+        /// Proxies of this side that were lost without being withdrawn.
+        public var proxiesLost: UInt64
+
+        package init(
+            carried: UInt64,
+            acknowledgedEarly: UInt64,
+            withoutRecipient: UInt64,
+            withoutListener: UInt64,
+            refused: [String: UInt64],
+            refusedPackets: UInt64,
+            proxiesLost: UInt64
+        ) {
+            self.carried = carried
+            self.acknowledgedEarly = acknowledgedEarly
+            self.withoutRecipient = withoutRecipient
+            self.withoutListener = withoutListener
+            self.refused = refused
+            self.refusedPackets = refusedPackets
+            self.proxiesLost = proxiesLost
+        }
+    }
+
+    /// The last message or request of a side's native members that was refused.
+    public struct LastRefusal: Codable, Sendable, Equatable {
+        /// A key of `Counters.refused`.
+        public var reason: String
+        public var ageMilliseconds: Int64
+
+        package init(reason: String, ageMilliseconds: Int64) {
+            self.reason = reason
+            self.ageMilliseconds = ageMilliseconds
+        }
+    }
+
+    public struct Side: Codable, Sendable, Equatable {
+        /// legacy or totem.
+        public var name: String
+        public var isOperational: Bool
+        public var quorum: Quorum?
+        public var natives: [Member]
+        public var proxies: [Proxy]
+        public var queues: [Queue]
+        public var listeners: [Listener]
+        public var counters: Counters
+        /// Absent before the first refusal, and from a bridge of an earlier version.
+        public var lastRefusal: LastRefusal?
+
+        package init(
+            name: String,
+            isOperational: Bool,
+            quorum: Quorum? = nil,
+            natives: [Member],
+            proxies: [Proxy],
+            queues: [Queue],
+            listeners: [Listener],
+            counters: Counters
+        ) {
+            self.name = name
+            self.isOperational = isOperational
+            self.quorum = quorum
+            self.natives = natives
+            self.proxies = proxies
+            self.queues = queues
+            self.listeners = listeners
+            self.counters = counters
+        }
+    }
+
+    /// Numbers of datagrams.
+    public struct Sockets: Codable, Sendable, Equatable {
+        public var received: UInt64
+        public var sent: UInt64
+        public var sendFailures: UInt64
+        public var truncated: UInt64
+        /// Passed between Totem proxies in memory, and not included in the other counters. Earlier versions do not
+        /// report it.
+        public var handedOver: UInt64?
+
+        package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil)
+        {
+            self.received = received
+            self.sent = sent
+            self.sendFailures = sendFailures
+            self.truncated = truncated
+            self.handedOver = handedOver
+        }
+    }
+
+    public var cluster: String
+    public var processID: Int32
+    /// Seconds since 1970.
+    public var started: Double
+    /// The time of the snapshot, in seconds since 1970.
+    public var time: Double
+    /// The same time on the host's monotonic clock, in seconds, which clock steps do not affect. Earlier versions do
+    /// not report it.
+    public var clock: Double?
+    public var isStopping: Bool
+    /// Both sides list the same members.
+    public var isConverged: Bool
+    /// Nodes that are native on both sides.
+    public var doubleIdentities: [UInt32]
+    public var nodes: [Node]
+    public var legacy: Side
+    public var totem: Side
+    public var sockets: Sockets
+    /// The native members of both sides as one cluster. Earlier versions do not report it.
+    public var clm: ClusterView?
+    /// The flight recorder's latest file; nil if there is none yet. Earlier versions do not report it.
+    public var recording: String?
+    /// Empty if nothing needs attention.
+    public var problems: [String]
+    /// The advice for the operator.
+    public var nextStep: String
+    /// Recent events, oldest first. Earlier versions do not report them.
+    public var events: [StatusEvent]?
+    /// The token rotation times seen by the proxies. Earlier versions do not report them.
+    public var tokenRotation: StatusHistogram?
+    /// The ring's token timeout, in milliseconds. Earlier versions do not report it.
+    public var tokenTimeout: Int64?
+    /// Whether the last legacy node has left cleanly while all others were on the ring, which ends the bridge's part in
+    /// the upgrade. Earlier versions do not report it.
+    public var isFinished: Bool?
+
+    package init(
+        cluster: String,
+        processID: Int32,
+        started: Double,
+        time: Double,
+        clock: Double? = nil,
+        isStopping: Bool,
+        isConverged: Bool,
+        doubleIdentities: [UInt32],
+        nodes: [Node],
+        legacy: Side,
+        totem: Side,
+        sockets: Sockets,
+        clm: ClusterView? = nil,
+        recording: String? = nil,
+        problems: [String],
+        nextStep: String,
+        events: [StatusEvent]? = nil,
+        tokenRotation: StatusHistogram? = nil
+    ) {
+        self.cluster = cluster
+        self.processID = processID
+        self.started = started
+        self.time = time
+        self.clock = clock
+        self.isStopping = isStopping
+        self.isConverged = isConverged
+        self.doubleIdentities = doubleIdentities
+        self.nodes = nodes
+        self.legacy = legacy
+        self.totem = totem
+        self.sockets = sockets
+        self.clm = clm
+        self.recording = recording
+        self.problems = problems
+        self.nextStep = nextStep
+        self.events = events
+        self.tokenRotation = tokenRotation
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case cluster, processID, started, time, clock, isStopping, isConverged, doubleIdentities, nodes, legacy
+        // See `StatusCoding`.
+        case totem = "corosync"
+        case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
+    }
+
+    /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's
+    /// thread keeps answering when the event loop hangs.
+    public func age(at now: Int64, clock: Instant) -> Double {
+        self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
+    }
+
+    /// The age in seconds beyond which the bridge counts as hung. It publishes a snapshot twice a second, and members
+    /// declare a silent proxy dead after 4 s.
+    public static let ageLimit = 2.0
+
+    /// Adds a problem if the snapshot is stale.
+    package mutating func noteAge(at now: Int64, clock: Instant) {
+        let age = age(at: now, clock: clock)
+        guard age > Self.ageLimit else { return }
+        let problem =
+            """
+            the bridge (process \(processID)) has done nothing for \(Int(min(age, 1e9))) s: if this persists, \
+            restart it
+            """
+        problems.insert(problem, at: 0)
+        nextStep = "fix this first: \(problem)"
+    }
+}

@@ -1,0 +1,69 @@
+import Configuration
+import PacemakerPreflight
+import PreflightKit
+import Reporting
+
+/// The files of `ringbridge convert`. No input is ever overwritten, whatever name or link an output reaches it by.
+package struct ConversionFiles: Sendable {
+    /// The corosync.conf of the old nodes.
+    var old: String
+    /// The saved output of `corosync-cmapctl`, for an old file without a nodelist.
+    var members: String?
+    /// Pacemaker's cib.xml.
+    var cib: String?
+    /// Where the old file goes, completed with `members`.
+    var oldCopy: String?
+    /// Where the new file goes; nil if the caller prints it.
+    var output: String?
+
+    package init(old: String, members: String? = nil, cib: String? = nil, oldCopy: String? = nil, output: String? = nil)
+    {
+        self.old = old
+        self.members = members
+        self.cib = cib
+        self.oldCopy = oldCopy
+        self.output = output
+    }
+
+    /// Converts the old file and writes the outputs, over existing files only with `replaces`. Nothing is written
+    /// unless all checks pass.
+    package func convert(
+        to transport: CorosyncConversion.Transport,
+        cib pacemaker: PacemakerCIB?,
+        replaces: Bool
+    ) throws(ConfigurationError) -> CorosyncConversion {
+        if let refusal = Proxmox.refusal(of: old) { throw refusal }
+        let original = try ConfigurationFile.text(of: old)
+        var text = original
+        if let members {
+            text = try CompletedConfiguration(
+                text,
+                file: old,
+                running: try RunningMembers(contentsOf: members),
+                cib: pacemaker
+            ).text
+        }
+        let conversion: CorosyncConversion
+        do throws(ConfigurationError) {
+            conversion = try CorosyncConversion(text, file: old, to: transport, cib: pacemaker)
+        } catch {
+            // Lines beyond the end of the old file come from the members.
+            var errors = error.all
+            let end = CorosyncSection.lines(of: original).count
+            for index in errors.indices where errors[index].place.line ?? 0 > end {
+                errors[index].place = ConfigurationPlace(file: members ?? old)
+            }
+            throw ConfigurationError(errors) ?? error
+        }
+        var taken = [old, members, cib, conversion.keyPath].compactMap(\.self)
+        // The shell may have opened standard output on an input, too.
+        for path in [oldCopy, output ?? "/dev/stdout"].compactMap(\.self) {
+            try NewFile.refuse(path, ifItIsOneOf: taken)
+            taken.append(path)
+        }
+        if let output { try NewFile.check(output, replaces: replaces) }
+        if let oldCopy { try NewFile.write(text, to: oldCopy, replaces: replaces, madeFrom: old) }
+        if let output { try NewFile.write(conversion.text, to: output, replaces: replaces, madeFrom: old) }
+        return conversion
+    }
+}

@@ -1,0 +1,122 @@
+import ClusterTransport
+import DaemonQueries
+import EngineKit
+import Glibc
+import LinuxRuntime
+import RelayStatusAPI
+import StatusQueries
+import Synchronization
+import UpgradeDriver
+import UpgradeModel
+import WireFormat
+
+/// Asks a node's system and daemons for its report.
+final class NodeObserver {
+    /// Keeps the tools' full output, of which `DaemonQuery` reads only a part.
+    private final class Outputs: Sendable {
+        let byTool = Mutex<[String: String]>([:])
+    }
+
+    /// The version output of each program, with the identity of its file.
+    private var versions: [String: (file: [Int], text: String)] = [:]
+
+    func report(paths: [String], withLinks: Bool) throws -> NodeReport {
+        var report = NodeReport()
+        report.system = system()
+        report.clock = Double(WallClock.now()) / 1e9
+        report.units = try Systemd.states()
+        report.addresses = try NetworkInterface.localAddresses().map(\.description).sorted()
+        for path in paths { report.digests[path] = (try? SmallFile.read(path)).map(AgentProtocol.digest) }
+        guard report.system.corosync != nil else { return report }
+        let outputs = Outputs()
+        let deadline = MonotonicClock.now() + .seconds(10)
+        let query = DaemonQuery { (name, arguments, withErrors) throws(ClusterTool.Failure) in
+            let answer = try ClusterTool.run(name, arguments, withErrors: withErrors, until: deadline)
+            outputs.byTool.withLock { $0[name] = answer.output }
+            return answer
+        }
+        note(try StatusClient(nil, needsNoRelay: true).ask(observe: query.observe), in: &report)
+        let printed = outputs.byTool.withLock { $0 }
+        if report.observed.pacemaker.value != nil {
+            report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "")
+            let status = try CIBElement(printed["crm_mon"] ?? "")
+            report.pendingActions = PendingAction.list(in: status)
+            report.dcVersion = Self.dcVersion(in: status)
+            let isDC =
+                status.first { $0.name == "current_dc" }?["id"] == report.observed.corosync.value?.node.map(String.init)
+            // The history is for the report, so its absence closes no gate.
+            if isDC { report.operations = try? ResourceOperation.history() }
+        }
+        report.ringID = ToolOutput.ringID(quorumtool: printed["corosync-quorumtool"] ?? "")
+        if withLinks, let own = report.observed.corosync.value?.node {
+            let statistics =
+                (try? Tool.run("corosync-cmapctl", ["-m", "stats", "stats.knet."], isParsed: true, seconds: 10)) ?? ""
+            report.links = ToolOutput.links(statistics: statistics, besides: own)
+        }
+        return report
+    }
+
+    private func note(_ status: ProgramStatus, in report: inout NodeReport) {
+        var problems: [Problem] = []
+        switch status {
+        case .bridge: report.observed = ClusterObservation(corosync: .unknown("a bridge answers at the relay's socket"))
+        case .gateway:
+            report.observed = ClusterObservation(corosync: .unknown("a gateway answers at the relay's socket"))
+        case .node(let node):
+            report.observed = node.observed
+            problems = zip(node.problemKinds, node.problems).map(Problem.init)
+        case .relay(let relay):
+            report.observed = relay.observed ?? report.observed
+            problems = zip(relay.problemKinds ?? [], relay.problems).map(Problem.init)
+            let isBypassed = relay.progress == .aside && relay.unrecorded?.isEmpty != false
+            report.relay = NodeReport.Relay(isBypassed: isBypassed, isCommitted: relay.completion == .committed)
+        }
+        report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
+    }
+
+    /// From the XML of crm_mon, without the build that follows the numbers.
+    static func dcVersion(in status: CIBElement) -> String? {
+        let version = status.first { $0.name == "current_dc" }?["version"]
+        return version.map { String($0.prefix { $0.isNumber || $0 == "." }) }
+    }
+
+    static var hostName: String {
+        var names = utsname()
+        uname(&names)
+        return withUnsafeBytes(of: names.nodename) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+    }
+
+    private static var osRelease: String {
+        NodeFiles.text(of: "/etc/os-release") ?? NodeFiles.text(of: "/usr/lib/os-release") ?? ""
+    }
+
+    static var packageManager: PackageManager? {
+        let release = osRelease
+        return PackageManager(distributions: ["ID", "ID_LIKE"].flatMap { NodeFiles.words(of: $0, in: release) })
+    }
+
+    private func system() -> NodeReport.System {
+        var system = NodeReport.System()
+        system.host = Self.hostName
+        system.bootID = NodeFiles.text(of: "/proc/sys/kernel/random/boot_id")?.filter { !$0.isWhitespace } ?? ""
+        let release = Self.osRelease
+        system.packageManager = Self.packageManager
+        system.release = ["ID", "VERSION_ID"].compactMap { NodeFiles.variable($0, in: release) }.joined(separator: "-")
+        (system.corosync, system.corosyncFeatures) = ToolOutput.corosyncVersion(version(of: "corosync", "-v"))
+        (system.pacemaker, system.featureSet) = ToolOutput.pacemakerVersion(version(of: "pacemakerd", "--features"))
+        let sbd = NodeFiles.text(of: "/etc/sysconfig/sbd") ?? NodeFiles.text(of: "/etc/default/sbd") ?? ""
+        system.sbdDevice = NodeFiles.variable("SBD_DEVICE", in: sbd).flatMap { $0.isEmpty ? nil : $0 }
+        return system
+    }
+
+    /// The program is run again only if its file has been replaced.
+    private func version(of program: String, _ option: String) -> String {
+        var status = stat()
+        guard let path = ClusterTool.path(of: program), stat(path, &status) == 0 else { return "" }
+        let file = [Int(truncatingIfNeeded: status.st_ino), Int(status.st_ctim.tv_sec), Int(status.st_ctim.tv_nsec)]
+        if let known = versions[program], known.file == file { return known.text }
+        guard let text = try? Tool.run(program, [option], isParsed: true, seconds: 10) else { return "" }
+        versions[program] = (file, text)
+        return text
+    }
+}

@@ -1,0 +1,219 @@
+import BridgeStatusAPI
+import Bridging
+import EngineKit
+import LinuxRuntime
+import Sides
+import Testing
+
+@testable import BridgeProgram
+
+/// Operators and scripts wait for "healthy" and exit status 0 before the next step, so that verdict must be safe.
+@Suite struct UpgradeAdviceTests {
+    private typealias LastDeparture = MembershipHistory.LastDeparture
+
+    @Test func aBridgeThatHasHeardNobodyIsNotHealthy() {
+        var circumstances = UpgradeCircumstances()
+        let status = StatusTests.document(legacy: [], totem: [])
+        circumstances.age = 3
+        let early = StatusTests.advice(status, circumstances)
+        #expect(early.problems == ["no node has been heard yet: the bridge started 3 s ago"])
+        circumstances.age = 35
+        let late = StatusTests.advice(status, circumstances)
+        #expect(late.problems == ["no node has been heard since the bridge started, 35 s ago"])
+        #expect(late.nextStep.contains("UDP port 6809"))
+    }
+
+    @Test func aDoubtfulRingClosesTheNextStep() {
+        let status = StatusTests.document(legacy: [1, 2], totem: [3])
+        var circumstances = UpgradeCircumstances()
+        circumstances.ring = RingDoubts(timeSinceStall: .seconds(1))
+        #expect(StatusTests.advice(status, circumstances).problems.isEmpty)
+        circumstances.ring = RingDoubts(timeSinceStall: .zero)
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.hasPrefix("wait, or fix this first: the ring stalls")
+        )
+        let departed = StatusTests.document(legacy: [1], totem: [3])
+        #expect(StatusTests.advice(departed, circumstances).nextStep.hasPrefix("node2 is down"))
+        circumstances.ring = RingDoubts(unconfirmedMerge: [3])
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.contains("node3 rejoined the ring without a restart")
+        )
+    }
+
+    /// A bridge that starts in mid-upgrade detects the legacy members first.
+    @Test func aNodeInARingThatIsNotSeenYetIsNotCalledDown() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [])
+        status.nodes[2].standing = .unseen
+        let advice = StatusTests.advice(status)
+        #expect(advice.problems == ["node3 is not on the legacy side, and the bridge does not see the ring yet"])
+        #expect(advice.nextStep.hasPrefix("wait "))
+    }
+
+    /// When the last legacy member leaves, the bridge has no proxies left in the ring, and can no longer observe it.
+    @Test func theEndOfTheUpgradeIsTold() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.age = 4000
+        circumstances.departures = [
+            1: LastDeparture(side: .legacy, departure: .left), 2: LastDeparture(side: .totem, departure: .unobserved),
+            3: LastDeparture(side: .totem, departure: .unobserved),
+        ]
+        let advice = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
+        #expect(advice.problems.count == 1)
+        #expect(advice.problems[0].hasPrefix("no node is left on the legacy side, as at the end of an upgrade"))
+        #expect(advice.problems[0].hasSuffix("whose last known members were node2, node3"))
+        #expect(advice.nextStep.hasPrefix("start corosync on node1 ("))
+        #expect(advice.nextStep.contains("lists all 3 nodes, the upgrade is done"))
+        // The node was not shut down: either it has died or the bridge is cut off.
+        circumstances.departures[1]?.departure = .died
+        let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
+        #expect(
+            lost.problems.count == 1
+                && lost.problems[0].hasPrefix("the bridge has lost contact with all nodes: node1 stopped responding, ")
+        )
+        #expect(
+            lost.nextStep.hasPrefix("check the network of the bridge's host first")
+                && lost.nextStep.contains("`cman_tool join` on node1")
+        )
+    }
+
+    @Test func aScriptCanTellTheEndFromAFailure() throws {
+        func isFinished(_ last: Departure, second: Departure = .unobserved) -> Bool {
+            var circumstances = UpgradeCircumstances()
+            circumstances.departures = [
+                1: LastDeparture(side: .legacy, departure: last), 2: LastDeparture(side: .totem, departure: second),
+                3: LastDeparture(side: .totem, departure: .unobserved),
+            ]
+            return StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances).isFinished
+        }
+        #expect(isFinished(.left))
+        #expect(!isFinished(.died) && !isFinished(.killed) && !isFinished(.left, second: .died))
+        #expect(!StatusTests.advice(StatusTests.document(legacy: [], totem: [])).isFinished)
+        var status = StatusTests.document(legacy: [], totem: [])
+        status.isFinished = true
+        #expect(StatusText.render(status).hasPrefix("cluster alpha: finished on the legacy side"))
+        #expect(try StatusCoding.encode(status).contains("\"isFinished\":true"))
+    }
+
+    @Test func aStaleBacklogClosesTheNextStep() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [3])
+        status.legacy.queues = [.init(sender: 3, messages: 16384, bytes: 1 << 20, oldestMilliseconds: 1200)]
+        #expect(StatusTests.advice(status).problems.isEmpty)
+        status.legacy.queues[0].oldestMilliseconds = 48044
+        #expect(StatusTests.advice(status).nextStep.hasPrefix("wait, or fix this first: 16384 messages of node3"))
+    }
+
+    @Test func aRecentRefusalClosesTheNextStep() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [3])
+        status.totem.lastRefusal = .init(reason: "queueFull", ageMilliseconds: 2000)
+        #expect(StatusTests.advice(status).nextStep.hasPrefix("wait, or fix this first: a message from the totem side"))
+        status.totem.lastRefusal?.ageMilliseconds = 11000
+        #expect(StatusTests.advice(status).problems.isEmpty)
+    }
+
+    @Test func aSilentLegacyMemberClosesTheNextStep() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.silentMembers = [2: 8]
+        let advice = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: [3]), circumstances)
+        #expect(advice.nextStep.hasPrefix("wait, or fix this first: no HELLO from node2 for 8 s"))
+    }
+
+    @Test func aNodeThatIsKnownToBeKeptOutIsNotJustDown() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.faults = [3: "10.0.1.3 (node3) speaks corosync 3 over knet"]
+        let advice = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: []), circumstances)
+        #expect(advice.problems == ["10.0.1.3 (node3) speaks corosync 3 over knet"])
+        #expect(advice.nextStep == "wait, or fix this first: 10.0.1.3 (node3) speaks corosync 3 over knet")
+    }
+
+    /// The address of node 2 is free: node 3 uses its id.
+    @Test func nobodyIsSentToTheHealthyNode() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.faults = [3: "10.0.1.3 (node3) claims to be node 2"]
+        var status = StatusTests.document(legacy: [1, 2], totem: [])
+        status.totem.proxies[1].addressHolder = "10.0.1.3:43858"
+        #expect(StatusTests.advice(status, circumstances).problems == ["10.0.1.3 (node3) claims to be node 2"])
+    }
+
+    /// Two nodes and a quorum disk, whose vote the bridge does not see.
+    @Test func theFirstStepLooksAtTheLegacyQuorumToo() {
+        var circumstances = UpgradeCircumstances()
+        (circumstances.legacyExpectedVotes, circumstances.hasQuorumDisk) = (4, true)
+        var status = StatusTests.document(legacy: [1, 2, 3], totem: [])
+        status.legacy.quorum = nil
+        let advice = StatusTests.advice(status, circumstances)
+        #expect(advice.problems.isEmpty)
+        #expect(
+            advice.nextStep.hasPrefix(
+                "none: without node3 the legacy side would have 2 of 3 votes needed; make sure that the votes of the quorum disk"
+            )
+        )
+        // The disk's votes come from cluster.conf.
+        circumstances.quorumDiskVotes = 2
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.hasPrefix(
+                "if `cman_tool status` shows 5 votes, including those of the quorum disk: stop cman on node3, "
+            )
+        )
+        circumstances.quorumDiskVotes = 0
+        circumstances.legacyExpectedVotes = 3
+        #expect(StatusTests.advice(status, circumstances).nextStep.hasPrefix("stop cman on node3"))
+        // Uneven votes.
+        status.nodes[2].votes = 3
+        #expect(StatusTests.advice(status, circumstances).nextStep.hasPrefix("stop cman on node2"))
+    }
+
+    @Test func aLegacySideThatSaysSoIsNotQuorate() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.isLegacyQuorate = false
+        var status = StatusTests.document(legacy: [1, 2, 3], totem: [])
+        status.legacy.quorum = nil
+        #expect(
+            StatusTests.advice(status, circumstances).problems == [
+                "the legacy side is not quorate, according to its members: start more legacy nodes"
+            ]
+        )
+    }
+
+    /// The proxies need a few seconds to detect that they are cut off, or that a member has a different view.
+    @Test func legacyMembersHaveTheLastWord() {
+        var circumstances = UpgradeCircumstances()
+        let status = StatusTests.document(legacy: [1, 2], totem: [3])
+        circumstances.legacyViews = [1: .init(members: 3, isQuorate: true), 2: .init(members: 3, isQuorate: true)]
+        func problem() -> String? { StatusTests.advice(status, circumstances).problems.first }
+        #expect(problem() == nil)
+        circumstances.legacyViews[2]?.members = 2
+        #expect(problem()?.hasPrefix("node2 counts 2 members of the legacy side, but there are 3") == true)
+        circumstances.legacyViews[2] = .init(members: 3, isQuorate: false)
+        #expect(problem()?.hasPrefix("node2 reports that it is not quorate") == true)
+        circumstances.legacySilence = 8
+        #expect(problem()?.hasPrefix("no traffic from the legacy side for 8 s") == true)
+    }
+
+    @Test func noStepOfTwoNodesIsSafe() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.isTotemTwoNode = true
+        let whole = StatusTests.advice(StatusTests.document(legacy: [1, 2, 3], totem: []), circumstances)
+        #expect(whole.problems.isEmpty && whole.nextStep.hasPrefix("none is safe"))
+        let mixed = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: [3]), circumstances)
+        #expect(
+            mixed.problems.count == 1
+                && mixed.problems[0].hasPrefix("with two_node, stopping the bridge causes a split brain")
+        )
+    }
+
+    @Test(arguments: [(1, "firewall"), (101, "address of its own"), (22, "still on the interface"), (5, "interface")])
+    func aDatagramThatIsNotSentIsExplained(_ code: Int32, _ remedy: String) {
+        let text = SendFailureWatch.describe(SystemCallError("send to 10.0.1.3:5405", code: code))
+        #expect(text.hasPrefix("the bridge cannot send to 10.0.1.3:5405: ") && text.contains(remedy))
+    }
+
+    @Test func whatIsNotSeenIsNotCalledDown() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [])
+        for (standing, shown) in [
+            (StatusDocument.NodeState.unseen, " not seen "), (.unheard, " not heard "), (.down, " down "),
+        ] {
+            status.nodes[2].standing = standing
+            #expect(StatusText.render(status).contains(shown))
+        }
+    }
+}

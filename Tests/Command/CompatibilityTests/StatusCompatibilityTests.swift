@@ -1,0 +1,61 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import BridgeProgram
+@testable import BridgeStatusAPI
+
+/// A bridge and the program that asks it may be of different versions, and so may whoever reads the JSON.
+@Suite struct StatusCompatibilityTests {
+    @Test(arguments: Release.all) func nothingOfAnOldStatusIsLost(_ release: Release) throws {
+        let old = try release.text(of: "outputs/status.json")
+        let document = try StatusCoding.decode(Data(old.utf8))
+        let new = try JSONValue(try StatusCoding.encode(document))
+        #expect(new.difference(from: try JSONValue(old)) == nil)
+        #expect(!document.legacy.queues.isEmpty)
+    }
+
+    @Test func someReleasedStatusHasTheKeysOfAFailedProxy() throws {
+        let proxies = try Release.all.flatMap {
+            try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies
+        }
+        #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
+    }
+
+    /// Released versions call the Totem side `corosync`.
+    @Test(arguments: Release.all) func theTotemSideHasBothNames(_ release: Release) throws {
+        let document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
+        #expect(document.totem.name == "totem")
+        #expect(StatusText.render(document).contains("\ntotem: quorate, "))
+        let json = try #require(
+            try JSONSerialization.jsonObject(with: Data(try StatusCoding.encode(document).utf8)) as? [String: Any]
+        )
+        var sides: [String: NSDictionary] = [:]
+        for name in ["corosync", "totem"] {
+            var side = try #require(json[name] as? [String: Any])
+            #expect(side.removeValue(forKey: "name") as? String == name)
+            sides[name] = side as NSDictionary
+        }
+        #expect(sides["corosync"] == sides["totem"])
+    }
+
+    @Test(arguments: Release.all) func theExitStatusTellsWhetherAllIsWell(_ release: Release) throws {
+        let folder = try TemporaryFolder()
+        let old = try release.bytes(of: "outputs/status.json")
+        var document = try StatusCoding.decode(Data(old))
+        let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
+        let past = 1e9
+        for (time, problems, status) in [
+            (StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1),
+        ] {
+            (document.time, document.clock, document.problems) = (time, nil, problems)
+            endpoint.publish(document)
+            let text = try Program.run(["status", "--socket", "bridge.sock"], in: folder.path)
+            #expect(text.status == status, "\(text.output)\(text.errors)")
+            #expect(text.output.contains("has done nothing for") == (time == past))
+            #expect(text.output.hasPrefix("cluster \(document.cluster): "))
+            let json = try Program.run(["status", "--socket", "bridge.sock", "--json"], in: folder.path)
+            #expect(try JSONValue(json.output).hasShape(of: try JSONValue(try StatusCoding.encode(document))))
+        }
+    }
+}
