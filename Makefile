@@ -25,7 +25,7 @@ FULL_BUILD := env RINGBRIDGE_OPTIMISED=1 RINGBRIDGE_SUITES=all
 RUN_TESTS := $(FULL_BUILD) swift test --scratch-path .build-test --skip-build
 
 .PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
-	test-patching measure-rates lint package test-package test-reproducible bench bench-decode clean
+	test-patching test-bridged measure-rates lint package test-package test-reproducible bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -42,6 +42,7 @@ help:
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
+	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
@@ -111,6 +112,9 @@ test-upgrade: setup-interop build-tests
 
 test-patching: setup-interop build-tests
 	python3 -m lab.patching $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+test-bridged: setup-interop build-tests
+	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 campaign: setup-interop build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)

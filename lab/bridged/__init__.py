@@ -1,0 +1,1 @@
+"""The bridged reference cluster, from cman to Pacemaker. See docs/internals/bridged-cluster.md."""

@@ -1,0 +1,20 @@
+"""The named cases."""
+
+from lab.bridged.plan import parse
+
+ONE_LEFT = "upgrade 3; hand-over web; upgrade 2"
+
+SCRIPTS = {
+    "upgrade": f"cluster pacemaker3; {ONE_LEFT}; hand-over mail; upgrade 1",
+    "failover": f"cluster udpu; {ONE_LEFT}; crash 3",
+    "failover-pacemaker3": f"cluster pacemaker3; {ONE_LEFT}; isolate 3",
+    "legacy-failover": "cluster; upgrade 3; isolate 1",
+    "last-legacy-node": "cluster; upgrade 3; upgrade 2; isolate 1",
+    "only-upgraded-node": "cluster udpu; upgrade 3; crash 3",
+    "failing-fence-agent": "cluster; upgrade 3; crash-unfenced 3",
+    "bridge-loss": "cluster pacemaker3; upgrade 3; upgrade 2; crash-bridge 30",
+    "cold-start": "cluster; upgrade 3; upgrade 2; cold-start",
+    "long-cut": "cluster token=10000; upgrade 3; cut-bridge 6",
+    "short-cuts": "cluster; upgrade 3" + "; cut-bridge 2.5" * 5,
+}
+CASES = {name: parse(script) for name, script in SCRIPTS.items()}

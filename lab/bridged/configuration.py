@@ -1,0 +1,81 @@
+"""The files of a bridged cluster, as an administrator writes them with the guide."""
+
+from collections.abc import Iterable
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from lab.bridged.plan import BRIDGE, SERVICES, BridgedShape
+from lab.cluster import corosync_conf
+from lab.cluster.cib import add_pairs, add_primitive
+
+CLUSTER = "lab"
+PASSWORD = "outlet-Secret-7391"
+"""Of the power switch. The judge looks for it in what the bridge prints."""
+
+
+def hosts_file(shape: BridgedShape) -> str:
+    """/etc/hosts"""
+    hosts = [*shape.members, BRIDGE]
+    return shape.hosts_file(hosts) + "".join(f"{shape.legacy_address(host)} {shape.name(host)}\n" for host in hosts)
+
+
+def cluster_conf(shape: BridgedShape, services: Iterable[str]) -> str:
+    """cluster.conf, in which rgmanager has `services`."""
+    cluster = Element("cluster", name=CLUSTER, config_version="1")
+    SubElement(cluster, "cman")
+    SubElement(cluster, "fence_daemon", post_join_delay="-1")
+    nodes = SubElement(cluster, "clusternodes")
+    for number in shape.members:
+        node = SubElement(nodes, "clusternode", name=shape.name(number), nodeid=str(number), votes="1")
+        method = SubElement(SubElement(node, "fence"), "method", name="power")
+        SubElement(method, "device", name="switch", port=shape.name(number))
+    SubElement(SubElement(cluster, "fencedevices"), "fencedevice", name="switch", agent="fence_lab", passwd=PASSWORD)
+    manager = SubElement(cluster, "rm")
+    for name in services:
+        SubElement(SubElement(manager, "service", name=name), "script", name=name, file=init_script_path(name))
+    indent(cluster)
+    return tostring(cluster, encoding="unicode") + "\n"
+
+
+def init_script_path(service: str) -> str:
+    """What rgmanager runs."""
+    return f"/etc/init.d/{service}"
+
+
+def init_script(service: str) -> str:
+    """It runs the same writer as Pacemaker's resource does."""
+    return f'#!/bin/sh\nOCF_RESKEY_name={service} exec /usr/lib/ocf/resource.d/lab/writer "$@"\n'
+
+
+def corosync(shape: BridgedShape) -> str:
+    """corosync.conf"""
+    return corosync_conf.reference(shape, is_knet=not shape.udpu).text() + corosync_conf.NO_REAL_TIME
+
+
+def bridge_yaml(shape: BridgedShape) -> str:
+    """bridge.yaml"""
+    lines = [
+        f"cluster: {CLUSTER}",
+        "legacy: { clusterConf: /etc/cluster/cluster.conf, interface: eth0 }",
+        "totem: { corosyncConf: /etc/corosync/corosync.conf, interface: eth0 }",
+        "manageAddresses: true",
+    ]
+    if not shape.careless:
+        lines.append("fencing: { method: agents }")
+    return "\n".join(lines) + "\n"
+
+
+def cib(shape: BridgedShape) -> str:
+    """The configuration that the first upgraded node gets. Pacemaker's timeouts keep their defaults."""
+    configuration = Element("configuration")
+    options = SubElement(configuration, "crm_config")
+    # The laboratory's clusters share a few cores, whose load would make every Pacemaker throttle itself.
+    add_pairs(options, "cluster_property_set", "options", {"load-threshold": "10000%"})
+    resources = SubElement(configuration, "resources")
+    outlets = {"pcmk_host_list": " ".join(map(shape.name, shape.members))}
+    add_primitive(resources, "switch", "stonith:fence_lab", outlets)
+    for name in SERVICES:
+        service = add_primitive(resources, name, "ocf:lab:writer", {"name": name}, {"interval": "10s"})
+        add_pairs(service, "meta_attributes", name, {"resource-stickiness": 1})
+        if not shape.careless:
+            add_pairs(service, "meta_attributes", name, {"target-role": "Stopped"})
+    return tostring(configuration, encoding="unicode")

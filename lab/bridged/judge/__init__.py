@@ -1,0 +1,65 @@
+"""Judges a run of the bridged cluster from its files alone. It shares no code with the product."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from lab.bridged.judge import fencing, messages, services, status
+from lab.bridged.judge.evidence import Check, Evidence, Finding
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """A run passes if it has no findings."""
+
+    findings: list[Finding]
+    lines: list[str]
+    """The first finding of each kind in each step, and then how much was checked."""
+
+
+def _reaches_its_end(evidence: Evidence) -> Iterator[Finding]:
+    if not (evidence.events("finished") and evidence.events("checkpoint")):
+        reasons = [event["text"] for event in evidence.events("stuck")] or ["the journal is incomplete"]
+        yield Finding(evidence.journal[-1]["time"], Check.STUCK, reasons[0])
+
+
+RULES = (
+    _reaches_its_end,
+    services.run_once,
+    services.stay_on_their_side,
+    services.run_at_checkpoints,
+    services.outlast_upgrades,
+    fencing.reaches_failed_nodes,
+    fencing.spares_healthy_nodes,
+    fencing.hides_the_password,
+    messages.arrive_in_order,
+    messages.flow_at_checkpoints,
+    messages.outlast_short_cuts,
+    status.is_healthy_only_with_traffic,
+    status.names_unfenced_nodes,
+    status.reviews_the_cib,
+    status.counts_gaps,
+)
+
+
+def judge(evidence: Evidence) -> Verdict:
+    """Applies all rules."""
+    findings = sorted(finding for rule in RULES for finding in rule(evidence))
+    steps = [{"time": evidence.journal[0]["time"], "text": "cluster"}, *evidence.events("step")]
+    lines: dict[tuple[float, Check], str] = {}
+    for time, check, text in findings:
+        step = next((step for step in reversed(steps) if step["time"] <= time), steps[0])
+        lines.setdefault((step["time"], check), f"{check}, {time - step['time']:.1f} s into `{step['text']}`: {text}")
+    return Verdict(findings, [*lines.values(), _extent(evidence)])
+
+
+def _extent(evidence: Evidence) -> str:
+    counts = {
+        "deliveries": sum(line.kind == "message" for lines in evidence.traffic.values() for line in lines),
+        "writes": sum(map(len, evidence.writes.values())),
+        "answers of status": len(evidence.events("status")),
+        "failed nodes": len(evidence.events("failed")),
+        "short cuts": len(messages.short_cuts(evidence)),
+    }
+    stall = max((event["seconds"] for event in evidence.events("late")), default=0)
+    checked = ", ".join(f"{count} {name}" for name, count in counts.items())
+    return f"checked {checked}; the machine stalled for at most {stall:.1f} s"

@@ -1,0 +1,108 @@
+"""Messages arrive intact, in order and at most once, and a client that misses some sees their sender leave."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import permutations
+
+from lab.bridged.judge.evidence import FRESH, Check, Event, Evidence, Finding
+
+LISTENER_DELAY = 12
+"""For how many seconds after its return a sender's messages may still be lost: the bridge polls every 10 s."""
+SHORT_CUT = 2.7
+"""In seconds: the 2.5 that a proxy must survive, and what the laboratory needs to end a cut."""
+
+SendTimes = dict[tuple[str, int], float]
+
+
+@dataclass
+class _Stream:
+    """What one connection has seen of one sender."""
+
+    life: str
+    number: int
+    excused_until: float = -math.inf
+    """The messages that were sent before this time may be missing."""
+
+
+def _send_times(evidence: Evidence) -> SendTimes:
+    times = {}
+    for lines in evidence.traffic.values():
+        life = ""
+        for line in lines:
+            if line.kind == "connected":
+                life = line.words[0]
+            elif line.kind == "sent":
+                times[life, int(line.words[0])] = line.time
+    return times
+
+
+def arrive_in_order(evidence: Evidence) -> Iterator[Finding]:
+    """Compares each delivery with the previous one from the same sender."""
+    sent = _send_times(evidence)
+    for receiver in evidence.traffic:
+        yield from _check_receiver(evidence, receiver, sent)
+
+
+def _check_receiver(evidence: Evidence, receiver: int, sent: SendTimes) -> Iterator[Finding]:
+    streams: dict[str, _Stream] = {}
+    for time, kind, (sender, *rest) in evidence.traffic[receiver]:
+        stream = streams.get(sender)
+        if kind == "connected":
+            streams = {}
+        elif kind == "left" and stream:
+            stream.excused_until = math.inf
+        elif kind == "joined" and stream:
+            stream.excused_until = min(stream.excused_until, time + LISTENER_DELAY)
+        elif kind == "damaged" or (kind == "message" and not rest[0].startswith(f"{sender}.")):
+            yield Finding(time, Check.WRONG_DELIVERY, f"node{receiver} got a message that node{sender} did not send")
+        elif kind == "message":
+            latest = _Stream(rest[0], int(rest[1]))
+            if stream and (problem := _compare(stream, latest, sent)):
+                yield Finding(time, problem[0], f"node{receiver} {problem[1]} of node{sender}")
+            streams[sender] = latest
+
+
+def _compare(previous: _Stream, latest: _Stream, sent: SendTimes) -> tuple[Check, str] | None:
+    # The names of one node's lives sort by time.
+    if (latest.life, latest.number) <= (previous.life, previous.number):
+        return Check.WRONG_DELIVERY, f"got message {latest.number} after {previous.number}"
+    first = previous.number + 1 if latest.life == previous.life else 0
+    missed = sum(sent.get((latest.life, number), 0) > previous.excused_until for number in range(first, latest.number))
+    return (Check.SILENT_LOSS, f"missed, without notice, {missed} messages") if missed else None
+
+
+def gap_ends(evidence: Evidence) -> Iterator[float]:
+    """The times of the deliveries that followed missing ones, whether those were announced or not."""
+    for lines in evidence.traffic.values():
+        numbers: dict[str, int] = {}
+        for line in lines:
+            if line.kind == "message":
+                _, life, number = line.words
+                if int(number) > numbers.get(life, math.inf) + 1:
+                    yield line.time
+                numbers[life] = int(number)
+
+
+def flow_at_checkpoints(evidence: Evidence) -> Iterator[Finding]:
+    """Each healthy node receives from all others, so a stream cannot hide a loss by ending."""
+    for checkpoint in evidence.events("checkpoint"):
+        now = checkpoint["time"]
+        for sender, receiver in permutations(checkpoint["nodes"], 2):
+            if not evidence.has_delivery(sender, receiver, now - FRESH, now):
+                yield Finding(now, Check.NO_TRAFFIC, f"node{receiver} receives nothing from node{sender}")
+
+
+def short_cuts(evidence: Evidence) -> list[Event]:
+    """The cuts that no client should notice."""
+    return [cut for cut in evidence.events("cut") if cut["time"] - cut["began"] <= SHORT_CUT]
+
+
+def outlast_short_cuts(evidence: Evidence) -> Iterator[Finding]:
+    """No client sees a node leave."""
+    for cut in short_cuts(evidence):
+        end = evidence.next_time(cut["time"], "checkpoint")
+        for receiver, lines in evidence.traffic.items():
+            for line in lines:
+                if line.kind == "left" and cut["began"] < line.time < end:
+                    yield Finding(line.time, Check.PROXY_EXPELLED, f"node{receiver} saw node{line.words[0]} leave")

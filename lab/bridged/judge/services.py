@@ -1,0 +1,52 @@
+"""Each service runs once, and on the side that owns it."""
+
+from collections.abc import Iterator
+from itertools import combinations
+
+from lab.bridged.judge.evidence import FRESH, Check, Evidence, Finding, Write
+
+
+def _last_writes(writes: list[Write]) -> list[Write]:
+    """One for each start of a service, in the order of the starts."""
+    last = {(write.started, write.node): write for write in writes}
+    return [last[start] for start in sorted(last)]
+
+
+def run_once(evidence: Evidence) -> Iterator[Finding]:
+    """No instance writes after another has started."""
+    for service, writes in evidence.writes.items():
+        for one, other in combinations(_last_writes(writes), 2):
+            if one.time >= other.started:
+                seconds = min(one.time, other.time) - other.started
+                text = f"{service} ran on node{one.node} and node{other.node} for {seconds:.1f} s"
+                yield Finding(other.started, Check.SERVICE_TWICE, text)
+
+
+def run_at_checkpoints(evidence: Evidence) -> Iterator[Finding]:
+    """A service runs if its side has a healthy node."""
+    for checkpoint in evidence.events("checkpoint"):
+        now = checkpoint["time"]
+        for service, nodes in checkpoint["services"].items():
+            writers = {write.node for write in evidence.writes.get(service, []) if now - FRESH < write.time <= now}
+            if nodes and writers.isdisjoint(nodes):
+                yield Finding(now, Check.SERVICE_DOWN, f"{service} runs on none of the nodes {nodes}")
+
+
+def stay_on_their_side(evidence: Evidence) -> Iterator[Finding]:
+    """A service starts on an upgraded node only after its handover, and on a legacy node only before."""
+    for service, writes in evidence.writes.items():
+        handover = evidence.next_time(0, "handed-over", service=service)
+        for write in _last_writes(writes):
+            is_upgraded = evidence.next_time(0, "boot", node=write.node, upgraded=True) < write.started
+            if is_upgraded != (handover < write.started):
+                text = f"{service} started on node{write.node}, while the other side owned it"
+                yield Finding(write.started, Check.WRONG_SIDE, text)
+
+
+def outlast_upgrades(evidence: Evidence) -> Iterator[Finding]:
+    """The upgrade of a node stops no service on another."""
+    for upgrade in evidence.events("upgraded"):
+        for service, writes in evidence.writes.items():
+            for write in _last_writes(writes)[:-1]:
+                if write.node != upgrade["node"] and upgrade["began"] < write.time < upgrade["time"] - FRESH:
+                    yield Finding(write.time, Check.SERVICE_INTERRUPTED, f"{service} stopped on node{write.node}")

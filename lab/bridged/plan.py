@@ -1,0 +1,127 @@
+"""A plan: the shape of a bridged cluster, and what happens to it. Its text is a script that repeats the run."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from lab.cluster.shape import Shape
+
+BRIDGE = 80
+"""The number of the bridge's host."""
+SERVICES = ("web", "mail")
+"""With two, each side can have one."""
+DEFAULT_TOKEN = 3000
+
+
+@dataclass(frozen=True)
+class BridgedShape(Shape):
+    """A cluster that starts on cman. `address` is a host's address on the ring."""
+
+    token: int = DEFAULT_TOKEN
+    pacemaker: bool = True
+    names: bool = True
+    coefficient: bool = True
+    udpu: bool = False
+    """The ring uses udpu instead of encrypted knet."""
+    pacemaker3: bool = False
+    """Upgraded nodes boot Debian 13 instead of Debian 12, which has Pacemaker 2.1."""
+    careless: bool = False
+    """The administrator skips the guide's precautions for Pacemaker and fencing."""
+
+    def name(self, host: int) -> str:
+        """A host's name, which resolves to its legacy address."""
+        return "bridge" if host == BRIDGE else super().name(host)
+
+    def ring_name(self, host: int, network: int) -> str:
+        """The name of a host's address on the ring."""
+        return f"{self.name(host)}-ring"
+
+    def legacy_address(self, host: int) -> str:
+        """A host's address on the legacy side."""
+        return f"10.84.0.{host}"
+
+
+class Action(StrEnum):
+    """What a step does. docs/internals/bridged-cluster.md describes each."""
+
+    UPGRADE = "upgrade"
+    HAND_OVER = "hand-over"
+    CRASH = "crash"
+    CRASH_UNFENCED = "crash-unfenced"
+    ISOLATE = "isolate"
+    CUT_BRIDGE = "cut-bridge"
+    DEAFEN_BRIDGE = "deafen-bridge"
+    KILL_BRIDGE = "kill-bridge"
+    CRASH_BRIDGE = "crash-bridge"
+    COLD_START = "cold-start"
+
+
+ON_A_NODE = (Action.UPGRADE, Action.CRASH, Action.CRASH_UNFENCED, Action.ISOLATE)
+FOR_A_TIME = (Action.CUT_BRIDGE, Action.DEAFEN_BRIDGE, Action.CRASH_BRIDGE)
+
+
+@dataclass(frozen=True)
+class Step:
+    """An action, with its node, service or number of seconds."""
+
+    action: Action
+    argument: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.action} {self.argument}".rstrip()
+
+
+@dataclass(frozen=True)
+class Plan:
+    """The steps begin when cman, its services and the bridge run."""
+
+    shape: BridgedShape
+    steps: tuple[Step, ...]
+
+    def __str__(self) -> str:
+        return "; ".join([" ".join(["cluster", *self.shape.words()]), *map(str, self.steps)])
+
+
+def parse(script: str) -> Plan:
+    """Reads a script. A ValueError says what is wrong with it."""
+    first, *rest = (line.split() for line in script.split(";"))
+    if first[:1] != ["cluster"]:
+        raise ValueError("a script begins with `cluster`")
+    shape = _shape(first[1:])
+    return Plan(shape, tuple(_step(words, shape) for words in rest if words))
+
+
+def _shape(words: list[str]) -> BridgedShape:
+    numbers = {"nodes": 3, "token": DEFAULT_TOKEN}
+    for word in words:
+        key, _, value = word.partition("=")
+        if key in numbers and value.isdecimal():
+            numbers[key] = int(value)
+        elif word not in ("udpu", "pacemaker3", "careless"):
+            raise ValueError(f"`{word}` is none of nodes=N, token=MILLISECONDS, udpu, pacemaker3 and careless")
+    if not 3 <= numbers["nodes"] <= 9:
+        raise ValueError("the cluster needs 3 to 9 nodes")
+    return BridgedShape(
+        nodes=numbers["nodes"],
+        token=numbers["token"],
+        udpu="udpu" in words,
+        pacemaker3="pacemaker3" in words,
+        careless="careless" in words,
+    )
+
+
+def _step(words: list[str], shape: BridgedShape) -> Step:
+    if words[0] not in list(Action):
+        raise ValueError(f"`{words[0]}` is none of {', '.join(Action)}")
+    step = Step(Action(words[0]), " ".join(words[1:]))
+    if step.action in ON_A_NODE:
+        if step.argument not in map(str, shape.members):
+            raise ValueError(f"`{step}` needs a node from 1 to {shape.nodes}")
+    elif step.action in FOR_A_TIME:
+        if not step.argument.replace(".", "", 1).isdecimal():
+            raise ValueError(f"`{step}` needs a number of seconds")
+    elif step.action is Action.HAND_OVER:
+        if step.argument not in SERVICES:
+            raise ValueError(f"`{step}` needs one of {', '.join(SERVICES)}")
+    elif step.argument:
+        raise ValueError(f"`{step.action}` has no argument")
+    return step
