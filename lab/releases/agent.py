@@ -6,7 +6,9 @@ That protocol is not stable, and only this file knows it: change it together wit
 import json
 from typing import Any
 
-from lab.releases.model import COROSYNC, PACEMAKER, RELAY, SERVICE, Model
+from lab.cluster.postgresql import ADDRESS
+from lab.releases.model import CLONE, COROSYNC, DATABASE, PACEMAKER, RELAY, SERVICE, Model
+from lab.releases.points import location_key
 
 Fields = dict[str, Any]
 MARKER = "ringbridge-reply "
@@ -72,7 +74,9 @@ class Agent:
             case "simulate":
                 return {"simulation": [[self._takeover(fields["_0"][0][0]["change"]["setting"]["standby"]["node"])]]}
             case "readServices":
-                return {"services": []}
+                return {"services": [self._database()] if model.state.primary else []}
+            case "askApplication":
+                return {"answer": {"states": {name: {"inSync": {}} for name in model.copies()}}}
             case "readPackages":
                 return {"packages": {"versions": {"base": model.system(self._name).release}, "sources": ""}}
             case "readHostSetup":
@@ -83,10 +87,46 @@ class Agent:
         raise NotImplementedError(f"{__name__} does not know the query `{request}`")
 
     def _takeover(self, leaving: str) -> list[Fields]:
-        if self._model.placement() != leaving:
-            return []
-        nodes = {"stop": leaving, "start": self._model.placement(without=leaving)}
-        return [{"task": task, "resource": SERVICE, "node": node, "seconds": 0} for task, node in nodes.items() if node]
+        model = self._model
+        tasks: list[tuple[str, str, str | None]] = []
+        if model.placement() == leaving:
+            tasks += [("stop", SERVICE, leaving), ("start", SERVICE, model.placement(without=leaving))]
+        if model.promotion() == leaving:
+            successor = model.promotion(without=leaving)
+            tasks += [("stop", DATABASE, leaving), ("promote", DATABASE, successor)]
+            tasks += [("stop", ADDRESS, leaving), ("start", ADDRESS, successor)]
+        return [{"task": task, "resource": name, "node": node, "seconds": 0} for task, name, node in tasks if node]
+
+    def _database(self) -> Fields:
+        model = self._model
+        return {
+            "kind": "pgsqlms",
+            "resource": DATABASE,
+            "topLevel": CLONE,
+            "isInBundle": False,
+            "copies": [{"node": name, "isPrimary": name == model.promotion()} for name in model.copies()],
+            "clients": 0,
+            "scores": dict.fromkeys(model.copies(), 1000),
+            **{key: [] for key in ("vacantNodes", "ruleAttributes", "constraints")},
+            **{key: {} for key in ("parameters", "attributes", "properties")},
+        }
+
+    def _instances(self) -> list[Fields]:
+        model = self._model
+        places = [(SERVICE, model.placement()), (ADDRESS, model.promotion())]
+        places += [(DATABASE, name) for name in model.copies()]
+        return [
+            {
+                "resource": resource,
+                "node": node,
+                "isRunning": True,
+                "isClone": resource == DATABASE,
+                "isPromoted": (resource, node) == (DATABASE, model.promotion()),
+                "isFenceDevice": False,
+            }
+            for resource, node in places
+            if node
+        ]
 
     def _change(self, request: str, fields: Fields) -> None:
         model = self._model
@@ -150,7 +190,7 @@ class Agent:
                 "sbd": ABSENT,
                 "dlm": ABSENT,
             },
-            "instances": _instances(model.placement() if is_managed else None),
+            "instances": self._instances() if is_managed else [],
             "pendingActions": [],
             "operations": [],
             "links": dict.fromkeys(KNET_LINKS, peers),
@@ -205,15 +245,12 @@ class Agent:
         }
 
 
-def _instances(node: str | None) -> list[Fields]:
-    flags = {"isRunning": True, "isClone": False, "isPromoted": False, "isFenceDevice": False}
-    return [{"resource": SERVICE, "node": node, **flags}] if node else []
-
-
 def _key(setting: Fields) -> str:
     ((kind, fields),) = setting.items()
     if kind == "standby":
         return f"instance_attributes {fields['node']} standby"
+    if kind == "location":
+        return location_key(fields["resource"], fields["node"], fields.get("role"))
     if kind == "property":
         return f"cluster_property_set crm_config {fields['name']}"
     return f"{'meta' if kind == 'meta' else 'instance'}_attributes {fields['resource']} {fields['name']}"

@@ -15,6 +15,7 @@ class Case:
     plan: Plan
     rolls_back_after: int | None = None
     """The number of the point from which the administrator rolls back, whatever the plan's ending."""
+    is_patch_run: bool = False
 
 
 def _kill(step: str, occurrence: int = 1) -> Fault:
@@ -29,6 +30,9 @@ CASES = {
     "relay-node-ids": Case(Plan(replace(TWO, anonymous=True, delays=True), faults=(_kill("renumber"),)), 3),
     "rolling": Case(Plan(replace(TWO, knet=True, encrypted=True, sudo=True), faults=(_kill("stop"),))),
     "rolling-by-hand": Case(Plan(replace(TWO, knet=True), Ending.FIRST_NODE, no_hooks=True)),
+    "patch-postgresql": Case(
+        Plan(replace(TWO, knet=True, postgresql=True), faults=(_kill("stop"), _kill("switchover"))), is_patch_run=True
+    ),
     "reload": Case(Plan(replace(TWO, knet=True), faults=(_kill("write"),), encrypt=True)),
     "reload-rollback": Case(
         Plan(

@@ -69,6 +69,14 @@ def _conduct(case: Case, release: Path, evidence: Path, at_point: Callable[[Site
                 self._points = 0
                 _install(release, installation.program(installed))
 
+            def plan_arguments(self) -> list[str]:
+                """A patch run names no release."""
+                words = super().plan_arguments()
+                if case.is_patch_run:
+                    index = words.index("--release")
+                    words[index : index + 2] = ["--patch"]
+                return words
+
             def _call(self, *arguments: str, is_driver: bool = False, is_second: bool = False) -> tuple[int, Line]:
                 verb, *options = arguments
                 if is_driver and case.rolls_back_after is not None and self._points >= case.rolls_back_after:

@@ -3,13 +3,15 @@
 import hashlib
 import uuid
 
-from lab.releases.points import Point, System
+from lab.releases.points import Point, System, location_key
 
 COROSYNC = "corosync.service"
 PACEMAKER = "pacemaker.service"
 RELAY = ("ringbridge-guard.service", "ringbridge-relay.service")
 SERVICE = "writer"
 """The resource of the recorded clusters."""
+DATABASE = "pgsqld"
+CLONE = "pgsqld-clone"
 
 
 class Model:
@@ -56,8 +58,23 @@ class Model:
         able = [name for name in self.running(PACEMAKER) if name != without and not self.is_in_standby(name)]
         return self._service if self._service in able else next(iter(able), None)
 
+    def copies(self) -> list[str]:
+        """The nodes on which the database runs."""
+        return [name for name in self.running(PACEMAKER) if self.state.primary and not self.is_in_standby(name)]
+
+    def promotion(self, without: str | None = None) -> str | None:
+        """Where the scheduler promotes the database, if `without` is in standby too."""
+        allowed = [name for name in self.copies() if location_key(CLONE, name, "Promoted") not in self.state.settings]
+        able = [name for name in allowed if name != without]
+        return self.state.primary if self.state.primary in able else next(iter(able), None)
+
     def settle(self) -> None:
         """Lets the daemons react to a change."""
+        if self.state.primary and self.state.primary not in self.copies():
+            self.harm.append("the primary was stopped without a switchover")
+        if self.state.primary and not self.promotion():
+            self.harm.append("the database has no primary")
+        self.state.primary = self.promotion() or self.state.primary
         self._service = self.placement()
         if self._service is None:
             self.harm.append("the service runs nowhere")

@@ -46,17 +46,25 @@ class State:
 
     nodes: dict[str, Node]
     settings: dict[str, str]
-    """The CIB's name-value pairs, by `ELEMENT OWNER NAME`."""
+    """The CIB's name-value pairs, by `ELEMENT OWNER NAME`, and the scores of its location constraints."""
+    primary: str | None = None
+    """The node on which the database is promoted, if the cluster has one."""
 
     @classmethod
     def read(cls, path: Path) -> Self:
         """The inverse of `write`."""
         stored = json.loads(path.read_text())
-        return cls({name: Node(**node) for name, node in stored["nodes"].items()}, stored["settings"])
+        nodes = {name: Node(**node) for name, node in stored["nodes"].items()}
+        return cls(nodes, stored["settings"], stored.get("primary"))
 
     def write(self, path: Path) -> None:
         """Stores it as JSON."""
         write_json(path, asdict(self))
+
+
+def location_key(resource: str, node: str, role: str | None) -> str:
+    """The key of a location constraint in `State.settings`."""
+    return f"rsc_location {resource} {node} {role or 'Started'}"
 
 
 def write_json(path: Path, value: Any) -> None:
@@ -109,6 +117,9 @@ class Point:
         for point in self.siblings:
             if point.path <= self.path:
                 files |= read_files(point.path / "plan")
+                if (deleted := point.path / "deleted.json").exists():
+                    for name in json.loads(deleted.read_text()):
+                        del files[name]
         return files
 
     def state(self) -> State:

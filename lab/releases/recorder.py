@@ -13,8 +13,8 @@ from lab.driver.administrator import DIRECTORY
 from lab.driver.server import Server
 from lab.driver.site import Site
 from lab.harness import LaboratoryError
-from lab.judge.leftovers import PACEMAKERS_OWN
-from lab.releases.points import Node, State, System, read_files, write_files, write_json
+from lab.judge.leftovers import AGENTS_OWN, PACEMAKERS_OWN
+from lab.releases.points import Node, State, System, location_key, read_files, write_files, write_json
 
 UNITS = ("corosync", "pacemaker", "ringbridge-guard", "ringbridge-relay")
 HOOK_TIME = 120
@@ -39,11 +39,11 @@ class Recorder:
         if not wait_until(lambda: _have_hooks_ended(plan), HOOK_TIME):
             raise LaboratoryError("a hook does not end")
         files = read_files(plan)
-        if deleted := self._files.keys() - files.keys():
-            raise LaboratoryError(f"a point cannot express that {', '.join(sorted(deleted))} was deleted")
         point = self._directory / name
         point.mkdir(parents=True)
         write_files(point / "plan", dict(files.items() - self._files.items()))
+        if deleted := self._files.keys() - files.keys():
+            write_json(point / "deleted.json", sorted(deleted))
         self._files = files
 
         servers = list(site.servers.values())
@@ -51,7 +51,7 @@ class Recorder:
         cib = ElementTree.fromstring(_ask(witness, "cibadmin", "--query", "--scope", "configuration"))
         ids = {node.attrib["uname"]: int(node.attrib["id"]) for node in cib.iterfind("nodes/node")}
         nodes = {server.host.name: _node(server, ids[server.host.name]) for server in servers}
-        State(nodes, _settings(cib)).write(point / "cluster.json")
+        State(nodes, _settings(cib), _primary(witness)).write(point / "cluster.json")
         for server in servers:
             self._systems["new" if server.upgraded else "old"] = _system(server)
         write_json(self._directory / "systems.json", {key: asdict(system) for key, system in self._systems.items()})
@@ -108,12 +108,20 @@ def _node(server: Server, node_id: int) -> Node:
     )
 
 
+def _primary(witness: Server) -> str | None:
+    status = ElementTree.fromstring(_ask(witness, "crm_mon", "--output-as=xml"))
+    return next((node.attrib["name"] for node in status.iterfind("resources//resource[@role='Promoted']/node")), None)
+
+
 def _settings(cib: ElementTree.Element) -> dict[str, str]:
-    settings = {}
+    settings = {
+        location_key(ban.attrib["rsc"], ban.attrib["node"], ban.get("role")): ban.attrib["score"]
+        for ban in cib.iter("rsc_location")
+    }
     for owner in cib.iter():
         for pairs in owner:
             for pair in pairs.iterfind("nvpair"):
                 key = f"{pairs.tag} {owner.get('uname') or owner.get('id') or owner.tag} {pair.attrib['name']}"
-                if pair.attrib["name"] not in PACEMAKERS_OWN:
+                if pair.attrib["name"] not in (*PACEMAKERS_OWN, *AGENTS_OWN):
                     settings[key] = pair.attrib["value"]
     return settings

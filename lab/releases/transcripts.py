@@ -38,8 +38,8 @@ PLANNING = (
 )
 FENCE_DELAY = "instance_attributes fence-node1 pcmk_delay_base=5s"
 """Lets the old node win a fence race during the last of these. 159edb5 needed --pacemaker to know that it has to."""
-QUERIES = ("healthy ", "check ")
-"""How the calls of `healthy` begin: of the stand-in, and of the example."""
+QUERIES = ("healthy ", "check ", "check_health ")
+"""How the calls begin that only ask: of the stand-in, and of the examples."""
 
 
 class Course(StrEnum):
@@ -82,6 +82,7 @@ class Transcript:
 def facts(state: State) -> list[str]:
     """What does not differ between two runs."""
     lines = [f"{key}={value}" for key, value in state.settings.items()]
+    lines += [f"primary={state.primary}"] if state.primary else []
     for name, node in state.nodes.items():
         values = asdict(node)
         del values["boot_id"], values["addresses"]
@@ -124,6 +125,9 @@ def _run(
     steps = [
         f"{o.get('node', 'all')} {o['step']}" for o in objects if o.get("event") == "step" and o["state"] == "done"
     ]
+    if words[0] == "plan":
+        # It asks about all nodes at once.
+        hooks = sorted(hooks)
     # How often a gate asks depends on time.
     hooks = [
         call for index, call in enumerate(hooks) if not (call.startswith(QUERIES) and call in hooks[index - 1 : index])
@@ -150,7 +154,8 @@ def _follow(point: Point, course: Course, program: Path, stand_in: Path) -> Tran
     if course is Course.ROLLBACK:
         verb = "rollback"
     options: list[str] = []
-    failing = list(HOOKS) if course is Course.FAILING_HOOKS else []
+    # Only `plan` calls `check`.
+    failing = [hook for hook in HOOKS[point.release.name] if course is Course.FAILING_HOOKS and hook != "check"]
     with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
         if course is Course.PLAN:
             for command in PLANNING:
@@ -208,6 +213,8 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
     # On a busy machine, a gate with a timeout of one second can fail before it has said that it waits.
     has_waited = course is not Course.FAILING_HOOKS or any(key.startswith("waiting.") for key in now.keys)
     keys = [key for key in released.keys if has_waited or not key.startswith("waiting.")]
+    # A hook that ends at once is never seen running.
+    keys = [key for key in keys if not key.startswith("output.") or "output.event: string" in now.keys]
     expected = [*released.end, FENCE_DELAY] if course is Course.PLAN else released.end
     return [
         *(f"the JSON lacks {key}" for key in keys if key not in now.keys),

@@ -18,7 +18,14 @@ from lab.releases.agent import Agent
 from lab.releases.model import Model
 from lab.releases.points import Point, write_files
 
-HOOKS = ("healthy", "snapshot", "upgrade-system", "after-node", "restore-system")
+HOOKS = {
+    "159edb5": ("healthy", "snapshot", "upgrade-system", "after-node", "restore-system"),
+    "c602605": (
+        *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
+        *("before-online", "after-node", "restore-system"),
+    ),
+}
+"""The hooks of each release, in the order of their first calls."""
 HOOK_FAILURE = 7
 LONGEST = 120
 """After so many seconds a command counts as hung."""
@@ -60,11 +67,14 @@ class Workstation:
             shutil.copytree(point.release / "hooks", home / "hooks")
             for path in (home / "hooks", *(home / "hooks").iterdir()):
                 path.chmod(0o700)
+            # The recorded plan has this hook too.
+            if "after-node" in json.loads(files["plan.json"]).get("hookNames", []):
+                shutil.copy(stand_in, home / "hooks/after-node")
             # upgrade-system sleeps between two questions to the node.
             (home / "bin/sleep").symlink_to("/bin/true")
         else:
             (home / "hooks").mkdir(mode=0o700)
-            for name in HOOKS:
+            for name in HOOKS[point.release.name]:
                 shutil.copy(stand_in, home / "hooks" / name)
                 (home / "hooks" / name).chmod(0o700)
 
@@ -134,7 +144,7 @@ class Workstation:
         if function == "systemd-run":
             with self._lock:
                 self.model.boot(name, is_upgraded=not self._is_restoring)
-        return b"exited\n" if function == "job_state" else b""
+        return {"job_state": b"exited\n", "follow_job": b"following\nstatus=0\n"}.get(function, b"")
 
 
 def _word(reader: io.BufferedReader) -> str:

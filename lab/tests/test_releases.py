@@ -56,7 +56,7 @@ class ReleasedUpgrades(unittest.TestCase):
 
     def copy(self, name):
         original = point(name)
-        case = Path(tempfile.mkdtemp(dir=self.scratch)) / "upgrades" / original.case.name
+        case = Path(tempfile.mkdtemp(dir=self.scratch)) / original.release.name / "upgrades" / original.case.name
         shutil.copytree(original.case, case)
         return Point(case / original.path.name)
 

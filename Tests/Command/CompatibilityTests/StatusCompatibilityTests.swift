@@ -46,7 +46,7 @@ import Testing
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
         let past = 1e9
         for (time, problems, status) in [
-            (StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1),
+            (StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, ["node3 is down"], 1), (past, [], 1),
         ] {
             (document.time, document.clock, document.problems) = (time, nil, problems)
             endpoint.publish(document)
