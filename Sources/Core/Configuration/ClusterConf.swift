@@ -14,7 +14,7 @@ public struct ClusterConf: Sendable, Hashable {
         /// The interface that its `multicast` element names.
         public var multicastInterface: String?
         /// Its name on a second network, used by cman on Totem.
-        var alternate: AlternateName?
+        package var alternate: AlternateName?
         /// Its position in the file.
         public var place: ConfigurationPlace
     }
@@ -39,6 +39,8 @@ public struct ClusterConf: Sendable, Hashable {
     package var clusterFileSystem: ConfigurationPlace?
     /// Whether any node has fencing configured.
     package var hasFencing = false
+    package var fencing = ClusterConfFencing()
+    package var services = ClusterConfServices()
     /// `post_join_delay` of `<fence_daemon>`: the seconds that fenced waits for nodes before it fences them; -1 waits
     /// for ever.
     package var postJoinDelay: Int?
@@ -48,16 +50,16 @@ public struct ClusterConf: Sendable, Hashable {
     /// Every node, in the file's order.
     public var nodes: [Node]
     /// The settings that only cman on Totem reads.
-    var ring = Ring()
+    package var ring = Ring()
     /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning]
     /// The configuration file.
     public var place: ConfigurationPlace
 
     /// The settings that cman on Totem passes to openais or corosync.
-    struct Ring: Sendable, Hashable {
+    package struct Ring: Sendable, Hashable {
         /// The attributes of `<totem>`: totem's own settings, by the names that they have in corosync.conf.
-        var totem: [CorosyncSection.Entry] = []
+        package var totem: [CorosyncSection.Entry] = []
         /// `transport` of `<cman>`, or `udpb` for `broadcast="yes"`.
         var transport: String?
         /// `keyfile` of `<cman>`.
@@ -81,8 +83,8 @@ public struct ClusterConf: Sendable, Hashable {
     }
 
     /// An `<altname>`: the name that a node has on a second network.
-    struct AlternateName: Sendable, Hashable {
-        var name: String
+    package struct AlternateName: Sendable, Hashable {
+        package var name: String
         var multicast: Multicast
         /// Its position in the file.
         var place: ConfigurationPlace

@@ -9,6 +9,8 @@ final class ClusterConfParser: XMLElementHandler {
     /// The paths of the open elements, such as `cluster/cman`. The path is empty for an unknown element and its
     /// descendants, which are ignored.
     private var path: [String] = []
+    /// The names of all open elements.
+    private var elements: [String] = []
     private var result: ClusterConf?
     private var failures: [ConfigurationError] = []
     private var node: ClusterConf.Node?
@@ -110,6 +112,10 @@ final class ClusterConfParser: XMLElementHandler {
 
     func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
         self.line = line
+        elements.append(element)
+        let place = here
+        result?.fencing.read(elements.dropFirst(), attributes, node: node?.name, at: place)
+        result?.services.read(elements.dropFirst(), attributes, at: place)
         begin(element, attributes)
         return failures.count < 10
     }
@@ -120,6 +126,7 @@ final class ClusterConfParser: XMLElementHandler {
             self.node = nil
         }
         path.removeLast()
+        elements.removeLast()
     }
 
     private func begin(_ element: String, _ attributes: [String: String]) {
