@@ -21,6 +21,8 @@ public struct Bridge: Sendable {
     var natives = PerSide<[UInt32: NativeMember]>(both: [:])
     var listeners = PerSide<[UInt32: Set<UInt8>]>(both: [:])
     var proxies = PerSide<[UInt32: Proxy]>(both: [:])
+    /// The failed node whose proxy observes each side.
+    var witnesses = PerSide<UInt32?>(both: nil)
     /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)

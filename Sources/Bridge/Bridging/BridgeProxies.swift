@@ -59,6 +59,7 @@ extension Bridge {
             raise(.unknownNode(member.id, side: side), at: now, into: &actions)
             return
         }
+        dismissWitness(member.id, at: now, into: &actions)
         natives[side][member.id] = member
         actions.append(.note(.memberUp(member, side: side)))
         if natives[side.other][member.id] != nil {
@@ -157,9 +158,9 @@ extension Bridge {
 
     /// Whether `node` has to have a proxy on `side`.
     func isWanted(_ node: UInt32, on side: SideID) -> Bool {
-        guard !isStopping, nodes[node] != nil, natives[side.other][node] != nil, natives[side][node] == nil else {
-            return false
-        }
+        guard !isStopping, nodes[node] != nil, natives[side][node] == nil,
+            natives[side.other][node] != nil || witnesses[side] == node
+        else { return false }
         return configuration.traits[side].proxiesFormAlone || !natives[side].isEmpty || proxies[side][node] != nil
     }
 
@@ -191,7 +192,7 @@ extension Bridge {
         let identity = ProxyIdentity(
             id: node,
             name: configured.name,
-            votes: natives[side.other][node]?.votes ?? configured.votes,
+            votes: witnesses[side] == node ? 0 : natives[side.other][node]?.votes ?? configured.votes,
             openPorts: listeners[side.other][node] ?? []
         )
         proxies[side][node]?.state = .joining

@@ -145,6 +145,17 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
+    /// Keeps the proxy of the failed `node` on `side` without votes, to observe that side; nil withdraws it.
+    package mutating func setWitness(
+        _ node: UInt32?,
+        on side: SideID,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        bridge.setWitness(node, on: side, at: now, into: &actions)
+        settle(at: now, into: &effects)
+    }
+
     /// Withdraws every proxy cleanly.
     public mutating func stop(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].endSuccession(at: now) }
