@@ -35,7 +35,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
             name: "RingbridgeInternals",
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
-                "RingGateway", "UpgradeAgent", "CompatWire", "Applications",
+                "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight",
             ]
         )
     )
@@ -166,18 +166,22 @@ Part.core.tests("WireFormat", ["WireFormat"])
 Part.bridge.module(
     "BridgeConfiguration",
     [
-        "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TotemWire",
+        "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TotemNode",
+        "TotemWire",
         "WireFormat",
     ]
-)
-Part.bridge.module(
-    "BridgePreflight",
-    ["BridgeConfiguration", "ClusterServices", "Configuration", "PreflightKit", "Reporting", "UpgradeModel"]
 )
 Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
 Part.bridge.module(
     "BridgeStatusAPI",
     ["Bridging", "ClusterServices", "EngineKit", "Reporting", "StatusAPI", "UpgradeModel"]
+)
+Part.bridge.module(
+    "BridgePreflight",
+    [
+        "BridgeConfiguration", "BridgeStatusAPI", "ClusterServices", "Configuration", "DaemonQueries", "EngineKit",
+        "LinuxRuntime", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat",
+    ]
 )
 Part.bridge.module(
     "Sides",
@@ -187,9 +191,9 @@ Part.bridge.module(
 Part.bridge.module(
     "BridgeProgram",
     [
-        "BridgeConfiguration", "BridgeStatusAPI", "Bridging", "ClusterServices", "ClusterTransport", "CmanNode",
-        "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting", "Sides",
-        "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat", logging,
+        "BridgeConfiguration", "BridgeStatusAPI", "Bridging", "CLinuxNet", "ClusterServices", "ClusterTransport",
+        "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting",
+        "Sides", "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
     isHot: true
 )
@@ -200,6 +204,10 @@ Part.bridge.tests(
         "BridgeConfiguration", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "Sides",
         "TestSupport", "TotemSecurity", "TotemWire", "WireFormat",
     ]
+)
+Part.bridge.tests(
+    "BridgePreflight",
+    ["BridgeConfiguration", "BridgePreflight", "Configuration", "EngineKit", "Reporting"]
 )
 Part.bridge.tests(
     "BridgeProgram",
@@ -491,12 +499,12 @@ Part.command.module(
 Part.command.executable(
     "ringbridge",
     [
-        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "CBuild", "CLinuxNet", "Captures", "ClusterLogs",
-        "ClusterServices", "Compat", "Configuration", "DemoProgram", "Dissection", "EngineKit", "Fixtures",
-        "GatewayProgram", "LinuxRuntime", "MonitorProgram", "NodeProgram", "OutageAnalysis", "PacemakerPreflight",
-        "Preflight", "PreflightKit", "RecorderProgram", "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting",
-        "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver",
-        "UpgradeWorkstation", "WireFormat", "WiresharkPlugin", argumentParser,
+        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStatusAPI", "CBuild", "CLinuxNet", "Captures",
+        "ClusterLogs", "ClusterServices", "Compat", "Configuration", "DemoProgram", "Dissection", "EngineKit",
+        "Fixtures", "GatewayProgram", "LinuxRuntime", "MonitorProgram", "NodeProgram", "OutageAnalysis",
+        "PacemakerPreflight", "Preflight", "PreflightKit", "RecorderProgram", "Rehearsal", "RelayProgram",
+        "RelayStatusAPI", "Reporting", "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire",
+        "UpgradeAgent", "UpgradeDriver", "UpgradeWorkstation", "WireFormat", "WiresharkPlugin", argumentParser,
     ]
 )
 
@@ -504,7 +512,8 @@ Part.command.executable(
 Part.command.testSupport(
     "FuzzSupport",
     [
-        "Applications", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection",
+        "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire",
+        "DaemonQueries", "Dissection",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],
@@ -523,7 +532,7 @@ Part.command.tests("Documentation")
 Part.command.tests("Fuzz", ["FuzzSupport", "TestSupport"])
 Part.command.tests(
     "Interop",
-    ["Captures", "Compat", "Laboratory", "LaboratorySupport", "TestSupport", "ringbridge"],
+    ["BridgeConfiguration", "Captures", "Compat", "Laboratory", "LaboratorySupport", "TestSupport", "ringbridge"],
     exclude: ["Client"]
 )
 Part.command.tests(

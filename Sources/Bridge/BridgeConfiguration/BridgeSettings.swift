@@ -75,6 +75,8 @@ public struct BridgeSettings: Sendable {
     public var manageAddresses: Bool
     /// A program that manages the addresses instead. It is called with `acquire|release ADDRESS INTERFACE`.
     public var addressHook: String?
+    /// How the bridge fences a node whose side has no member left.
+    package var fencing = FencingSettings()
     /// The path of the bridge's state file.
     public var stateFile: String
     /// The Unix socket that `ringbridge status` connects to.

@@ -20,7 +20,7 @@ struct BridgeSettingsReader {
         try root.allowOnly([
             "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture",
             "captureDirection",
-            "recordings",
+            "recordings", "fencing",
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
@@ -90,6 +90,9 @@ struct BridgeSettingsReader {
         result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
         result.legacyGroup = try readGroup(legacy, clusterConf)
         result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: directory) }
+        if let fencing = try root.section("fencing") {
+            result.fencing = try FencingSettings(fencing, directory: directory)
+        }
         result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? result.stateFile
         result.recordings = "\(FilePaths.directory(of: result.stateFile))/recordings"
         if let path = try root.text("recordings") {

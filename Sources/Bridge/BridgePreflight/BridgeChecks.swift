@@ -18,6 +18,31 @@ extension UpgradeReport {
             + settings.warnings.filter { !reported.contains($0) }.map {
                 Finding(.warning, about: "files", at: $0.place, $0.message)
             }
-        self.init(results: results + UpgradeSchedule(bridge: settings).findings)
+        self.init(results: results + FencePlan(settings).findings + UpgradeSchedule(bridge: settings).findings)
+    }
+
+    /// Checks `cib` against the files. Nodes whose Pacemaker is online in it count as upgraded. If there are none, the
+    /// CIB is meant for the node named `first`, or else the first of the schedule.
+    package mutating func addServices(of settings: BridgeSettings, cib: BridgedCIB?, first: String? = nil) {
+        let services = settings.clusterConf.services
+        guard let cib else {
+            let names = services.all.isEmpty ? "no service" : Phrase.shortList(services.all.map(\.name))
+            let summary = "not checked against Pacemaker; rgmanager has \(names)"
+            return results.append(.note(nil, summary, remedy: "pass Pacemaker's CIB with --cib").about("services"))
+        }
+        var upgraded = settings.nodes.filter { cib.isOnline($0.id) }
+        if upgraded.isEmpty {
+            let schedule = UpgradeSchedule(bridge: settings)
+            let name = first ?? schedule.steps.first.map { schedule.nodes[$0.node].name } ?? ""
+            upgraded = settings.nodes.filter { $0.name == name }
+            let remedy = first == nil ? "name another node with --first" : nil
+            let summary = "the CIB is checked for \(name) as the only upgraded node"
+            results.append(.note(nil, summary, remedy: remedy).about("services"))
+        }
+        func exclusion(_ node: BridgeSettings.Node) -> PacemakerExclusion {
+            PacemakerExclusion(id: node.id, name: settings.ringName(of: node))
+        }
+        let legacy = settings.nodes.filter { !upgraded.contains($0) }.map(exclusion)
+        results += ServiceChecks(cib, services: services, legacy: legacy, upgraded: upgraded.map(exclusion)).findings
     }
 }

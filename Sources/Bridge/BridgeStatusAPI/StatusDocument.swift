@@ -26,6 +26,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var totemAddress: String
         /// Earlier versions do not report it.
         public var standing: NodeState?
+        /// Its name in corosync.conf and Pacemaker. Earlier versions do not report it.
+        package var ringName: String?
 
         package init(
             id: UInt32,
@@ -33,7 +35,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             votes: UInt32,
             legacyAddress: String,
             totemAddress: String,
-            standing: NodeState? = nil
+            standing: NodeState? = nil,
+            ringName: String? = nil
         ) {
             self.id = id
             self.name = name
@@ -41,6 +44,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             self.legacyAddress = legacyAddress
             self.totemAddress = totemAddress
             self.standing = standing
+            self.ringName = ringName
         }
     }
 
@@ -269,6 +273,12 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     /// Whether the last legacy node has left cleanly while all others were on the ring, which ends the bridge's part in
     /// the upgrade. Earlier versions do not report it.
     public var isFinished: Bool?
+    /// The absolute path of the legacy side's cluster.conf. Earlier versions report neither this nor what follows.
+    package var clusterConf: String?
+    package var fencing: FencingStatus?
+    package var services: ServiceStatus?
+    /// Nil if the next step needs no change to the CIB.
+    package var pacemakerStep: PacemakerStep?
 
     package init(
         cluster: String,
@@ -315,6 +325,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         // See `StatusCoding`.
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
+        case clusterConf, fencing, services, pacemakerStep
     }
 
     /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's
@@ -338,5 +349,6 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             """
         problems.insert(problem, at: 0)
         nextStep = "fix this first: \(problem)"
+        pacemakerStep = nil
     }
 }

@@ -22,12 +22,34 @@ package enum StatusText {
             )
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }
+        if let fencing = status.fencing { lines += describe(fencing) }
+        if let services = status.services { lines.append("services: \(describe(services))") }
         for problem in status.problems { lines.append("problem: \(problem)") }
         lines.append("next step: \(status.nextStep)")
+        if let step = status.pacemakerStep {
+            lines += ["  with Pacemaker: \(step.summary):"] + step.commands.map { "    \($0)" }
+        }
         // Escape the lines: names come from files, and address holders from the network.
         return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(
             separator: "\n"
         ) + "\n"
+    }
+
+    /// Nodes that are not fenced are among the problems.
+    private static func describe(_ fencing: FencingStatus) -> [String] {
+        let method =
+            switch fencing.method {
+            case .manual: "off"
+            case .agents: "with the devices of cluster.conf"
+            case .hook: "with a hook"
+            }
+        return ["fencing by the bridge: \(method)"] + fencing.nodes.filter(\.isFenced).map { "  \($0.summary)" }
+    }
+
+    private static func describe(_ services: ServiceStatus) -> String {
+        guard let source = services.source else { return "not checked: \(services.reason ?? "")" }
+        let count = services.problems.count
+        return "configuration checked in \(source)\(count == 0 ? "" : ": \(Phrase.count(count, "problem"))")"
     }
 
     private static func columns(_ node: StatusDocument.Node, _ status: StatusDocument) -> [String] {

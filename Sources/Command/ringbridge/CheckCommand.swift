@@ -22,7 +22,7 @@ struct CheckCommand: ParsableCommand {
 
             Examples:
               ringbridge check --old /etc/corosync/corosync.conf --new corosync3.conf
-              ringbridge check --config bridge.yaml --network
+              ringbridge check --config bridge.yaml --cib cib.xml --network
             """
     )
 
@@ -47,7 +47,7 @@ struct CheckCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "In a two-node cluster, the node to upgrade first; by default the higher id.",
+            "With two nodes, or with --config and --cib, the node to upgrade first; by default the highest id.",
             valueName: "node"
         )
     )
@@ -65,7 +65,7 @@ struct CheckCommand: ParsableCommand {
     var json = false
 
     func validate() throws {
-        try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first] + target.given)
+        try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: target.given)
     }
 
     func run() throws {
@@ -87,7 +87,11 @@ struct CheckCommand: ParsableCommand {
 
     private func checkBridge(_ config: String) throws -> UpgradeReport {
         let settings = try BridgeSettings(contentsOf: config)
+        if let first, !settings.nodes.contains(where: { $0.name == first }) {
+            throw ValidationError("--first: \(settings.clusterConf.place.file) has no node \(first)".visible)
+        }
         var report = UpgradeReport(bridge: settings)
+        report.addServices(of: settings, cib: try pacemaker.cib.map(BridgedCIB.init(contentsOf:)), first: first)
         if network { report.results += BridgeSurvey.run(settings) }
         return report
     }

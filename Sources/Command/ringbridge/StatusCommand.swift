@@ -1,4 +1,7 @@
 import ArgumentParser
+import BridgePreflight
+import BridgeStatusAPI
+import Configuration
 import Glibc
 import MonitorProgram
 import Reporting
@@ -27,6 +30,15 @@ struct StatusCommand: ParsableCommand {
 
     @OptionGroup var program: ProgramChoice
 
+    @Option(
+        help: ArgumentHelp(
+            "With a bridge, check the services in this copy of Pacemaker's CIB; by default ask the local Pacemaker.",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var cib: String?
+
     @Flag(help: "Print one JSON object.")
     var json = false
 
@@ -37,7 +49,7 @@ struct StatusCommand: ParsableCommand {
         let client = try program.client
         if watch, !json, isatty(STDOUT_FILENO) == 1 { try show(client) }
         while true {
-            let status = try client.ask()
+            let status = try ask(client)
             print(json ? try status.json : status.text(), terminator: "")
             fflush(nil)
             guard watch else { throw ExitCode(status.problems.isEmpty ? 0 : 1) }
@@ -45,9 +57,19 @@ struct StatusCommand: ParsableCommand {
         }
     }
 
+    private func ask(_ client: StatusClient) throws -> ProgramStatus {
+        let status = try client.ask()
+        guard case .bridge(var document) = status else {
+            guard cib == nil else { throw ValidationError("--cib applies only to a bridge: drop it") }
+            return status
+        }
+        try document.checkServices(cibFile: cib)
+        return .bridge(document)
+    }
+
     /// Redraws the status on the terminal until interrupted.
     private func show(_ client: StatusClient) throws -> Never {
-        var status: Result<ProgramStatus, any Error> = .success(try client.ask())
+        var status: Result<ProgramStatus, any Error> = .success(try ask(client))
         var screen = StatusScreen()
         print("\u{1B}[2J", terminator: "")
         while true {
@@ -60,7 +82,7 @@ struct StatusCommand: ParsableCommand {
             }
             fflush(nil)
             sleep(2)
-            status = Result { try client.ask() }
+            status = Result { try ask(client) }
         }
     }
 }

@@ -18,7 +18,7 @@ package struct ClusterConfFencing: Sendable, Hashable {
     package struct Call: Sendable, Hashable {
         /// The name of a `Device`, which may not exist.
         package var device: String
-        /// All attributes except `name`. They override the device's.
+        /// All attributes except `name`. `fenced` passes them first, so the device's override them.
         package var attributes: [String: String]
         package var place: ConfigurationPlace
     }

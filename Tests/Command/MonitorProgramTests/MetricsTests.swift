@@ -30,6 +30,15 @@ import UpgradeModel
         )
     }
 
+    @Test func countsOnlyUnfencedNodes() {
+        var status = SampleStatus.bridge()
+        status.fencing?.nodes = [
+            .init(id: 1, name: "node1", side: "legacy", state: .failed, failures: 1),
+            .init(id: 2, name: "node2", side: "legacy", state: .confirmed, failures: 0),
+        ]
+        #expect(Self.text(.bridge(status)).contains(#"ringbridge_bridge_nodes_unfenced{side="legacy"} 1"#))
+    }
+
     @Test func values() {
         let bridge = Self.text(.bridge(SampleStatus.bridge()))
         for line in [

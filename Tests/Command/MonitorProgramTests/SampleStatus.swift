@@ -52,7 +52,7 @@ enum SampleStatus {
             at: 1_700_000_000_000_000_000
         )
         events.add(.quorum, side: "totem", "totem side quorate: 3 votes of 3, 2 needed", at: 1_700_000_001_000_000_000)
-        return StatusDocument(
+        var status = StatusDocument(
             cluster: "alpha",
             processID: 4711,
             started: 1_700_000_000.5,
@@ -79,6 +79,8 @@ enum SampleStatus {
             events: events.list,
             tokenRotation: StatusHistogram(rotations)
         )
+        status.fencing = FencingStatus(method: .agents, nodes: [])
+        return status
     }
 
     /// A relay whose node and one other of three are upgraded.

@@ -114,6 +114,9 @@ final class BridgedSite {
         nodes[id]?.client.send("listen 11")
     }
 
+    /// Kills a node without a LEAVE.
+    func crash(_ id: Int) { nodes[id]?.client.process.send(signal: SIGKILL) }
+
     func startBridge() throws {
         bridge = try ChildProcess(
             BuiltProgram.path,

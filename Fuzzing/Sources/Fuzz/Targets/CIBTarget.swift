@@ -1,11 +1,13 @@
+import BridgePreflight
 import PacemakerPreflight
 import Reporting
 
-/// The text of a CIB, through its parser and every check that needs no tools.
+/// The text of a CIB, through its parsers and every check that needs no tools.
 struct CIBTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         let text = String(decoding: input, as: UTF8.self)
         _ = Transition(output: "Transition Summary:\n" + text, graph: text)
+        _ = try? BridgedCIB(text: text, source: "cib.xml")
         guard let cib = try? PacemakerCIB(text: text, file: "cib.xml") else { return }
         let members = cib.nodes.prefix(5).map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
         for version in [nil, PacemakerVersion("3")] {

@@ -2,6 +2,7 @@ import BridgeConfiguration
 import BridgeStatusAPI
 import Bridging
 import ClusterTransport
+import CmanNode
 import Configuration
 import EngineKit
 import Glibc
@@ -35,6 +36,7 @@ public struct BridgeProcess: LoopParticipant {
     private var refusals = PerSide(both: RefusalLog())
     private var sightings: Sightings
     private var history = MembershipHistory()
+    private var fencer: Fencer
     private var members: BridgedView
     private var events = StatusEvents()
     private var sending = SendFailureWatch()
@@ -70,7 +72,8 @@ public struct BridgeProcess: LoopParticipant {
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
         // A hook may need any capability.
-        let excess = Privileges.membership.keep(bindsChildren: settings.addressHook == nil)
+        let hasHook = if case .hook = settings.fencing.method { true } else { settings.addressHook != nil }
+        let excess = Privileges.membership.keep(bindsChildren: !hasHook)
         var logger = Logger(label: "bridge", factory: LineLogHandler.init)
         logger[metadataKey: "cluster"] = "\(settings.cluster)"
         if let excess { logger.warning("\(excess)") }
@@ -85,6 +88,7 @@ public struct BridgeProcess: LoopParticipant {
         if options.stopsWithInput, !loop.registry.watchStandardInput(as: inputToken) {
             throw SystemCallError("watch the standard input: it is a file", code: 1)
         }
+        defer { process.fencer.shutDown() }
         try process.begin()
         defer { process.releaseAllAddresses() }
         try loop.run(&process)
@@ -136,7 +140,9 @@ public struct BridgeProcess: LoopParticipant {
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
+        fencer = try Fencer(settings, logger: logger)
         admin = try AdminEndpoint(path: settings.adminSocket)
+        fencer.listen(beside: settings.adminSocket)
     }
 
     private mutating func begin() throws(SystemCallError) {
@@ -229,7 +235,10 @@ public struct BridgeProcess: LoopParticipant {
         return earliest
     }
 
-    public var isFinished: Bool { isInterrupted || hasStopped && !addresses.isReleasing }
+    /// A fence method that was cut short could leave its node powered off.
+    public var isFinished: Bool {
+        isInterrupted || hasStopped && !addresses.isReleasing && fencer.machine.running == nil
+    }
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         if token == Self.inputToken {
@@ -264,7 +273,10 @@ public struct BridgeProcess: LoopParticipant {
         engine.advance(to: now, into: &effects)
         settle(at: now)
         flight?.advance(to: now)
-        if snapshots.isDue(at: now) { publish(at: now) }
+        if snapshots.isDue(at: now) {
+            advanceFencing(to: now)
+            publish(at: now)
+        }
         if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
         if let rival = addresses.rival, !isInterrupted,
@@ -280,7 +292,8 @@ public struct BridgeProcess: LoopParticipant {
             isInterrupted = true
         }
         if let deadlineOfStop, deadlineOfStop <= now, !isFinished {
-            logger.error("could not withdraw all proxies and addresses within \(stopLimit)")
+            let task = fencer.machine.running == nil ? "withdraw all proxies and addresses" : "finish fencing"
+            logger.error("could not \(task) within \(stopLimit)")
             isInterrupted = true
         }
     }
@@ -304,6 +317,23 @@ public struct BridgeProcess: LoopParticipant {
 
     public mutating func recordingRequested(at now: Instant) { flight?.record("request", at: now) }
 
+    private mutating func advanceFencing(to now: Instant) {
+        let evidence = FencingMachine.Evidence(
+            engine.status(at: now),
+            lastHeard: sightings.lastDatagrams.merging(sockets.lastKnetDatagrams, uniquingKeysWith: max),
+            helloPeriod: settings.legacyTimers.hello,
+            at: now
+        ) { interfaces[$0].hasLink }
+        for node in fencer.advance(to: now, evidence) {
+            logger.log(level: node.isFenced ? .notice : .warning, "\(node.summary)")
+            events.add(.alarm, side: node.side, node: node.id, node.summary, at: WallClock.now())
+        }
+        for side in SideID.allCases {
+            engine.setWitness(fencer.machine.witness(on: side), on: side, at: now, into: &effects)
+        }
+        settle(at: now)
+    }
+
     private mutating func publish(at now: Instant) {
         snapshots.published(at: now)
         let status = engine.status(at: now)
@@ -316,6 +346,7 @@ public struct BridgeProcess: LoopParticipant {
                 events: events.list,
                 sockets: sockets.counters,
                 circumstances: circumstances(of: status, at: now),
+                fencing: fencer.status,
                 view: members.view,
                 recording: flight?.latestFile,
                 process: admin.process,
@@ -457,6 +488,10 @@ public struct BridgeProcess: LoopParticipant {
                     "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
                 )
             }
+            if new.fencing.method != settings.fencing.method {
+                logger.error("\(new.place.file): the fencing method has changed; restart the bridge to apply it")
+            }
+            fencer.reconfigure(settings)
             // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
             settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
@@ -502,6 +537,7 @@ public struct BridgeProcess: LoopParticipant {
             snapshots.hasChanges = true
         case .note(let note):
             history.record(note, at: now)
+            fencer.record(note)
             let text = BridgeLogText.describe(note, nodes: settings.nodes)
             logger.info("\(text)", metadata: BridgeLogText.fields(of: note))
             let change = members.apply(note) { [engine] in engine.bootTime(of: $0, on: $1) }

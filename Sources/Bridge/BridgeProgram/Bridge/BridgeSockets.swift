@@ -350,6 +350,9 @@ final class BridgeSockets {
     /// due.
     var nextDeadline: Instant? { handOver.isEmpty ? knet?.nextDeadline : .zero }
 
+    /// When each node last sent any knet datagram, most of which `receive` does not pass on.
+    var lastKnetDatagrams: [UInt32: Instant] { knet?.lastDatagrams ?? [:] }
+
     /// Runs knet's timers, which keep the links up.
     func advance(to now: Instant) { knet?.advance(to: now) }
 

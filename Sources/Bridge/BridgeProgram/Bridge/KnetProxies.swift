@@ -19,6 +19,9 @@ final class KnetProxies {
     private var hosts: [UInt32: KnetHost] = [:]
     /// Every node of the ring, proxies included.
     private var endpoints: [UInt32: Endpoint] = [:]
+    private var owners: [IPAddress: UInt32] = [:]
+    /// When the last datagram of each node arrived. A node that does not hear the bridge sends only pings.
+    private(set) var lastDatagrams: [UInt32: Instant] = [:]
     private var refusals = RefusalLog()
 
     init(_ settings: KnetSettings, _ security: RingSecurity?, recorder: PacketRecorder?, logger: Logger) {
@@ -54,6 +57,7 @@ final class KnetProxies {
     /// Replaces the endpoints of the ring's nodes.
     func setEndpoints(_ endpoints: [UInt32: Endpoint]) {
         self.endpoints = endpoints
+        owners = Dictionary(endpoints.map { ($0.value.address, $0.key) }, uniquingKeysWith: min)
         setPeers()
     }
 
@@ -100,7 +104,10 @@ final class KnetProxies {
 
     /// Reads the pending datagrams of the proxy of `node`, and calls `body` with each Totem packet and its sender.
     func receive(_ node: UInt32, at now: Instant, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
-        hosts[node]?.receive(0, at: now) { handle($0, $1, of: node, at: now, body) }
+        func heard(_ source: Endpoint) {
+            if let sender = owners[source.address] { lastDatagrams[sender] = now }
+        }
+        hosts[node]?.receive(0, at: now, heard: heard) { handle($0, $1, of: node, at: now, body) }
     }
 
     /// Runs the timers that are due.

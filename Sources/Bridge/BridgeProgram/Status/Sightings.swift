@@ -58,6 +58,8 @@ struct Sightings {
     private var joins: [Place: Seen] = [:]
     private var faults: [Place: (fault: Fault, seen: Seen)] = [:]
     private var views: [UInt32: (view: View, at: Instant)] = [:]
+    /// When the last datagram of any kind arrived from each node, on either side.
+    private(set) var lastDatagrams: [UInt32: Instant] = [:]
     /// When any node was last heard on the legacy side.
     private var lastOnLegacy: Instant?
 
@@ -94,6 +96,7 @@ struct Sightings {
     ) {
         let place = places[source.address]
         if let place, isOwn(place.node, place.side) { return }
+        if let place { lastDatagrams[place.node] = now }
         switch side {
         case .legacy: observeLegacy(datagram, from: source.address, place, at: now)
         case .totem: observeTotem(datagram, from: source.address, place, at: now)
@@ -163,6 +166,7 @@ struct Sightings {
     /// Examines a datagram on the Totem side that failed authentication.
     mutating func observeUnauthenticated(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
         if let place = places[source.address], place.side == .totem {
+            lastDatagrams[place.node] = now
             note(.speech(DetectedProtocol(datagram)), of: place, at: now)
         }
     }

@@ -4,6 +4,7 @@ import Bridging
 import ClusterServices
 import Configuration
 import EngineKit
+import Reporting
 import Sides
 import StatusAPI
 import TotemNode
@@ -18,6 +19,7 @@ extension StatusDocument {
         events: [StatusEvent],
         sockets: BridgeSockets.Counters,
         circumstances: UpgradeCircumstances,
+        fencing: FencingStatus? = nil,
         view: ClusterView? = nil,
         recording: String? = nil,
         process: StatusEndpoint.Process,
@@ -41,7 +43,8 @@ extension StatusDocument {
                     votes: UInt32($0.legacyVotes),
                     legacyAddress: "\($0.legacyAddress)",
                     totemAddress: "\($0.totemAddress)",
-                    standing: Self.state(of: $0.id, status, circumstances)
+                    standing: Self.state(of: $0.id, status, circumstances),
+                    ringName: settings.ringName(of: $0)
                 )
             },
             legacy: Side(.legacy, status, names, refusedPackets.legacy),
@@ -61,9 +64,13 @@ extension StatusDocument {
             tokenRotation: StatusHistogram(tokenRotations)
         )
         tokenTimeout = settings.corosyncConf.timers.token.milliseconds
+        clusterConf = settings.clusterConf.place.absolutePath
+        self.fencing = fencing
+        services = .notChecked("only `ringbridge status` asks Pacemaker")
         let advice = UpgradeAdvice(self, circumstances)
         problems = advice.problems
         nextStep = advice.nextStep
+        pacemakerStep = advice.pacemakerStep
         isFinished = advice.isFinished
     }
 

@@ -13,6 +13,8 @@ struct UpgradeAdvice {
     private(set) var problems: [String] = []
     /// The next safe step.
     private(set) var nextStep = ""
+    /// The change to the CIB that goes with it.
+    private(set) var pacemakerStep: PacemakerStep?
 
     private let status: StatusDocument
     private let circumstances: UpgradeCircumstances
@@ -31,8 +33,11 @@ struct UpgradeAdvice {
         // A departure explains a stall, and has better advice.
         if missing.isEmpty { problems += stallProblems }
         nextStep = step(missing)
-        problems += missing.map(\.problem)
+        problems = unfenced.map(\.summary) + problems + missing.map(\.problem)
+        if !circumstances.mayRunPacemaker { pacemakerStep = nil }
     }
+
+    private var unfenced: [FencingStatus.Node] { status.fencing?.nodes.filter { !$0.isFenced } ?? [] }
 
     private var legacy: Set<UInt32> { Set(status.legacy.natives.map(\.id)) }
     private var totem: Set<UInt32> { Set(status.totem.natives.map(\.id)) }
@@ -188,6 +193,8 @@ struct UpgradeAdvice {
         guard away.count == status.nodes.count else {
             return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
         }
+        let fenced = status.fencing?.nodes.filter { $0.isFenced && $0.side == SideID.legacy.name }.map(\.id) ?? []
+        if !fenced.isEmpty { return away.filter { fenced.contains($0.id) }.map { down($0, cause: "it was fenced") } }
         let inRing = away.filter { circumstances.departures[$0.id]?.side == .totem }
         if !inRing.isEmpty {
             return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })]
@@ -267,13 +274,18 @@ struct UpgradeAdvice {
             case .killed?: "it was killed"
             case .unobserved?, nil: "it is heard on neither side"
             }
-        if status.totem.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
+        for (side, place) in [(status.totem, "ring"), (status.legacy, "legacy side")]
+        where side.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
             return Absence(
                 problem: "\(node.name) is down: \(cause)",
-                remedy: "wait until the proxy of \(node.name) has left the ring"
+                remedy: "wait until the proxy of \(node.name) has left the \(place)"
             )
         }
-        return Absence(
+        return down(node, cause: cause)
+    }
+
+    private func down(_ node: StatusDocument.Node, cause: String) -> Absence {
+        Absence(
             problem: "\(node.name) is down: \(cause)",
             remedy:
                 """
@@ -286,10 +298,14 @@ struct UpgradeAdvice {
 
     // MARK: The next step
 
-    private func step(_ missing: [Absence]) -> String {
+    private mutating func step(_ missing: [Absence]) -> String {
         if status.isStopping { return "none: the bridge is stopping" }
+        if let remedy = unfenced.first?.remedy(config: circumstances.config) { return remedy }
         if let problem = problems.first { return "wait, or fix this first: \(problem)" }
-        if let first = missing.first { return first.remedy }
+        if let first = missing.first {
+            pacemakerStep = stepOfAbsentNode
+            return first.remedy
+        }
         if legacy.isEmpty { return "every node is a native member of the totem side: stop the bridge" }
         if circumstances.isTwoNode {
             return
@@ -318,11 +334,22 @@ struct UpgradeAdvice {
             "none: without \(node.name) \(shortage); \(circumstances.hasQuorumDisk ? "make sure that the votes of the quorum disk count (`cman_tool status`), " : "")raise votes or start another node first"
     }
 
-    private func move(_ node: StatusDocument.Node) -> String {
-        """
-        stop cman on \(node.name), remove the address \(node.legacyAddress) there, \
-        add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)
-        """
+    /// The change to the CIB if the first node that is down starts on the other side.
+    private var stepOfAbsentNode: PacemakerStep? {
+        for node in status.nodes {
+            guard let last = circumstances.departures[node.id], last.departure != .unobserved else { continue }
+            if last.side == .legacy { return .upgrade(of: node, in: status) }
+            return totem.isEmpty ? nil : .rollback(of: node)
+        }
+        return nil
+    }
+
+    private mutating func move(_ node: StatusDocument.Node) -> String {
+        pacemakerStep = .upgrade(of: node, in: status)
+        return """
+            stop cman on \(node.name), remove the address \(node.legacyAddress) there, \
+            add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)
+            """
     }
 
     /// The votes that a side would lack without `node`; nil if both sides stay quorate. Until the bridge has a proxy on

@@ -5,6 +5,7 @@ import ClusterServices
 import CmanNode
 import Configuration
 import EngineKit
+import FoundationEssentials
 import LinuxRuntime
 import Reporting
 import Sides
@@ -43,6 +44,10 @@ struct UpgradeCircumstances: Sendable {
     /// The ports of both sides, for advice about firewalls.
     var legacyPort: UInt16 = 6809
     var totemPort: UInt16 = 5405
+    /// The path of bridge.yaml.
+    var config = "bridge.yaml"
+    /// False for a ring that runs cman, which has rgmanager.
+    var mayRunPacemaker = true
     /// The daemon that a node runs on the Totem side.
     var totemDaemon = "corosync"
     /// The command that lists that daemon's members.
@@ -71,7 +76,9 @@ extension UpgradeCircumstances {
         legacyPort = settings.clusterConf.port
         totemPort = settings.corosyncConf.port
         secondAddresses = settings.secondAddresses.mapValues { "\($0)" }
+        config = settings.place.absolutePath
         if settings.totemClusterConf != nil {
+            mayRunPacemaker = false
             totemDaemon = "its new cman"
             totemTool = "cman_tool nodes"
         }
@@ -195,6 +202,13 @@ extension UpgradeCircumstances {
                 """
         }
     }
+}
+
+extension ConfigurationPlace {
+    private static let workingDirectory = FileManager.default.currentDirectoryPath
+
+    /// The file's path for another process. Symbolic links are kept, because they may be redirected later.
+    var absolutePath: String { FilePaths.resolve(file, from: Self.workingDirectory) }
 }
 
 /// Detects persistent send failures. A single lost datagram is not worth reporting.

@@ -46,6 +46,14 @@ extension ProgramMetrics {
             "Proxies of a side that were lost without being withdrawn.",
             perSide { $0.counters.proxiesLost }
         )
+        if let fencing = status.fencing {
+            metrics.add(
+                "ringbridge_bridge_nodes_unfenced",
+                .gauge,
+                "Failed nodes of a side that are not known to be fenced.",
+                perSide { side in fencing.nodes.count { $0.side == side.name && !$0.isFenced } }
+            )
+        }
         addMessages(of: sides, to: &metrics)
         metrics.add(
             "ringbridge_bridge_packets_refused_total",

@@ -91,12 +91,14 @@ package final class KnetHost {
     // MARK: Receiving
 
     /// Reads the pending datagrams of `link`.
-    package func receive(_ link: Int, at now: Instant, _ handler: Handler) {
+    /// `heard` gets the source of every datagram, including pings and those that are refused.
+    package func receive(_ link: Int, at now: Instant, heard: (Endpoint) -> Void = { _ in }, _ handler: Handler) {
         guard sockets.indices.contains(link) else { return }
         if let isWanted = reception.change() { for socket in sockets { socket.receiveTogether(isWanted) } }
         let socket = sockets[link]
         buffers.receive(from: socket) { datagram, source in
             recorder?.received(datagram, from: source, at: socket.local)
+            heard(source)
             node.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
         }
         carryOut(handler)

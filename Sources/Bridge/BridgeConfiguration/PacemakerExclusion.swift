@@ -1,0 +1,54 @@
+import Configuration
+import Reporting
+
+/// The two CIB entries that keep Pacemaker away from a legacy node (docs/upgrade/bridge-services.md), as commands.
+package struct PacemakerExclusion: Sendable, Hashable {
+    package let id: UInt32
+    /// The node's name in Pacemaker.
+    package var name: String
+
+    package init(id: UInt32, name: String) {
+        self.id = id
+        self.name = name
+    }
+
+    package var addCommands: [String] { [addBan, markRemote] }
+    package var removeCommands: [String] { [markMember, Self.removeBan(banID)] }
+
+    /// Pacemaker starts no resource until it has probed every member, unless a constraint turns the probes off.
+    package var addBan: String {
+        let scope = #"rsc-pattern=".*" node="\#(Self.escaped(name))" score="-INFINITY" resource-discovery="never""#
+        return Self.command("-M -c -o constraints", #"<rsc_location id="\#(banID)" \#(scope)/>"#)
+    }
+
+    /// The scheduler exempts a remote node without a connection resource from startup fencing (`handle_startup_fencing`
+    /// in Pacemaker's lib/pengine/unpack.c). `startup-fencing=false` would exempt the upgraded nodes too.
+    package var markRemote: String { setType("remote") }
+    package var markMember: String { setType("member") }
+
+    package static func removeBan(_ id: String) -> String {
+        command("-D -o constraints", #"<rsc_location id="\#(escaped(id))"/>"#)
+    }
+
+    private var banID: String {
+        let isValid = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+        return "legacy-\(isValid ? name : String(id))"
+    }
+
+    private func setType(_ type: String) -> String {
+        Self.command("-M -c -o nodes", #"<node id="\#(id)" uname="\#(Self.escaped(name))" type="\#(type)"/>"#)
+    }
+
+    private static func command(_ options: String, _ xml: String) -> String {
+        "cibadmin \(options) -X \(Shell.quoted(xml))"
+    }
+
+    private static func escaped(_ value: String) -> String { PageText.html(value) }
+}
+
+extension BridgeSettings {
+    /// The name of `node` in the ring's file, which Pacemaker uses.
+    package func ringName(of node: Node) -> String {
+        corosyncConf.nodes.first { $0.id == node.id }?.givenName ?? node.name
+    }
+}

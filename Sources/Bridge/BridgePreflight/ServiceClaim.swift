@@ -1,0 +1,57 @@
+import Configuration
+import WireFormat
+
+/// Something that identifies a service in both rgmanager and Pacemaker.
+enum ServiceClaim: Hashable, CustomStringConvertible {
+    case name(String)
+    case address(String)
+    case device(String)
+    case volumeGroup(String)
+    case script(String)
+
+    var description: String {
+        switch self {
+        case .name(let name): "the name \(name)"
+        case .address(let address): "the address \(address)"
+        case .device(let device): "the device \(device)"
+        case .volumeGroup(let group): "the volume group \(group)"
+        case .script(let script): "the init script \(script)"
+        }
+    }
+
+    static func all(of service: ClusterConfServices.Service, in services: ClusterConfServices) -> [ServiceClaim] {
+        let claims = services.resources(of: service).compactMap { resource -> ServiceClaim? in
+            switch resource.type {
+            case "ip": resource.attributes["address"].map(normalizedAddress)
+            case "fs", "clusterfs": resource.attributes["device"].map(device)
+            case "lvm": resource.attributes["vg_name"].map(volumeGroup)
+            case "script": resource.attributes["file"].map(normalizedScript)
+            default: nil
+            }
+        }
+        return [.name(service.name), .name("\(service.type):\(service.name)")] + claims
+    }
+
+    static func all(of primitive: BridgedCIB.Primitive) -> [ServiceClaim] {
+        func values(_ names: String...) -> [String] { names.flatMap { primitive.parameters[$0] ?? [] } }
+        var claims = (primitive.ids + primitive.formerNames).map(name)
+        claims += values("ip", "ipv6addr").map(normalizedAddress)
+        claims += values("device").map(device)
+        claims += values("vgname", "volgrpname").map(volumeGroup)
+        if ["lsb", "service", "systemd"].contains(primitive.agentClass) {
+            claims.append(normalizedScript(primitive.type))
+        }
+        return claims
+    }
+
+    private static func normalizedAddress(_ text: String) -> ServiceClaim {
+        let host = String(text.prefix { $0 != "/" })
+        return .address(IPAddress(host).map { "\($0)" } ?? host)
+    }
+
+    private static func normalizedScript(_ path: String) -> ServiceClaim {
+        let file = path.split(separator: "/").last ?? ""
+        let suffix = ".service"
+        return .script(String(file.hasSuffix(suffix) ? file.dropLast(suffix.count) : file))
+    }
+}

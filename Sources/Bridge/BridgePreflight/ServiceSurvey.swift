@@ -1,0 +1,66 @@
+import BridgeConfiguration
+import BridgeStatusAPI
+import Configuration
+import DaemonQueries
+import EngineKit
+import LinuxRuntime
+import Reporting
+
+/// Adds the service checks to the status of a running bridge.
+extension StatusDocument {
+    /// Keeps `ringbridge status` within its 3 s.
+    private static let queryTimeout = Interval.seconds(2)
+
+    /// Checks the CIB in `file`, or else that of this host's Pacemaker. Throws only if `file` cannot be used.
+    package mutating func checkServices(cibFile file: String?) throws(ConfigurationError) {
+        let given = try file.map(BridgedCIB.init(contentsOf:))
+        guard let clusterConf else {
+            services = .notChecked("the running bridge is of an earlier version; restart it")
+            return
+        }
+        do {
+            // The file is read again, because it changes with every service that is handed over.
+            let configured = try ClusterConf(contentsOf: clusterConf).services
+            noteRemaining(configured)
+            check(try given ?? Self.liveCIB(), against: configured)
+        } catch let error as ClusterTool.Failure {
+            services = .notChecked("\(error); pass Pacemaker's CIB with --cib")
+        } catch {
+            services = .notChecked("\(error)")
+        }
+    }
+
+    private static func liveCIB() throws -> BridgedCIB {
+        let text = try ClusterTool.output(of: "cibadmin", ["--query"], timeout: queryTimeout)
+        return try BridgedCIB(text: text, source: "the live CIB")
+    }
+
+    /// The last legacy node takes rgmanager's services down with it.
+    private mutating func noteRemaining(_ configured: ClusterConfServices) {
+        guard problems.isEmpty, legacy.natives.count == 1, pacemakerStep != nil, !configured.all.isEmpty else { return }
+        nextStep = "hand \(Phrase.shortList(configured.all.map(\.name))) over to Pacemaker; then \(nextStep)"
+    }
+
+    private mutating func check(_ cib: BridgedCIB, against configured: ClusterConfServices) {
+        guard cib.isOfCluster(with: nodes.flatMap { [$0.name, $0.ringName ?? $0.name] }) else {
+            services = .notChecked("\(cib.source) has none of this cluster's nodes")
+            return
+        }
+        func members(of side: Side) -> [PacemakerExclusion] {
+            nodes.filter { node in side.natives.contains { $0.id == node.id } }
+                .map { PacemakerExclusion(id: $0.id, name: $0.ringName ?? $0.name) }
+        }
+        guard !totem.natives.isEmpty else {
+            services = .notChecked("the bridge sees no upgraded node; use `ringbridge check` with --cib")
+            return
+        }
+        let checks = ServiceChecks(cib, services: configured, legacy: members(of: legacy), upgraded: members(of: totem))
+        let found = checks.findings.filter { $0.severity == .critical }.map(\.sentence)
+        services = .checked(cib.source, problems: found)
+        if problems.isEmpty, let first = found.first {
+            nextStep = "fix this first: \(first)"
+            pacemakerStep = nil
+        }
+        problems += found
+    }
+}

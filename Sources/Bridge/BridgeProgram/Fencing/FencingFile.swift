@@ -1,0 +1,73 @@
+import Bridging
+import Glibc
+import LinuxRuntime
+import Logging
+import Reporting
+import Synchronization
+
+/// Keeps the fencing records across a restart (docs/reference/formats.md).
+final class FencingFile: Sendable {
+    typealias Records = [UInt32: FencingMachine.Record]
+
+    private struct Content: Codable {
+        var legacy: [Entry]
+        var totem: [Entry]
+    }
+
+    private struct Entry: Codable {
+        var id: UInt32
+        var standing: FencingMachine.Record.Standing
+    }
+
+    private let path: String
+    private let logger: Logger
+    private let unwritten = Mutex<Records?>(nil)
+    private let writing = Mutex(())
+
+    init(besideState state: String, logger: Logger) {
+        path = "\(state).fencing"
+        self.logger = logger
+    }
+
+    /// A damaged file must not keep the bridge down, which would cost a side its quorum.
+    func read() -> Records {
+        var records = Records()
+        do {
+            let content = try JSON.read(Content.self, from: try SmallFile.read(path))
+            for (side, entries) in [(SideID.legacy, content.legacy), (.totem, content.totem)] {
+                for entry in entries { records[entry.id] = FencingMachine.Record(side: side, standing: entry.standing) }
+            }
+        } catch {
+            if (error as? SystemCallError)?.code != ENOENT {
+                logger.error("\(path) is unreadable or damaged: fence by hand any node that is down now")
+            }
+        }
+        return records
+    }
+
+    /// Writes in the background, because a slow disk must not stall the proxies.
+    func save(_ records: Records) {
+        unwritten.withLock { $0 = records }
+        if (try? BackgroundThread.start { [self] in flush() }) == nil { flush() }
+    }
+
+    /// Returns when the last records that were saved are on disk.
+    func flush() {
+        writing.withLock { _ in
+            guard let records = unwritten.withLock({ $0.take() }) else { return }
+            func entries(_ side: SideID) -> [Entry] {
+                records.filter { $0.value.side == side }.sorted { $0.key < $1.key }.map {
+                    Entry(id: $0.key, standing: $0.value.standing)
+                }
+            }
+            do {
+                let text = try JSON.line(Content(legacy: entries(.legacy), totem: entries(.totem)))
+                try SmallFile.replace(path, with: Array(text.utf8), isDurable: true)
+            } catch {
+                // Outdated records could get a node fenced that has since returned and left cleanly.
+                unlink(path)
+                logger.error("\(error); a restarted bridge will not know which nodes must be fenced")
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+import BridgeConfiguration
+import Bridging
+import ClusterTransport
+import Configuration
+import EngineKit
+import Glibc
+
+extension FencingMachine.Rules {
+    /// Where the files differ, a node counts with its lower votes and the cluster with its higher total. `two_node`
+    /// is ignored, because it gives quorum to both halves.
+    init(_ settings: BridgeSettings, plan: FencePlan) {
+        let legacy = settings.clusterConf
+        let ring = settings.corosyncConf
+        let total = max(
+            settings.nodes.reduce(UInt64(legacy.quorumDiskVotes)) { $0 + UInt64($1.legacyVotes) },
+            UInt64(legacy.expectedVotes),
+            ring.nodes.reduce(0) { $0 + UInt64($1.votes) }
+        )
+        self.init(
+            votes: Dictionary(
+                uniqueKeysWithValues: settings.nodes.map { ($0.id, min(UInt32($0.legacyVotes), $0.totemVotes)) }
+            ),
+            majority: UInt32(clamping: total / 2 + 1),
+            methods: plan.methods.mapValues(\.count),
+            delay: settings.fencingDelay
+        )
+    }
+}
+
+extension FencingMachine.Evidence {
+    init(
+        _ status: BridgeStatus,
+        lastHeard: [UInt32: Instant],
+        helloPeriod: Interval,
+        at now: Instant,
+        hasLink: (SideID) -> Bool
+    ) {
+        self.init(lastHeard: lastHeard)
+        guard !status.isStopping else { return }
+        for id in SideID.allCases {
+            let side = status.sides[id]
+            let hasProxy = side.proxies.contains { $0.phase == .member }
+            // HELLOs are broadcast, but a ring's packets reach only its members.
+            isListening[id] = (id == .legacy || hasProxy) && hasLink(id)
+            guard hasProxy, side.isOperational, let needed = side.quorum?.quorum else { continue }
+            quorum[id] = needed
+            answering[id] = Set(side.natives.map(\.id))
+        }
+        // The token vouches for a ring's members, but cman keeps a silent member for longer than the delay.
+        answering.legacy = answering.legacy.filter { lastHeard[$0].map { now - $0 <= helloPeriod * 3 / 2 } ?? false }
+    }
+}
+
+extension NetworkInterface {
+    /// Whether the interface is up and has a carrier. Unlike a netlink dump, this request does not wait for the
+    /// kernel's routing lock, so the event loop may make it.
+    var hasLink: Bool {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return false }
+        defer { close(descriptor) }
+        var request = ifreq()
+        withUnsafeMutableBytes(of: &request.ifr_ifrn) { $0.copyBytes(from: name.utf8.prefix($0.count - 1)) }
+        guard ioctl(descriptor, UInt(SIOCGIFFLAGS), &request) == 0 else { return false }
+        return Int(request.ifr_ifru.ifru_flags) & Int(IFF_RUNNING) != 0
+    }
+}

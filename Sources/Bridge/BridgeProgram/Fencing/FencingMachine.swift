@@ -1,0 +1,192 @@
+import BridgeStatusAPI
+import Bridging
+import EngineKit
+
+/// Decides when the bridge fences a node (docs/upgrade/bridge-fencing.md#when-the-bridge-fences).
+///
+/// A value without I/O. The caller passes in every membership change, calls `advance` at least once per `longestGap`,
+/// runs the attempt that it returns, and reports the result to `finish`. One attempt runs at a time, because many
+/// power switches accept only one session.
+struct FencingMachine {
+    struct Rules {
+        /// The configured votes of each node.
+        var votes: [UInt32: UInt32]
+        /// More than half of all configured votes, so that no other partition can have as many.
+        var majority: UInt32
+        /// The number of fence methods of each node that has any.
+        var methods: [UInt32: Int]
+        var delay: Interval
+    }
+
+    /// What the bridge observes at one moment.
+    struct Evidence {
+        /// The native members that share a working membership with a proxy, and therefore hear the bridge too.
+        var answering = PerSide<Set<UInt32>>(both: [])
+        /// The votes that each side requires, which an administrator may have raised.
+        var quorum = PerSide<UInt32>(both: 0)
+        /// Whether a live node on a side would be heard.
+        var isListening = PerSide(both: false)
+        /// When the last datagram of each node arrived, on either side.
+        var lastHeard: [UInt32: Instant] = [:]
+    }
+
+    /// What must survive a restart. A node that left cleanly, or was never seen, has no record.
+    struct Record: Equatable, Sendable {
+        enum Standing: String, Codable, Sendable {
+            case member, failed, fenced, confirmed
+        }
+
+        var side: SideID
+        var standing: Standing
+    }
+
+    /// One fence method to run.
+    struct Attempt: Equatable {
+        var node: UInt32
+        var side: SideID
+        var method: Int
+    }
+
+    /// The work on one failure of a node.
+    private struct Progress {
+        /// The condition that did not hold at the last `advance`.
+        var obstacle: FencingStatus.State? = .noQuorum
+        var unobstructedSince: Instant?
+        var isRunning = false
+        var nextMethod = 0
+        var failures = 0
+        var notBefore = Instant.zero
+    }
+
+    /// After a longer gap the bridge was paused, so it has not observed that the conditions held.
+    static let longestGap = Interval.seconds(2)
+    private static let firstRetry = Interval.seconds(10)
+    private static let longestRetry = Interval.seconds(300)
+
+    var rules: Rules
+    private(set) var records: [UInt32: Record]
+    private(set) var running: Attempt?
+    private var natives = PerSide<Set<UInt32>>(both: [])
+    private var progress: [UInt32: Progress] = [:]
+    private var listeningSince = PerSide<Instant?>(both: nil)
+    private var lastAdvance = Instant.zero
+
+    /// `records` are those of the previous process.
+    init(_ rules: Rules, records: [UInt32: Record] = [:]) {
+        self.rules = rules
+        self.records = records.filter { rules.votes[$0.key] != nil }
+        progress = self.records.filter { $0.value.standing == .failed }.mapValues { _ in Progress() }
+    }
+
+    // MARK: Inputs
+
+    mutating func memberUp(_ node: UInt32, on side: SideID) {
+        natives[side].insert(node)
+        set(Record(side: side, standing: .member), of: node)
+    }
+
+    mutating func memberDown(_ node: UInt32, _ departure: Departure, on side: SideID) {
+        guard natives[side].remove(node) != nil else { return }
+        guard !natives[side.other].contains(node) else { return memberUp(node, on: side.other) }
+        switch departure {
+        case .left, .removed: set(nil, of: node)
+        case .died, .killed: set(Record(side: side, standing: .failed), of: node)
+        case .unobserved: listeningSince[side] = nil
+        }
+    }
+
+    /// The administrator states that `node` is off. This has no effect unless the node waits to be fenced.
+    mutating func confirm(_ node: UInt32) {
+        guard let record = records[node], record.standing == .failed || state(of: node) == .unobserved else { return }
+        set(Record(side: record.side, standing: .confirmed), of: node)
+    }
+
+    /// Returns the attempt to start now, if any.
+    mutating func advance(to now: Instant, _ evidence: Evidence) -> Attempt? {
+        let wasPaused = now - lastAdvance > Self.longestGap
+        lastAdvance = now
+        for side in SideID.allCases {
+            listeningSince[side] = evidence.isListening[side] ? listeningSince[side] ?? now : nil
+        }
+        var due: Attempt?
+        // The longest wait comes first, so that a node whose agent hangs cannot starve the others.
+        for (node, var work) in progress.sorted(by: { ($0.value.notBefore, $0.key) < ($1.value.notBefore, $1.key) }) {
+            guard let side = records[node]?.side else { continue }
+            work.obstacle = obstacle(toFencing: node, on: side, evidence)
+            let since = wasPaused ? now : work.unobstructedSince ?? now
+            work.unobstructedSince = work.obstacle == nil ? since : nil
+            let hasWaited = now - since >= rules.delay
+            if hasWaited, work.obstacle == nil, let heard = evidence.lastHeard[node], now - heard < rules.delay {
+                work.obstacle = .stillHeard
+            }
+            if hasWaited, work.obstacle == nil, work.notBefore <= now, running == nil {
+                due = Attempt(node: node, side: side, method: work.nextMethod)
+                running = due
+                work.isRunning = true
+            }
+            progress[node] = work
+        }
+        return due
+    }
+
+    /// The running attempt has ended. If its node has returned meanwhile, the result says nothing about that node.
+    mutating func finish(succeeded: Bool, at now: Instant) {
+        defer { running = nil }
+        guard let attempt = running, var work = progress[attempt.node], work.isRunning else { return }
+        guard !succeeded else { return set(Record(side: attempt.side, standing: .fenced), of: attempt.node) }
+        work.isRunning = false
+        work.nextMethod += 1
+        if work.nextMethod >= rules.methods[attempt.node, default: 0] {
+            work.nextMethod = 0
+            work.notBefore = now + min(Self.longestRetry, Self.firstRetry * (1 << Int64(min(work.failures, 10))))
+            work.failures += 1
+        }
+        progress[attempt.node] = work
+    }
+
+    private mutating func set(_ record: Record?, of node: UInt32) {
+        records[node] = record
+        progress[node] = record?.standing == .failed ? Progress() : nil
+    }
+
+    private func obstacle(toFencing node: UInt32, on side: SideID, _ evidence: Evidence) -> FencingStatus.State? {
+        guard natives[side].isEmpty else { return .leftToPeers }
+        guard rules.methods[node] != nil else { return .manual }
+        let heard = votes(of: evidence.answering[side.other].intersection(natives[side.other]))
+        guard heard >= max(rules.majority, evidence.quorum[side.other]) else { return .noQuorum }
+        return evidence.isListening[side] ? nil : .notListening
+    }
+
+    private func votes(of nodes: some Sequence<UInt32>) -> UInt32 {
+        nodes.reduce(0) { $0 + rules.votes[$1, default: 0] }
+    }
+
+    // MARK: Outputs
+
+    /// The failed node whose proxy must join `side` to count its members; nil if they could not be a majority anyway.
+    func witness(on side: SideID) -> UInt32? {
+        let possible = rules.votes.keys.filter { records[$0]?.side != side.other }
+        guard natives[side.other].isEmpty, votes(of: possible) >= rules.majority else { return nil }
+        // Nodes are fenced in ascending order, so this one stays the witness until the end.
+        return progress.keys.filter { records[$0]?.side == side.other && rules.methods[$0] != nil }.max()
+    }
+
+    /// Nil unless `node` has failed or is missing.
+    func state(of node: UInt32) -> FencingStatus.State? {
+        guard let record = records[node] else { return nil }
+        switch record.standing {
+        case .fenced: return .fenced
+        case .confirmed: return .confirmed
+        case .member:
+            guard !natives[record.side].contains(node), let since = listeningSince[record.side] else { return nil }
+            return lastAdvance - since >= rules.delay ? .unobserved : nil
+        case .failed:
+            return progress[node].map {
+                $0.isRunning ? .running : $0.obstacle ?? ($0.failures > 0 ? .failed : .waiting)
+            }
+        }
+    }
+
+    /// How often all methods of `node` have failed.
+    func failures(of node: UInt32) -> Int { progress[node]?.failures ?? 0 }
+}

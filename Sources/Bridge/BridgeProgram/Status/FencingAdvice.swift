@@ -1,0 +1,19 @@
+import BridgeStatusAPI
+import Reporting
+
+extension FencingStatus.Node {
+    /// The next step for a node that is not fenced; nil for one that is. `config` is the path of bridge.yaml.
+    func remedy(config: String) -> String? {
+        let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", name]))`"
+        let byHand = "power \(name) off and run \(confirm)"
+        return switch state {
+        case .fenced, .confirmed: nil
+        case .waiting, .running: "wait until \(name) is fenced, and do not start its services elsewhere before that"
+        case .leftToPeers: "check that the \(side) side has fenced \(name); then start it again, or run \(confirm)"
+        case .failed: "fix the error in the bridge's log, or \(byHand)"
+        case .unobserved: "check \(name); if it has failed, \(byHand)"
+        case .manual, .noQuorum, .notListening, .stillHeard:
+            "check the network of the bridge's host first; if \(name) has failed and this persists, \(byHand)"
+        }
+    }
+}
