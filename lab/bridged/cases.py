@@ -13,6 +13,7 @@ SCRIPTS = {
     "only-upgraded-node": "cluster udpu; upgrade 3; crash 3",
     "failing-fence-agent": "cluster; upgrade 3; crash-unfenced 3",
     "bridge-loss": "cluster pacemaker3; upgrade 3; upgrade 2; crash-bridge 30",
+    "isolated-bridge": "cluster; upgrade 3; cut-bridge 60; upgrade 2; cut-bridge 60",
     "cold-start": "cluster; upgrade 3; upgrade 2; cold-start",
     "long-cut": "cluster token=10000; upgrade 3; cut-bridge 6",
     "short-cuts": "cluster; upgrade 3" + "; cut-bridge 2.5" * 5,

@@ -9,9 +9,11 @@ from subprocess import CompletedProcess
 from unittest import mock
 
 from lab.bridged import configuration
+from lab.bridged.administrator import EXCLUSION, INCLUSION
 from lab.bridged.draw import FAULTS, draw
 from lab.bridged.guest.stand_ins import Fenced, ResourceManager, View
 from lab.bridged.plan import Action, BridgedShape, parse
+from lab.harness import REPOSITORY
 
 
 class PlanTests(unittest.TestCase):
@@ -45,6 +47,13 @@ class PlanTests(unittest.TestCase):
             with contextlib.suppress(ValueError):
                 plan = parse("".join(letters))
             self.assertEqual(parse(str(plan)), plan)
+
+
+class AdministratorTests(unittest.TestCase):
+    def test_its_commands_are_those_of_the_guide(self):
+        guide = (REPOSITORY / "docs/upgrade/bridge-services.md").read_text()
+        for command in (*EXCLUSION, *INCLUSION):
+            self.assertIn(command.format(id=1, name="node1"), guide)
 
 
 class StandInTests(unittest.TestCase):
