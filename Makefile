@@ -43,6 +43,7 @@ help:
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
 	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
+	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
@@ -109,6 +110,11 @@ test-faults: setup-interop build-tests
 
 test-upgrade: setup-interop build-tests
 	python3 -m lab.driver $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+.PHONY: test-conversion
+test-conversion: setup-interop build-tests
+	python3 -m lab.conversion $(OPTIONS)
+	python3 -m unittest lab.conversion.test_judge
 
 test-patching: setup-interop build-tests
 	python3 -m lab.patching $(OPTIONS) $(foreach case,$(CASES),'$(case)')

@@ -35,7 +35,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
             name: "RingbridgeInternals",
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
-                "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight",
+                "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight", "CmanConversion",
             ]
         )
     )
@@ -171,6 +171,10 @@ Part.bridge.module(
         "WireFormat",
     ]
 )
+Part.bridge.module(
+    "CmanConversion",
+    ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"]
+)
 Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
 Part.bridge.module(
     "BridgeStatusAPI",
@@ -218,6 +222,7 @@ Part.bridge.tests(
         logging,
     ]
 )
+Part.bridge.tests("CmanConversion", ["CmanConversion", "Configuration", "EngineKit", "WireFormat"])
 Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
 Part.bridge.tests(
     "Sides",
@@ -500,8 +505,8 @@ Part.command.executable(
     "ringbridge",
     [
         "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStatusAPI", "CBuild", "CLinuxNet", "Captures",
-        "ClusterLogs", "ClusterServices", "Compat", "Configuration", "DemoProgram", "Dissection", "EngineKit",
-        "Fixtures", "GatewayProgram", "LinuxRuntime", "MonitorProgram", "NodeProgram", "OutageAnalysis",
+        "ClusterLogs", "ClusterServices", "CmanConversion", "Compat", "Configuration", "DemoProgram", "Dissection",
+        "EngineKit", "Fixtures", "GatewayProgram", "LinuxRuntime", "MonitorProgram", "NodeProgram", "OutageAnalysis",
         "PacemakerPreflight", "Preflight", "PreflightKit", "RecorderProgram", "Rehearsal", "RelayProgram",
         "RelayStatusAPI", "Reporting", "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire",
         "UpgradeAgent", "UpgradeDriver", "UpgradeWorkstation", "WireFormat", "WiresharkPlugin", argumentParser,
@@ -513,7 +518,7 @@ Part.command.testSupport(
     "FuzzSupport",
     [
         "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire",
-        "DaemonQueries", "Dissection",
+        "CmanConversion", "DaemonQueries", "Dissection",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],

@@ -33,7 +33,8 @@ class Pacemaker:
     root: Path
     work: Path
 
-    def _run(self, cib: ET.Element, *command: str) -> subprocess.CompletedProcess[str]:
+    def run(self, cib: ET.Element, *command: str) -> subprocess.CompletedProcess[str]:
+        """Runs a command, for which the CIB is /tmp/in.xml."""
         ET.ElementTree(cib).write(self.work / "in.xml")
         arguments = ["unshare", "--mount", "sh", "-c", ENTER, str(self.root), str(self.work), *command]
         return subprocess.run(arguments, capture_output=True, text=True, errors="replace", timeout=300, check=False)
@@ -41,7 +42,7 @@ class Pacemaker:
     def plan(self, cib: ET.Element, *, simulate: bool = False) -> Plan | None:
         """None if the scheduler rejects the CIB, or cannot complete the transition."""
         files = ("-x", "/tmp/in.xml", "-O", "/tmp/out.xml", "-G", "/tmp/graph.xml")
-        if self._run(cib, "crm_simulate", "-Q", *files, "-S" if simulate else "-R").returncode != 0:
+        if self.run(cib, "crm_simulate", "-Q", *files, "-S" if simulate else "-R").returncode != 0:
             return None
         actions: Counter[tuple[str, str, str]] = Counter()
         for action in ET.parse(self.work / "graph.xml").iterfind("synapse/action_set/*"):
@@ -53,5 +54,5 @@ class Pacemaker:
 
     def status(self, cib: ET.Element) -> ET.Element | None:
         """What crm_mon makes of the CIB."""
-        result = self._run(cib, "env", "CIB_file=/tmp/in.xml", "crm_mon", "--output-as=xml", "--inactive")
+        result = self.run(cib, "env", "CIB_file=/tmp/in.xml", "crm_mon", "--output-as=xml", "--inactive")
         return ET.fromstring(result.stdout) if result.returncode == 0 else None

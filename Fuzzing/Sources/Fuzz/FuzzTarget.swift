@@ -8,7 +8,7 @@ enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
         "cman-node", "totem-node",
-        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent",
+        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -31,6 +31,7 @@ enum FuzzTargets {
         case "agent": AgentTarget()
         case "tools": ToolsTarget()
         case "cib": CIBTarget()
+        case "cluster-conf": ClusterConfTarget()
         case "logs": LogsTarget()
         case "gateway": GatewayTarget()
         default: nil

@@ -17,7 +17,7 @@ package struct FencePlan: Sendable {
     package private(set) var findings: [Finding] = []
 
     /// These agents need a cluster node's own daemons or storage registrations.
-    private static let nodeAgents: Set = ["fence_manual", "fence_scsi", "fence_mpath", "fence_pcmk"]
+    package static let nodeAgents: Set = ["fence_manual", "fence_scsi", "fence_mpath", "fence_pcmk"]
     /// The actions that cut a node off. An agent's default is one of them.
     private static let fencingActions: Set = ["off", "reboot", "disable"]
     /// This much fits into any pipe, so writing it never blocks.

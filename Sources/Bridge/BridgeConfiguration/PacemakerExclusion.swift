@@ -30,7 +30,7 @@ package struct PacemakerExclusion: Sendable, Hashable {
         command("-D -o constraints", #"<rsc_location id="\#(escaped(id))"/>"#)
     }
 
-    private var banID: String {
+    package var banID: String {
         let isValid = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         return "legacy-\(isValid ? name : String(id))"
     }

@@ -1,15 +1,16 @@
 import ArgumentParser
+import CmanConversion
 import Configuration
 import Glibc
 import PacemakerPreflight
 import Preflight
 import Reporting
 
-/// `ringbridge convert`: writes the corosync.conf of upgraded nodes.
+/// `ringbridge convert`: writes the configuration of upgraded nodes.
 struct ConvertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "convert",
-        abstract: "Convert a corosync.conf from corosync 2 to 3, or from udpu to knet.",
+        abstract: "Convert a corosync.conf to corosync 3 and knet, or a cluster.conf to Pacemaker.",
         discussion: """
             Prepares a rolling upgrade with the relay, from corosync 2 or from corosync 3 over udpu. Writes the new \
             file to standard output, and the changes, their reasons and the remaining tasks to standard error. It \
@@ -17,16 +18,27 @@ struct ConvertCommand: ParsableCommand {
             defaults, so a corosync 3 file must set token and secauth. See \
             \(Documentation.path("docs/reference/preflight.md")).
 
-            Example:
+            For the cluster.conf of RHEL 4 to 6, it writes corosync.conf, cib.xml and the equivalent pcs commands \
+            into the --output directory. The services stay stopped until you hand them over. See \
+            \(Documentation.path("docs/upgrade/convert-cluster-conf.md")).
+
+            Examples:
               ringbridge convert /etc/corosync/corosync.conf --output corosync3.conf
+              ringbridge convert /etc/cluster/cluster.conf --output new/
             """
     )
 
-    @Argument(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
+    @Argument(
+        help: ArgumentHelp("The current corosync.conf or cluster.conf of the nodes.", valueName: "file"),
+        completion: .file()
+    )
     var old: String
 
     @Option(
-        help: ArgumentHelp("Write the new file here instead of to standard output.", valueName: "file"),
+        help: ArgumentHelp(
+            "Write the new file here instead of to standard output. For a cluster.conf, name a directory.",
+            valueName: "path"
+        ),
         completion: .file()
     )
     var output: String?
@@ -57,7 +69,45 @@ struct ConvertCommand: ParsableCommand {
 
     @OptionGroup var pacemaker: PacemakerOptions
 
+    @OptionGroup var bridge: BridgeRequestOptions
+
     func run() throws {
+        // Read only once, because the input may be a pipe.
+        let text = try ConfigurationFile.text(of: old)
+        if ClusterConversion.applies(to: text) {
+            try convertClusterConf(text)
+        } else {
+            try convertCorosyncConf(text)
+        }
+    }
+
+    private func convertClusterConf(_ text: String) throws {
+        guard !udpu, members == nil, pacemaker.cib == nil else {
+            throw ValidationError("--udpu, --members, --old-copy and --cib apply only to a corosync.conf")
+        }
+        let resolved = realpath(old, nil)
+        defer { free(resolved) }
+        let path = resolved.map { String(cString: $0) }
+        let conversion: ClusterConversion
+        do {
+            conversion = try ClusterConversion(text: text, file: old, absolutePath: path, bridge: bridge.read())
+        } catch let error as ConfigurationError {
+            // Its description would list only the first few.
+            for obstacle in error.all { StandardError.report("ringbridge: \(obstacle)") }
+            throw ExitCode(2)
+        }
+        guard let output else {
+            throw ValidationError("a cluster.conf becomes several files; name a directory with --output")
+        }
+        try conversion.write(to: output, replaces: force, madeFrom: old)
+        let names = conversion.files.keys.map(\.rawValue).sorted()
+        StandardError.write("\(conversion.report)Wrote \(Phrase.list(names)) to \(output.visible)\n")
+    }
+
+    private func convertCorosyncConf(_ text: String) throws {
+        guard bridge.isEmpty else {
+            throw ValidationError("--new-address, --old-address and --first apply only to a cluster.conf")
+        }
         let files = ConversionFiles(
             old: old,
             members: members,
@@ -65,7 +115,7 @@ struct ConvertCommand: ParsableCommand {
             oldCopy: oldCopy,
             output: output
         )
-        let conversion = try files.convert(to: udpu ? .udpu : .knet, cib: try pacemaker.read(), replaces: force)
+        let conversion = try files.convert(text, to: udpu ? .udpu : .knet, cib: try pacemaker.read(), replaces: force)
         if output == nil { try Self.print(conversion.text) }
         StandardError.write(conversion.report)
     }

@@ -10,10 +10,17 @@ public enum NewFile {
         throws(ConfigurationError)
     {
         try refuse(path, ifItIsOneOf: source.map { [$0] } ?? [])
+        try write(text, to: path, replaces: replaces, isPrivate: source.map { isPrivate($0) } ?? false)
+    }
+
+    /// The same, with permissions that the caller chooses.
+    package static func write(_ text: String, to path: String, replaces: Bool, isPrivate: Bool)
+        throws(ConfigurationError)
+    {
         try check(path, replaces: replaces)
         // A temporary file first, so that a full disk leaves the old file as it was.
         let temporary = "\(path).\(getpid())"
-        let permissions: mode_t = source.map { mode(like: $0) } ?? 0o644
+        let permissions: mode_t = isPrivate ? 0o600 : 0o644
         do {
             try write(text, toNew: temporary, mode: permissions)
             guard rename(temporary, path) == 0 else { throw Failure() }
@@ -81,10 +88,9 @@ public enum NewFile {
     private struct Failure: Error {}
 
     /// The new file may belong to another group than `source`, so permission for the group alone is not passed on.
-    private static func mode(like source: String) -> mode_t {
+    private static func isPrivate(_ source: String) -> Bool {
         var status = stat()
-        guard stat(source, &status) == 0, status.st_mode & 0o044 == 0o044 else { return 0o600 }
-        return 0o644
+        return stat(source, &status) != 0 || status.st_mode & 0o044 != 0o044
     }
 
     private static func write(_ text: String, toNew path: String, mode: mode_t) throws(Failure) {

@@ -58,6 +58,43 @@ import Testing
         )
     }
 
+    @Test func convertsAClusterConfForTheBridge() throws {
+        let fence = "<fence><method name='1'><device name='pdu'/></method></fence>"
+        let nodes = (1...3).map { "<clusternode name='n\($0)' nodeid='\($0)'>\(fence)</clusternode>" }
+        try folder.write(
+            "cluster.conf",
+            """
+            <cluster name='shop' config_version='1'><fence_daemon post_join_delay='-1'/>
+            <clusternodes>\(nodes.joined())</clusternodes>
+            <fencedevices><fencedevice name='pdu' agent='fence_apc' passwd='opensesame'/></fencedevices>
+            <rm><service name='www'><ip address='10.0.2.1'/></service></rm></cluster>
+            """
+        )
+        let command = ["convert", "cluster.conf", "--output", "new"]
+        let addresses = (1...3).flatMap { ["--old-address=n\($0)=10.0.0.\($0)", "--new-address=n\($0)=10.0.1.\($0)"] }
+        let converted = try run(command + addresses)
+        #expect(converted.status == 0 && !converted.errors.contains("opensesame"), "\(converted.errors)")
+        for name in ["cib.xml", "pcs-commands.sh"] {
+            let attributes = try FileManager.default.attributesOfItem(atPath: "\(folder.path)/new/\(name)")
+            #expect(attributes[.posixPermissions] as? Int == 0o600)
+        }
+        #expect(try run(command + addresses).errors.contains("already exists"))
+        #expect(try run(command + ["--force"]).errors.contains("bridge.yaml: would not match"))
+
+        try folder.writeScript("fence_apc", "exit 1")
+        let settings = [
+            ("new/corosync.conf", "totem {", "keyfile: \(folder.path)/authkey"),
+            ("new/bridge.yaml", "fencing:", "agentDirectory: \(folder.path)"),
+        ]
+        for (name, section, line) in settings {
+            let text = try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8)
+            try folder.write(name, text.replacing(section, with: "\(section)\n  \(line)"))
+        }
+        let checked = try run(["check", "--config", "new/bridge.yaml", "--cib", "new/cib.xml"])
+        #expect(checked.status == 0, "\(checked.output)\(checked.errors)")
+        #expect(checked.output.contains("the CIB excludes n1 and n2"))
+    }
+
     @Test func keepsAFileThatIsThere() throws {
         try folder.write("new.conf", "mine")
         let refused = try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"])

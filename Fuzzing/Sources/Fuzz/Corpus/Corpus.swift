@@ -35,6 +35,10 @@ struct Corpus {
             try write(try files.flatMap { try Data(contentsOf: $0) + [0] }, "tools", ring)
         }
         try write(Array(CIBTarget.seed.utf8), "cib", "constructed")
+        let cases = URL(fileURLWithPath: "\(captures)/../lab/conversion/cases")
+        for file in try FileManager.default.contentsOfDirectory(at: cases, includingPropertiesForKeys: nil) {
+            try write(Array(Data(contentsOf: file)), "cluster-conf", file.lastPathComponent)
+        }
         try write(Array(LogsTarget.seed.utf8), "logs", "constructed")
         try write(QuorumDeviceTarget.seed, "qdevice", "constructed")
         for name in ["relay.pcap", "pacemaker-bzip2.pcap"] { try takeFrames(of: "../Tests/Captures/\(name)") }

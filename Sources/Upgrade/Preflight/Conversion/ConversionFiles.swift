@@ -26,14 +26,15 @@ package struct ConversionFiles: Sendable {
     }
 
     /// Converts the old file and writes the outputs, over existing files only with `replaces`. Nothing is written
-    /// unless all checks pass.
+    /// unless all checks pass. `contents` is the text of the old file, if the caller has already read it.
     package func convert(
+        _ contents: String? = nil,
         to transport: CorosyncConversion.Transport,
         cib pacemaker: PacemakerCIB?,
         replaces: Bool
     ) throws(ConfigurationError) -> CorosyncConversion {
         if let refusal = Proxmox.refusal(of: old) { throw refusal }
-        let original = try ConfigurationFile.text(of: old)
+        let original = if let contents { contents } else { try ConfigurationFile.text(of: old) }
         var text = original
         if let members {
             text = try CompletedConfiguration(

@@ -1,0 +1,59 @@
+import Configuration
+import Reporting
+
+/// Collects what the administrator must know about a conversion.
+final class ConversionLog {
+    /// The sections of the report, in their order.
+    enum Topic: String, CaseIterable {
+        case converted = "Converted"
+        case changed = "Changed behaviour"
+        case omitted = "Not carried over"
+        case task = "To do"
+    }
+
+    private struct Note: Hashable {
+        var topic: Topic
+        var text: String
+    }
+
+    private let file: String
+    private var notes: [Note] = []
+    private var lines: [Note: Set<Int>] = [:]
+    private var refusals: [ConfigurationError] = []
+
+    init(file: String) { self.file = file }
+
+    /// Equal notes are printed once, with all of their lines.
+    func note(_ topic: Topic, _ line: Int?, _ text: String) {
+        let note = Note(topic: topic, text: text)
+        if lines[note] == nil {
+            notes.append(note)
+            lines[note] = []
+        }
+        if let line { lines[note]?.insert(line) }
+    }
+
+    /// Records an obstacle. The conversion goes on, so that one run finds them all.
+    func refuse(_ line: Int?, _ problem: String, remedy: String) {
+        refusals.append(ConfigurationError(ConfigurationPlace(file: file, line: line), problem, remedy: remedy))
+    }
+
+    func throwRefusals() throws(ConfigurationError) {
+        if let error = ConfigurationError(refusals.sorted { ($0.place.line ?? 0) < ($1.place.line ?? 0) }) {
+            throw error
+        }
+    }
+
+    /// The notes, escaped for a terminal.
+    var report: String {
+        Topic.allCases.map { topic in
+            let entries = notes.filter { $0.topic == topic }.map { "  \(place(of: $0))\($0.text.visible)\n" }
+            return entries.isEmpty ? "" : "\(topic.rawValue):\n\(entries.joined())"
+        }.joined()
+    }
+
+    private func place(of note: Note) -> String {
+        let numbers = lines[note, default: []].sorted().map { "\($0)" }
+        return numbers.isEmpty ? "" : "line\(numbers.count == 1 ? "" : "s") \(Phrase.list(numbers)): "
+    }
+}

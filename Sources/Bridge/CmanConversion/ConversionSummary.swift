@@ -1,0 +1,89 @@
+import Reporting
+
+/// Adds the result of a conversion to its report, with the steps that put it to use.
+struct ConversionSummary {
+    let cib: PacemakerConfiguration
+    let services: [ConvertedService]
+    let bridgeObstacle: String?
+    let log: ConversionLog
+
+    func write() {
+        describeResult()
+        describeAgents()
+        describeBridge()
+        describeHandover()
+        log.note(
+            .task,
+            nil,
+            "load the result as \(Documentation.path("docs/upgrade/convert-cluster-conf.md")) describes"
+        )
+    }
+
+    private func describeResult() {
+        let levels = Dictionary(grouping: cib.fencingLevels, by: \.node)
+        for node in cib.nodes {
+            let devices = levels[node.name]?.map { Phrase.list($0.devices) }.joined(separator: ", or else by ")
+            let fencing = devices.map { "fenced by \($0)" } ?? "not fenced"
+            log.note(
+                .converted,
+                nil,
+                "node \(node.name): id \(node.id), \(Phrase.count(Int(node.votes), "vote")), \(fencing)"
+            )
+        }
+        for service in services {
+            let group = "group \(service.group)\(service.startsAutomatically ? "" : " (no autostart)")"
+            log.note(.converted, nil, "\(service.name): \(group) of \(service.resources.joined(separator: ", "))")
+        }
+    }
+
+    private func describeAgents() {
+        let agents = Set(cib.fenceDevices.map(\.agent.type)).sorted()
+        guard !agents.isEmpty else { return }
+        log.note(
+            .task,
+            nil,
+            "install \(Phrase.list(agents)) in /usr/sbin on each upgraded node, and test fencing: "
+                + "the parameters were not checked against the new agents"
+        )
+    }
+
+    private func describeBridge() {
+        if cib.isBridged, let first = cib.nodes.first(where: { !cib.legacyNodes.contains($0) })?.name {
+            log.note(.task, nil, "upgrade \(first) first, and load cib.xml there: it excludes all other nodes")
+            if !BridgeFileWriter.canFence(cib) {
+                log.note(.task, nil, "the bridge has no usable fence device, so its fencing is manual; consider a hook")
+            }
+            log.note(
+                .task,
+                nil,
+                "copy the key to the bridge's host, set the interfaces and manageAddresses in bridge.yaml, "
+                    + "and run `ringbridge check --config bridge.yaml --cib cib.xml --first \(first)`"
+            )
+        } else {
+            let reason = bridgeObstacle ?? "for kernel cman, pass --new-address for each node to get one"
+            log.note(.task, nil, "there is no bridge.yaml: \(reason)")
+            log.note(
+                .task,
+                nil,
+                "stop cman on all nodes before you load cib.xml: Pacemaker fences the nodes that it cannot see"
+            )
+        }
+    }
+
+    private func describeHandover() {
+        guard !services.isEmpty else { return }
+        for set in ConvertedService.handoverSets(of: services) where set.count > 1 {
+            log.note(
+                .task,
+                nil,
+                "hand over \(Phrase.list(set.map(\.name))) together: they share storage or a dependency"
+            )
+        }
+        log.note(
+            .task,
+            nil,
+            "all services are held; once a service is stopped and removed from cluster.conf on every node, "
+                + "start it with `pcs resource meta GROUP target-role=Started`"
+        )
+    }
+}

@@ -1,0 +1,105 @@
+/// The part of Pacemaker's configuration language that a conversion uses. cib.xml and the pcs commands are both
+/// written from it.
+struct PacemakerConfiguration {
+    typealias Attributes = [String: String]
+
+    struct Agent: Hashable {
+        var standard: String
+        var provider: String?
+        var type: String
+
+        static func heartbeat(_ type: String) -> Agent { Agent(standard: "ocf", provider: "heartbeat", type: type) }
+
+        /// As pcs writes it.
+        var name: String { [standard, provider, type].compactMap(\.self).joined(separator: ":") }
+    }
+
+    struct Operation {
+        enum Name: String {
+            case start, stop, monitor
+            case migrateTo = "migrate_to"
+            case migrateFrom = "migrate_from"
+        }
+
+        enum FailureResponse: String {
+            case block, fence, stop
+        }
+
+        var name: Name
+        /// In seconds, like `timeout`.
+        var interval = 0
+        var timeout: Int
+        var onFail: FailureResponse?
+
+        var attributes: Attributes {
+            ["interval": "\(interval)s", "timeout": "\(timeout)s", "on-fail": onFail?.rawValue].compactMapValues(\.self)
+        }
+    }
+
+    struct Primitive {
+        var id: String
+        var agent: Agent
+        var parameters: Attributes = [:]
+        var meta: Attributes = [:]
+        var operations: [Operation]
+    }
+
+    struct Group {
+        var id: String
+        var members: [Primitive]
+        var meta: Attributes
+    }
+
+    struct Clone {
+        var id: String
+        var primitive: Primitive
+        var meta: Attributes
+    }
+
+    enum Rule {
+        case prefer(resource: String, node: String, score: Int)
+        /// A ban also turns off probes on the node.
+        case ban(resource: String, node: String)
+        case banAll(node: String)
+        case order(first: String, then: String, isSymmetrical: Bool)
+        case colocate(resource: String, with: String)
+        /// No two of the resources share a node.
+        case separate([String])
+        /// None of `resources` shares a node with any of `from`, which are placed first.
+        case keepAway(resources: [String], from: [String])
+    }
+
+    struct Constraint {
+        var id: String
+        var rule: Rule
+    }
+
+    struct FencingLevel {
+        var node: String
+        var index: Int
+        var devices: [String]
+    }
+
+    var identifiers = Identifiers()
+    var nodes: [ConvertedNode]
+    /// The nodes that still run cman behind a bridge when the CIB is loaded.
+    var legacyNodes: [ConvertedNode] = []
+    var properties: Attributes = [:]
+    var resourceDefaults: Attributes = [:]
+    var fenceDevices: [Primitive] = []
+    var fencingLevels: [FencingLevel] = []
+    var clones: [Clone] = []
+    var groups: [Group] = []
+    var constraints: [Constraint] = []
+
+    var isBridged: Bool { !legacyNodes.isEmpty }
+
+    mutating func add(_ rule: Rule, named name: String) {
+        constraints.append(Constraint(id: identifiers.make(name), rule: rule))
+    }
+}
+
+extension [String: String] {
+    /// The pairs in a reproducible order.
+    var sortedByKey: [(key: String, value: String)] { sorted { $0.key < $1.key } }
+}

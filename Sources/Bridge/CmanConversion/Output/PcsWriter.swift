@@ -1,0 +1,113 @@
+import BridgeConfiguration
+import Reporting
+
+/// Writes a configuration as a script of commands that both pcs 0.11 and 0.12 accept.
+enum PcsWriter {
+    private static let header = """
+        #!/bin/sh
+        # The configuration of cib.xml as pcs commands. They change only the file that you name, and contain the
+        # passwords of the fence devices. Run them on a node that has all agents and scripts installed:
+        #
+        #     (umask 077 && pcs cluster cib new.xml)
+        #     sh \(ClusterConversion.File.commands.rawValue) new.xml
+        #     pcs cluster cib-push new.xml --config
+        set -eu
+        cib=${1:?name a file that pcs cluster cib has written}
+
+        """
+
+    static func text(of configuration: PacemakerConfiguration) -> String {
+        var sections = [
+            ("Cluster properties", [pcs(["property", "set"] + words(configuration.properties))]),
+            ("Defaults, which hold the services", defaults(configuration.resourceDefaults)),
+            ("Fence devices", configuration.fenceDevices.map { create("stonith", $0, agent: $0.agent.type) }),
+            (
+                "Fencing levels",
+                configuration.fencingLevels.map {
+                    pcs(["stonith", "level", "add", "\($0.index)", $0.node] + $0.devices)
+                }
+            ),
+        ]
+        sections += configuration.clones.map { ("Clone \($0.id)", commands($0)) }
+        sections += configuration.groups.map { ("Group \($0.id)", commands($0)) }
+        sections.append(("Constraints", configuration.constraints.map(command)))
+        sections.append(("Legacy nodes, for which pcs has no command", configuration.legacyNodes.map(markAsLegacy)))
+        return header + sections.filter { !$1.isEmpty }.map { "\n# \($0)\n\($1.joined())" }.joined()
+    }
+
+    private static func defaults(_ values: PacemakerConfiguration.Attributes) -> [String] {
+        values.isEmpty ? [] : [pcs(["resource", "defaults", "update"] + words(values))]
+    }
+
+    private static func commands(_ clone: PacemakerConfiguration.Clone) -> [String] {
+        [
+            create(clone.primitive),
+            pcs(["resource", "clone", clone.primitive.id, clone.id]),
+            pcs(["resource", "meta", clone.id] + words(clone.meta)),
+        ]
+    }
+
+    private static func commands(_ group: PacemakerConfiguration.Group) -> [String] {
+        group.members.map(create) + [
+            pcs(["resource", "group", "add", group.id] + group.members.map(\.id)),
+            pcs(["resource", "meta", group.id] + words(group.meta)),
+        ]
+    }
+
+    private static func create(_ primitive: PacemakerConfiguration.Primitive) -> String {
+        create("resource", primitive, agent: primitive.agent.name)
+    }
+
+    private static func create(_ command: String, _ primitive: PacemakerConfiguration.Primitive, agent: String)
+        -> String
+    {
+        var lines = [[command, "create", "--no-default-ops", primitive.id, agent] + words(primitive.parameters)]
+        // The agent detects the type, although its metadata calls the parameter required.
+        if primitive.agent == .heartbeat("Filesystem"), primitive.parameters["fstype"] == nil {
+            lines[0].append("--force")
+        }
+        lines += primitive.operations.map { ["op", $0.name.rawValue] + words($0.attributes) }
+        if !primitive.meta.isEmpty { lines.append(["meta"] + words(primitive.meta)) }
+        return pcs(lines: lines)
+    }
+
+    private static func command(_ constraint: PacemakerConfiguration.Constraint) -> String {
+        let id = "id=\(constraint.id)"
+        // `--` keeps a negative score from being read as an option.
+        let location = ["--", "constraint", "location", "add", constraint.id]
+        let ban = ["-INFINITY", "resource-discovery=never"]
+        switch constraint.rule {
+        case .prefer(let resource, let node, let score): return pcs(location + [resource, node, "\(score)"])
+        case .ban(let resource, let node): return pcs(location + [resource, node] + ban)
+        case .banAll(let node): return pcs(location + ["regexp%.*", node] + ban)
+        case .order(let first, let then, let isSymmetrical):
+            return pcs([
+                "constraint", "order", first, "then", then, "kind=Mandatory", "symmetrical=\(isSymmetrical)", id,
+            ])
+        case .colocate(let resource, let primary):
+            return pcs(["constraint", "colocation", "add", resource, "with", primary, id])
+        case .separate(let resources): return antiColocation(id, sets: [resources], isSequential: true)
+        case .keepAway(let resources, let primaries):
+            return antiColocation(id, sets: [resources, primaries], isSequential: false)
+        }
+    }
+
+    private static func antiColocation(_ id: String, sets: [[String]], isSequential: Bool) -> String {
+        let lines: [[String]] = sets.map { ["set"] + $0 + ["sequential=\(isSequential)"] }
+        return pcs(lines: [["constraint", "colocation"]] + lines + [["setoptions", "score=-INFINITY", id]])
+    }
+
+    private static func markAsLegacy(_ node: ConvertedNode) -> String {
+        "CIB_file=$cib \(node.exclusion.markRemote)\n"
+    }
+
+    private static func words(_ values: PacemakerConfiguration.Attributes) -> [String] {
+        values.sortedByKey.map { "\($0.key)=\($0.value)" }
+    }
+
+    private static func pcs(_ words: [String]) -> String { pcs(lines: [words]) }
+
+    private static func pcs(lines: [[String]]) -> String {
+        "pcs -f \"$cib\" \(lines.map(Shell.line).joined(separator: " \\\n    "))\n"
+    }
+}

@@ -1,0 +1,12 @@
+/// The largest input that is converted. References repeat their targets, so these also bound the output.
+enum ConversionLimits {
+    static let nodes = 64
+    static let elements = 20_000
+    static let depth = 64
+    static let attributeBytes = 4096
+    static let services = 2000
+    static let resourcesPerService = 500
+    static let devicesPerMethod = 16
+    /// Pacemaker's limit.
+    static let fencingLevels = 9
+}

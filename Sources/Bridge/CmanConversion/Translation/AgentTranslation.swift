@@ -1,0 +1,237 @@
+import WireFormat
+
+/// Finds the Pacemaker agent and parameters for an rgmanager resource, except for NFS servers and exports.
+struct AgentTranslation {
+    struct Result {
+        var agent: PacemakerConfiguration.Agent
+        var parameters: PacemakerConfiguration.Attributes
+
+        init(_ agent: PacemakerConfiguration.Agent, _ parameters: [String: String?] = [:]) {
+            self.agent = agent
+            self.parameters = parameters.compactMapValues(\.self)
+        }
+    }
+
+    private static let initDirectories = ["/etc/init.d/", "/etc/rc.d/init.d/"]
+    /// mount's notations that Filesystem writes as options.
+    private static let deviceOptions = ["LABEL=": "-L ", "UUID=": "-U "]
+
+    let element: ConfElement
+    let log: ConversionLog
+
+    func address() -> Result {
+        let parts = required("address").split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let address = String(parts[0])
+        let prefix = parts.dropFirst().first.map(String.init)
+        let longestPrefix = address.contains(":") ? 128 : 32
+        let hasValidPrefix = prefix.map { (1...longestPrefix).contains(Int($0) ?? 0) } ?? true
+        if IPAddress(address) == nil || !hasValidPrefix {
+            log.refuse(
+                element.line,
+                "the address of <ip> is not valid",
+                remedy: "write it like 192.0.2.1 or 192.0.2.1/24"
+            )
+        }
+        element.accept("family")
+        if !["0", "no", "off", "false"].contains(element.take("monitor_link")) {
+            note(
+                .changed,
+                "IPaddr2 has no monitor_link; add ocf:heartbeat:ethmonitor to fail over when a link goes down"
+            )
+        }
+        return Result(
+            .heartbeat("IPaddr2"),
+            ["ip": address, "cidr_netmask": prefix, "nic": element.take("prefer_interface")]
+        )
+    }
+
+    func fileSystem() -> Result {
+        var device = required("device")
+        for (prefix, option) in Self.deviceOptions where device.hasPrefix(prefix) {
+            device = option + device.dropFirst(prefix.count)
+        }
+        // Only exports use it.
+        element.accept("fsid")
+        let type = element.take("fstype")
+        if type == nil {
+            note(.task, "add an fstype; without one, Filesystem runs fsck at each start, and pcs needs --force")
+        }
+        var result = mount(device, type: type)
+        if ["1", "yes"].contains(element.take("force_fsck")) { result.parameters["run_fsck"] = "force" }
+        return result
+    }
+
+    func networkFileSystem() -> Result {
+        let type = element.take("fstype") ?? "nfs"
+        let host = required("host")
+        let export = required("export")
+        return mount(type == "cifs" ? "//\(host)/\(export.drop { $0 == "/" })" : "\(host):\(export)", type: type)
+    }
+
+    func volumeGroup() -> Result {
+        note(
+            .task,
+            "LVM-activate tags a volume group with \"pacemaker\" instead of a node name; on upgraded nodes, set "
+                + "volume_list in lvm.conf to the local volume groups only, and rebuild the initramfs. "
+                + "If clvmd manages the group, run `vgchange -cn` on it at the handover"
+        )
+        return Result(
+            .heartbeat("LVM-activate"),
+            [
+                "vgname": required("vg_name"), "lvname": element.take("lv_name"), "vg_access_mode": "tagging",
+                "tag": "pacemaker",
+            ]
+        )
+    }
+
+    func script() -> Result {
+        let file = required("file")
+        let isPlain = file.hasPrefix("/") && file.split(separator: "/").allSatisfy { Identifiers.isPlain(String($0)) }
+        if !file.isEmpty, !isPlain {
+            log.refuse(
+                element.line,
+                "the file of <script> is not an absolute path of letters, digits, dots, hyphens and underscores",
+                remedy: "call it from a script in /etc/init.d, and name that one"
+            )
+        }
+        note(
+            .task,
+            "check that the script's `status` returns 3 when it is stopped, and that it needs no OCF_RESKEY variable"
+        )
+        for directory in Self.initDirectories where file.hasPrefix(directory) {
+            let name = String(file.dropFirst(directory.count))
+            guard Identifiers.isPlain(name) else { continue }
+            return Result(PacemakerConfiguration.Agent(standard: "service", type: name))
+        }
+        note(
+            .task,
+            "a script outside /etc/init.d needs a Pacemaker with LSB support; see `crm_resource --list-standards`"
+        )
+        return Result(PacemakerConfiguration.Agent(standard: "lsb", type: file))
+    }
+
+    func apache() -> Result {
+        let root = element.take("server_root") ?? "/etc/httpd"
+        let file = element.take("config_file") ?? "conf/httpd.conf"
+        note(
+            .task,
+            "rgmanager replaced Listen and PidFile in a copy of httpd.conf; set them in the file itself, "
+                + "and enable server-status"
+        )
+        return Result(
+            .heartbeat("apache"),
+            [
+                "configfile": file.hasPrefix("/") ? file : "\(root)/\(file)",
+                "httpd": element.take("httpd"),
+                "options": Self.joined(["-d \(root)", element.take("httpd_options")]),
+            ]
+        )
+    }
+
+    /// rgmanager binds the server to `serviceAddress` by default.
+    func mysql(serviceAddress: String?) -> Result {
+        let address = element.take("listen_address") ?? serviceAddress
+        note(
+            .task,
+            "the mysql agent overrides my.cnf; set its parameters datadir, socket, pid and user to the server's values"
+        )
+        return Result(
+            .heartbeat("mysql"),
+            [
+                "config": element.take("config_file") ?? "/etc/my.cnf",
+                "additional_parameters": Self.joined([
+                    address.map { "--bind-address=\($0)" }, element.take("mysqld_options"),
+                ]),
+            ]
+        )
+    }
+
+    func postgres() -> Result {
+        var options = (element.take("postmaster_options") ?? "").split(separator: " ").map(String.init)
+        var directory = "/var/lib/pgsql/data"
+        if let index = options.firstIndex(where: { $0.hasPrefix("-D") }) {
+            let attached = String(options.remove(at: index).dropFirst(2))
+            directory = attached.isEmpty && index < options.count ? options.remove(at: index) : attached
+        }
+        if !directory.hasPrefix("/") {
+            log.refuse(
+                element.line,
+                "-D in postmaster_options has no absolute path",
+                remedy: "write one, without quotes"
+            )
+        }
+        note(
+            .task,
+            "rgmanager replaced listen_addresses in a copy of postgresql.conf; set it in the file itself, "
+                + "and install the same major version of PostgreSQL on upgraded nodes"
+        )
+        return Result(
+            .heartbeat("pgsql"),
+            [
+                "pgdata": directory,
+                "config": element.take("config_file") ?? "/var/lib/pgsql/data/postgresql.conf",
+                "pgdba": element.take("postmaster_user"),
+                "start_opt": Self.joined(options),
+            ]
+        )
+    }
+
+    func virtualMachine() -> Result {
+        if element.take("use_virsh") == "0" {
+            log.refuse(
+                element.line,
+                "<vm> is managed with xm",
+                remedy: "define it in libvirt, and replace use_virsh with xmlfile"
+            )
+        }
+        let uri = element.take("hypervisor_uri").flatMap { $0 == "auto" ? nil : $0 }
+        return Result(
+            .heartbeat("VirtualDomain"),
+            [
+                "config": element.take("xmlfile") ?? assumedDomainFile(),
+                "hypervisor": uri,
+                "migration_transport": "ssh",
+                "snapshot": element.take("snapshot"),
+            ]
+        )
+    }
+
+    private func assumedDomainFile() -> String {
+        let directory = element.take("path")?.split(separator: ":").first ?? "/etc/libvirt/qemu"
+        let file = "\(directory)\(directory.hasSuffix("/") ? "" : "/")\(required("name")).xml"
+        note(.task, "make sure that \(file) holds the libvirt definition of the virtual machine on each upgraded node")
+        return file
+    }
+
+    private func mount(_ device: String, type: String?) -> Result {
+        Result(
+            .heartbeat("Filesystem"),
+            [
+                "device": device,
+                "directory": required("mountpoint"),
+                "fstype": type,
+                "options": element.take("options"),
+                // The two agents have opposite defaults.
+                "force_unmount": "\(RgmanagerValue.isOn(element.take("force_unmount")))",
+            ]
+        )
+    }
+
+    /// Refuses the element if it lacks `attribute`.
+    func required(_ attribute: String) -> String {
+        if let value = element.take(attribute) { return value }
+        log.refuse(
+            element.line,
+            "<\(element.name)> has no \(attribute)",
+            remedy: "add it: Pacemaker's agent requires it"
+        )
+        return ""
+    }
+
+    private func note(_ topic: ConversionLog.Topic, _ text: String) { log.note(topic, element.line, text) }
+
+    private static func joined(_ options: [String?]) -> String? {
+        let text = options.compactMap(\.self).joined(separator: " ")
+        return text.isEmpty ? nil : text
+    }
+}

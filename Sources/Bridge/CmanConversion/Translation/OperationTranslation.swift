@@ -1,0 +1,71 @@
+/// Chooses the operations of a primitive. All times are in seconds.
+enum OperationTranslation {
+    typealias Operation = PacemakerConfiguration.Operation
+
+    // rgmanager waits for ever by default, so these are far above Pacemaker's 20 s.
+    static let timeout = 900
+    static let monitorTimeout = 120
+
+    /// The operations of a resource without settings of its own.
+    static func defaults(for type: ResourceType) -> [Operation] {
+        [
+            Operation(name: .start, timeout: timeout),
+            // rgmanager marks the service as failed, where Pacemaker would fence the node.
+            Operation(name: .stop, timeout: timeout, onFail: .block),
+            Operation(name: .monitor, interval: monitorInterval(of: type), timeout: monitorTimeout),
+        ]
+    }
+
+    static func operations(of resource: ResourceTree, log: ConversionLog) -> [Operation] {
+        let enforcement = resource.use.take("__enforce_timeouts")
+        let isEnforced = RgmanagerValue.number(enforcement) > 0 || enforcement?.lowercased() == "yes"
+        let fencesItself =
+            [.fs, .netfs, .lvm].contains(resource.type) && RgmanagerValue.isOn(resource.definition.take("self_fence"))
+        return defaults(for: resource.type).map { standard in
+            var operation = standard
+            let actions = actions(for: operation.name, of: resource.definition)
+            if let timeout = actions.compactMap({ $0.takeSeconds("timeout", log: log) }).max() {
+                operation.timeout = isEnforced ? timeout : max(timeout, operation.timeout)
+            } else if isEnforced {
+                log.note(
+                    .changed,
+                    resource.use.line,
+                    "__enforce_timeouts keeps only the timeouts that an <action> sets"
+                )
+            }
+            if operation.name == .monitor, let interval = actions.compactMap({ interval(of: $0, log: log) }).min() {
+                operation.interval = interval
+            }
+            if operation.name == .stop, fencesItself { operation.onFail = .fence }
+            return operation
+        }
+    }
+
+    private static func actions(for operation: Operation.Name, of element: ConfElement) -> [ConfElement] {
+        let name = operation == .monitor ? "status" : operation.rawValue
+        let actions = element.children.filter { $0.name == "action" && $0.peek("name") == name }
+        for action in actions { action.accept("name") }
+        return actions
+    }
+
+    private static func interval(of action: ConfElement, log: ConversionLog) -> Int? {
+        let seconds = action.takeSeconds("interval", log: log)
+        if seconds == nil, action.peek("interval") != nil {
+            log.note(
+                .changed,
+                action.line,
+                "the resource is monitored, although this <action> turns a status check off"
+            )
+        }
+        return seconds
+    }
+
+    /// The shortest interval in the metadata of rgmanager's agent, up to a minute.
+    private static func monitorInterval(of type: ResourceType) -> Int {
+        switch type {
+        case .ip: 20
+        case .fs, .script, .vm, .nfsserver: 30
+        default: 60
+        }
+    }
+}

@@ -1,0 +1,104 @@
+import CmanConversion
+import Testing
+import WireFormat
+
+/// What the scheduler does not show. `make test-conversion` judges order, placement and recovery.
+@Suite struct TranslationTests {
+    @Test func parametersKeepTheirMeaning() throws {
+        let resources = """
+            <fs name='f' device='UUID=1-2' mountpoint='/f' fstype='xfs'/>
+            <netfs name='n' host='filer' export='/share' mountpoint='/n' fstype='cifs' force_unmount='on'/>
+            <postgres-8 name='p' postmaster_options='-i -D /f/db'/><mysql name='m'/><ip address='192.0.2.1/24'/>
+            <apache name='w' server_root='/f/www'/>
+            """
+        let cib = try CIBElements(Sample.service(resources).converted())
+        #expect(cib.values(of: "device") == ["-U 1-2", "//filer/share"])
+        #expect(cib.values(of: "force_unmount") == ["false", "true"])
+        #expect(cib.values(of: "pgdata") == ["/f/db"])
+        #expect(cib.values(of: "start_opt") == ["-i"])
+        #expect(cib.values(of: "additional_parameters") == ["--bind-address=192.0.2.1"])
+        #expect(cib.values(of: "configfile") == ["/f/www/conf/httpd.conf"])
+    }
+
+    @Test func aStopFencesAndTimesOutOnlyWhereItDidBefore() throws {
+        let resources = """
+            <lvm name='v' vg_name='v' self_fence='1' __enforce_timeouts='1'><action name='stop' timeout='1m30'/></lvm>
+            <script name='s' file='/s'><action name='stop' timeout='5'/></script>
+            """
+        let stops = try CIBElements(Sample.service(resources).converted()).all.map(\.attributes).filter {
+            $0["name"] == "stop"
+        }
+        #expect(stops.map { $0["on-fail"] } == ["fence", "block"])
+        #expect(stops.map { $0["timeout"] } == ["90s", "900s"])
+    }
+
+    @Test func turningFencingOffIsReported() throws {
+        let conversion = try Sample(node: "").converted()
+        #expect(try CIBElements(conversion).values(of: "stonith-enabled") == ["false"])
+        #expect(conversion.report.contains("fencing is off"))
+    }
+
+    @Test func aScriptOfTwoServicesIsReported() throws {
+        let services = ["a", "b"].map { "<service name='\($0)'><script ref='s'/></service>" }.joined()
+        let conversion = try Sample(manager: "<resources><script name='s' file='/s'/></resources>\(services)")
+            .converted()
+        #expect(conversion.services.map(\.resources) == [["a-script-s"], ["b-script-s"]])
+        #expect(conversion.report.contains("service:b and service:a can run the same <script>"))
+    }
+
+    @Test func sharedStorageAndDependenciesMoveTogether() throws {
+        let devices = [
+            "/dev/my-vg/a", "/dev/sdb1", "/dev/mapper/my--vg-c", "/dev/sdb2", "/dev/sdc1", "/dev/mapper/mpath0p1",
+            "/dev/mapper/mpath0p2", "/dev/mapper/mpath1",
+        ]
+        var manager = "<vm name='guest' depend='service:s3'/>"
+        for (index, device) in devices.enumerated() {
+            let mount = "<fs name='\(index)' device='\(device)' mountpoint='/\(index)' fstype='xfs'/>"
+            manager += "<service name='s\(index)'>\(mount)</service>"
+        }
+        let sets = ConvertedService.handoverSets(of: try Sample(manager: manager).converted().services)
+        let expected = [["guest", "s1", "s3"], ["s0", "s2"], ["s4"], ["s5", "s6"], ["s7"]]
+        #expect(sets.map { $0.map(\.group) } == expected)
+    }
+
+    @Test func aBridgeExcludesAllNodesButTheFirst() throws {
+        let addresses = ["n1": "10.0.1.1", "n2": "10.0.1.2", "n3": "10.0.1.3"].compactMapValues { IPAddress($0) }
+        for (first, legacy) in [(nil, ["n1", "n2"]), ("n1", ["n2", "n3"])] {
+            let conversion = try Sample().converted(bridge: BridgeRequest(newAddresses: addresses, first: first))
+            let elements = try CIBElements(conversion).all.map(\.attributes)
+            #expect(elements.filter { $0["type"] == "remote" }.compactMap { $0["uname"] } == legacy)
+            #expect(elements.filter { $0["rsc-pattern"] != nil }.compactMap { $0["node"] } == legacy)
+        }
+        let reservations = try Sample(devices: "<fencedevice name='pdu' agent='fence_scsi'/>")
+            .converted(bridge: BridgeRequest(newAddresses: addresses))
+        #expect(reservations.files[.bridge, default: ""].contains("method: manual"))
+        let onTotem = try Sample(settings: "<totem/>").converted(bridge: BridgeRequest(newAddresses: addresses))
+        #expect(onTotem.files[.bridge] == nil)
+        #expect(onTotem.report.contains("the bridge joins only kernel cman"))
+        let refusal = Sample().refusal(bridge: BridgeRequest(first: "n4"))
+        #expect(refusal.contains("has no node n4") && refusal.contains("n1 has no new address"))
+    }
+
+    @Test func savedFormsGiveTheSameResult() throws {
+        let text = Sample().text
+        let plain = try Sample().converted()
+        let forms = [
+            "\u{FEFF}\(text)", "  \(text)", text.replacing("\n", with: "\r\n"), text.replacing("'", with: "\""),
+        ]
+        for form in forms {
+            let conversion = try ClusterConversion(text: form, file: "cluster.conf")
+            #expect(ClusterConversion.applies(to: form))
+            #expect(conversion.files == plain.files)
+            #expect(conversion.report == plain.report)
+        }
+        #expect(!ClusterConversion.applies(to: "# <cluster>\ntotem {\n}\n"))
+    }
+
+    @Test func theOutputGrowsLinearly() throws {
+        let sizes = try [100, 200].map { count in
+            let services = (0..<count).map { "<service name='s\(100 + $0)' exclusive='\($0 % 2)'/>" }
+            return try Sample(manager: services.joined()).converted().files.values.joined().count
+        }
+        #expect(sizes[1] <= 2 * sizes[0])
+    }
+}

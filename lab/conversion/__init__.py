@@ -1,0 +1,1 @@
+"""Judges the conversion of cluster.conf by the real tools of corosync, Pacemaker and pcs."""

@@ -1,0 +1,188 @@
+"""Compares what Pacemaker does with a converted CIB against what rgmanager and fenced did."""
+
+import xml.etree.ElementTree as ET
+from dataclasses import dataclass
+
+from lab.conversion.expected import Cluster, Cut, Service, atoi
+from lab.conversion.simulation import Simulation, pairs, require
+from lab.schedulers.tools import Pacemaker
+
+MOST_FAILURES = 6
+
+
+@dataclass(frozen=True)
+class Judge:
+    """Each check raises a Fault at the first difference."""
+
+    cluster: Cluster
+    cib: ET.Element
+    pacemaker: Pacemaker
+
+    def check(self) -> None:
+        for cib in (self.cib, Simulation(self.pacemaker, self.cib).cib):
+            verified = self.pacemaker.run(cib, "crm_verify", "-VV", "-x", "/tmp/in.xml")
+            require(verified.returncode == 0, f"crm_verify failed: {verified.stdout}{verified.stderr}")
+        self._check_fencing()
+        self._check_hold()
+        for service in self.cluster.services:
+            self._check_order(service)
+            self._check_placement(service)
+            self._check_recovery(service)
+            self._check_dependency(service)
+
+    def _check_fencing(self) -> None:
+        for node in self.cluster.nodes:
+            levels = self.cib.findall(f".//fencing-level[@target='{node}']")
+            devices = [level.attrib["devices"].split(",") for level in sorted(levels, key=lambda e: e.attrib["index"])]
+            found = [[self._cut(name, node, is_alone=len(names) == 1) for name in names] for names in devices]
+            require(found == self.cluster.levels(node), f"{node} is fenced differently")
+            if found:
+                simulation = Simulation(self.pacemaker, self.cib)
+                simulation.advance()
+                if self.cluster.nodes[node].find("unfence/device") is not None:
+                    require(f"Fencing {node} (on)" in simulation.output, f"{node} is not unfenced")
+                simulation.advance(f"--node-fail={node}")
+                require(f"Fencing {node} (reboot)" in simulation.output, f"{node} is not fenced when it fails")
+
+    def _cut(self, name: str, node: str, *, is_alone: bool) -> Cut:
+        device = self.cib.findall(f"configuration/resources/primitive[@id='{name}']")[0]
+        values = pairs(device, "instance_attributes")
+        plugs = dict(entry.split(":") for entry in values.get("pcmk_host_map", "").split(";") if entry)
+        require(node in plugs or node in values.get("pcmk_host_list", "").split(), f"{name} cannot fence {node}")
+        require(not values.keys() & {"action", "option"}, f"{name} has a fixed action")
+        # Pacemaker splits the reboot of a level with several devices into `off` and `on`.
+        stays_off = values.get("pcmk_reboot_action" if is_alone else "pcmk_on_action") == "off"
+        unfences = pairs(device, "meta_attributes").get("provides") == "unfencing"
+        return Cut(
+            agent=device.attrib["type"],
+            address=values.get("ipaddr"),
+            password=values.get("passwd"),
+            plug=plugs.get(node, values.get("port")),
+            delay=atoi(values.get("pcmk_delay_base")),
+            stays_off=stays_off or (unfences and not is_alone),
+        )
+
+    def _check_hold(self) -> None:
+        simulation = Simulation(self.pacemaker, self.cib)
+        simulation.advance()
+        started = {resource for resource, _ in simulation.running}
+        for device in self.cib.iterfind(".//primitive[@class='stonith']"):
+            require(device.get("id") in started, f"{device.get('id')} is disabled")
+        services = self.cluster.services
+        for service in services:
+            members = simulation.members(service.name)
+            require(not started & members.keys(), f"{service.name} is not held")
+            probed = {node for resource, _, node in simulation.actions if resource in members}
+            require(probed == service.ranks.keys(), f"{service.name} is probed on {sorted(probed)}")
+        simulation.remove_hold()
+        simulation.advance()
+        nodes = [simulation.node_of(service.name) for service in services]
+        may_lack_room = sum(service.exclusive for service in services) >= min(
+            (len(s.ranks) for s in services), default=0
+        )
+        for service, node in zip(services, nodes, strict=True):
+            if not all(other.autostart for other in self._chain(service)):
+                require(not node, f"{service.name} starts without autostart")
+            else:
+                require(node or may_lack_room, f"{service.name} does not start without the hold")
+            require(not (node and service.exclusive and nodes.count(node) > 1), f"{service.name} is not alone")
+        if exclusive := {service.name for service in services if service.exclusive}:
+            simulation.set_standby(list(self.cluster.nodes)[1:])
+            simulation.advance()
+            crowd = {service.name for service in services if simulation.node_of(service.name)}
+            require(len(crowd) == 1 or not crowd & exclusive, "an exclusive service is not alone on the last node")
+
+    def _chain(self, service: Service) -> list[Service]:
+        """The service, and those that it needs."""
+        return [
+            service,
+            *(s for other in self.cluster.services if other.name == service.depend for s in self._chain(other)),
+        ]
+
+    def _started_alone(self, service: Service) -> Simulation:
+        """Without its dependency, whose own placement would interfere."""
+        simulation = Simulation(self.pacemaker, self.cib)
+        if service.depend:
+            constraints = simulation.cib.findall("configuration/constraints")[0]
+            for order in constraints.findall(f"rsc_order[@first='{simulation.group(service.depend).get('id')}']"):
+                constraints.remove(order)
+        simulation.set_role(service.name, "Started")
+        simulation.advance()
+        return simulation
+
+    def _check_order(self, service: Service) -> None:
+        simulation = self._started_alone(service)
+        node = simulation.node_of(service.name)
+        primitives = {p.get("id"): p for p in self.cib.iter("primitive") if p.get("class") != "stonith"}
+        started = [
+            primitives[name] for name, *action in simulation.actions if action == ["start", node] and name in primitives
+        ]
+        types = [primitive.get("type") for primitive in started]
+        if "exportfs" in types:
+            require("nfsserver" in types[: types.index("exportfs")], f"{service.name} exports without an NFS server")
+        if ("nfsserver", {}) not in service.resources:
+            started = [primitive for primitive in started if primitive.get("type") != "nfsserver"]
+        require(
+            [p.get("type") for p in started] == [agent for agent, _ in service.resources],
+            f"{service.name} starts {types}",
+        )
+        for primitive, (agent, values) in zip(started, service.resources, strict=True):
+            require(
+                values.items() <= pairs(primitive, "instance_attributes").items(),
+                f"{primitive.get('id')} lacks {values}",
+            )
+            path = self.pacemaker.root / "usr/lib/ocf/resource.d" / primitive.get("provider", "") / agent
+            require(primitive.get("class") != "ocf" or path.exists(), f"the agent {agent} does not exist")
+
+    def _check_placement(self, service: Service) -> None:
+        """Takes away its node until none is left, and gives them back in reverse."""
+        simulation = self._started_alone(service)
+        standby: list[str] = []
+        while left := {node: rank for node, rank in service.ranks.items() if node not in standby}:
+            node = simulation.node_of(service.name) or "no node"
+            require(left.get(node) == min(left.values()), f"{service.name} chooses {node} among {sorted(left)}")
+            standby.append(node)
+            simulation.set_standby(standby)
+            simulation.advance()
+        require(not simulation.node_of(service.name), f"{service.name} leaves its restricted domain")
+        owner = standby[-1]
+        while standby:
+            returned = standby.pop()
+            simulation.set_standby(standby)
+            simulation.advance()
+            if service.fails_back and service.ranks[returned] < service.ranks[owner]:
+                owner = returned
+            require(
+                simulation.node_of(service.name) == owner, f"{service.name} is not on {owner} after {returned} returns"
+            )
+
+    def _check_recovery(self, service: Service) -> None:
+        simulation = self._started_alone(service)
+        first = simulation.node_of(service.name)
+        restarts = 0 if service.recovery in ("relocate", "disable") else service.max_restarts or None
+        for failure in range(min(2 if restarts is None else restarts + 1, MOST_FAILURES)):
+            simulation.fail(service.name)
+            node = simulation.node_of(service.name)
+            if failure != restarts:
+                is_right = node == first and any(operation == "start" for _, operation, _ in simulation.actions)
+            elif service.recovery == "disable" or len(service.ranks) == 1:
+                is_right = node is None
+            else:
+                is_right = node not in (first, None)
+            require(is_right, f"{service.name} is on {node} after failure {failure + 1} on {first}")
+
+    def _check_dependency(self, service: Service) -> None:
+        if not service.depend:
+            return
+        simulation = Simulation(self.pacemaker, self.cib)
+        for other in self._chain(service):
+            require(not simulation.node_of(service.name), f"{service.name} starts without {other.name}")
+            simulation.set_role(other.name, "Started")
+            simulation.advance()
+        require(simulation.node_of(service.name), f"{service.name} does not start after {service.depend}")
+        simulation.set_role(service.depend, "Stopped")
+        simulation.advance()
+        require(
+            bool(simulation.node_of(service.name)) == service.soft,
+            f"{service.name} misreacts when {service.depend} stops",
+        )

@@ -1,0 +1,97 @@
+"""A cluster that crm_simulate takes from one state to the next."""
+
+import copy
+import re
+import xml.etree.ElementTree as ET
+from collections.abc import Collection
+
+from lab.schedulers.tools import Pacemaker
+
+ONLINE = {"in_ccm": "true", "crmd": "online", "join": "member", "expected": "member"}
+NOT_RUNNING = 7
+
+
+class Fault(Exception):
+    """The conversion is wrong."""
+
+
+def require(condition: object, complaint: str) -> None:
+    if not condition:
+        raise Fault(complaint)
+
+
+def pairs(element: ET.Element, tag: str) -> dict[str, str]:
+    return {pair.attrib["name"]: pair.get("value", "") for pair in element.iterfind(f"{tag}/nvpair")}
+
+
+def _set_pair(element: ET.Element, tag: str, name: str, value: str) -> None:
+    values = element.find(tag)
+    if values is None:
+        values = ET.SubElement(element, tag, id=f"judge-{tag}-{element.get('id')}")
+    pair = values.find(f"nvpair[@name='{name}']")
+    if pair is None:
+        pair = ET.SubElement(values, "nvpair", id=f"judge-{name}-{element.get('id')}", name=name)
+    pair.set("value", value)
+
+
+class Simulation:
+    """Starts with all nodes online, and nothing running."""
+
+    def __init__(self, pacemaker: Pacemaker, cib: ET.Element) -> None:
+        self.pacemaker = pacemaker
+        self.cib = copy.deepcopy(cib)
+        self.cib.set("have-quorum", "1")
+        status = ET.SubElement(self.cib, "status")
+        for node in self.cib.findall("configuration/nodes/node"):
+            ET.SubElement(status, "node_state", node.attrib | ONLINE)
+        self.output = ""
+        self.actions: list[tuple[str, str, str]] = []
+        """Resource, operation and node of each action of the last transition, in their order."""
+        self.running: set[tuple[str, str]] = set()
+
+    def group(self, service: str) -> ET.Element:
+        groups = [g for g in self.cib.iter("group") if pairs(g, "meta_attributes").get("rgmanager-name") == service]
+        require(len(groups) == 1, f"{service} has {len(groups)} groups")
+        return groups[0]
+
+    def members(self, service: str) -> dict[str, ET.Element]:
+        return {member.attrib["id"]: member for member in self.group(service).iterfind("primitive")}
+
+    def set_role(self, service: str, role: str) -> None:
+        _set_pair(self.group(service), "meta_attributes", "target-role", role)
+
+    def remove_hold(self) -> None:
+        for values in self.cib.findall("configuration/rsc_defaults/meta_attributes"):
+            for pair in values.findall("nvpair[@name='target-role']"):
+                values.remove(pair)
+
+    def set_standby(self, nodes: Collection[str]) -> None:
+        for node in self.cib.findall("configuration/nodes/node"):
+            _set_pair(node, "instance_attributes", "standby", "on" if node.get("uname") in nodes else "off")
+
+    def node_of(self, service: str) -> str | None:
+        """None unless the whole service runs."""
+        members = self.members(service)
+        nodes = [node for resource, node in self.running if resource in members]
+        require(len(set(nodes)) <= 1, f"{service} runs on several nodes")
+        return nodes[0] if len(nodes) == len(members) else None
+
+    def fail(self, service: str) -> None:
+        """Fails the monitor of its last resource."""
+        name, member = list(self.members(service).items())[-1]
+        monitors = member.findall("operations/op[@name='monitor']")
+        require(monitors, f"{name} has no monitor")
+        interval = int(monitors[0].attrib["interval"].removesuffix("s")) * 1000
+        self.advance(f"--op-inject={name}_monitor_{interval}@{self.node_of(service)}={NOT_RUNNING}")
+
+    def advance(self, *events: str) -> None:
+        result = self.pacemaker.run(self.cib, "crm_simulate", "-S", "-x", "/tmp/in.xml", "-O", "/tmp/out.xml", *events)
+        require(result.returncode == 0, f"crm_simulate failed: {result.stderr}")
+        self.cib = ET.parse(self.pacemaker.work / "out.xml").getroot()
+        self.output = result.stdout
+        self.actions = re.findall(r"Resource action: +([^\s:]+)\S* +(\S+) on (\S+)", result.stdout)
+        for resource, operation, node in self.actions:
+            if operation in ("start", "migrate_from"):
+                self.running.add((resource, node))
+            elif operation == "stop":
+                self.running.discard((resource, node))
