@@ -36,6 +36,12 @@ private final class Bench {
     func finish(_ succeeded: Bool) { machine.finish(succeeded: succeeded, at: now) }
     func kill1() { machine.memberDown(1, .died, on: .legacy) }
 
+    func setMethods(_ methods: [UInt32: Int]) {
+        var rules = machine.rules
+        rules.methods = methods
+        machine.reconfigure(rules)
+    }
+
     func restart() {
         machine = FencingMachine(machine.rules, records: machine.records)
         for node in evidence.answering.totem { machine.memberUp(node, on: .totem) }
@@ -117,7 +123,7 @@ private final class Bench {
         #expect(bench.wait() == nil && state == .notListening)
         bench.evidence.quorum.totem = 3
         #expect(bench.wait() == nil && state == .noQuorum)
-        bench.machine.rules.methods = [:]
+        bench.setMethods([:])
         #expect(bench.wait() == nil && state == .manual && bench.machine.witness(on: .totem) == nil)
     }
 
@@ -129,6 +135,16 @@ private final class Bench {
             #expect(bench.wait() == 0 && bench.machine.running?.method == 1)
             bench.finish(false)
             #expect(state == .failed)
+        }
+    }
+
+    @Test func reloadedMethodsAreTriedAtOnceFromTheFirst() {
+        bench.kill1()
+        #expect(bench.wait() == 15)
+        for _ in 1...2 {
+            bench.finish(false)
+            bench.setMethods([1: 1])
+            #expect(bench.wait() == 0 && bench.machine.running?.method == 0)
         }
     }
 

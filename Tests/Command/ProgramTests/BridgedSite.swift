@@ -126,6 +126,8 @@ final class BridgedSite {
         )
     }
 
+    func reloadBridge() { bridge?.send(signal: SIGHUP) }
+
     /// Ends the bridge in order; its exit status.
     func stopBridge() -> Int32? {
         bridge?.send(signal: SIGTERM)

@@ -477,7 +477,7 @@ public struct BridgeProcess: LoopParticipant {
         }
     }
 
-    /// Applies the settings that corosync reloads at run time: the ring's nodes, votes, timers and the version.
+    /// Applies fencing, and what corosync reloads at run time: the ring's nodes, votes, timers and the version.
     private mutating func apply(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
         do throws(ConfigurationError) {
             let new = try result.get()
@@ -488,9 +488,8 @@ public struct BridgeProcess: LoopParticipant {
                     "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
                 )
             }
-            if new.fencing.method != settings.fencing.method {
-                logger.error("\(new.place.file): the fencing method has changed; restart the bridge to apply it")
-            }
+            settings.fencing = new.fencing
+            settings.clusterConf.fencing = new.clusterConf.fencing
             fencer.reconfigure(settings)
             // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }

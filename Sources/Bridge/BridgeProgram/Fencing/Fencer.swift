@@ -10,37 +10,44 @@ import Reporting
 /// Connects `FencingMachine` to the fence programs, the administrator's confirmations and the disk.
 struct Fencer {
     private(set) var machine: FencingMachine
-    private(set) var status: FencingStatus
-    private let plan: FencePlan
+    /// The failed nodes as of the last `advance`.
+    private var reported: [FencingStatus.Node] = []
+    private var plan: FencePlan
     private let names: [UInt32: String]
-    private let timeout: Interval
+    private var settings: FencingSettings
     private let logger: Logger
     private let file: FencingFile
     private var saved: FencingFile.Records
     private var confirmations: FenceConfirmation.Listener?
     private var run: FenceRun?
 
-    /// Throws if fencing is enabled, but some node cannot be fenced.
     init(_ settings: BridgeSettings, logger: Logger) throws(ConfigurationError) {
-        plan = FencePlan(settings)
+        plan = try Self.plan(settings, logger)
+        self.logger = logger
+        self.settings = settings.fencing
+        names = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.name) })
+        file = FencingFile(besideState: settings.stateFile, logger: logger)
+        saved = file.read()
+        machine = FencingMachine(FencingMachine.Rules(settings, plan: plan), records: saved)
+    }
+
+    /// Throws if fencing is enabled, but some node cannot be fenced.
+    private static func plan(_ settings: BridgeSettings, _ logger: Logger) throws(ConfigurationError) -> FencePlan {
+        let plan = FencePlan(settings)
         for finding in plan.findings where finding.severity == .warning { logger.warning("\(finding.sentence)") }
         let errors = plan.findings.filter { $0.severity == .critical }.map {
             ConfigurationError($0.place ?? settings.place, $0.summary, remedy: $0.remedy ?? "")
         }
         if let error = ConfigurationError(errors) { throw error }
-        self.logger = logger
-        names = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.name) })
-        timeout = settings.fencing.timeout
-        file = FencingFile(besideState: settings.stateFile, logger: logger)
-        saved = file.read()
-        machine = FencingMachine(FencingMachine.Rules(settings, plan: plan), records: saved)
-        let method: FencingStatus.Method =
-            switch settings.fencing.method {
-            case .manual: .manual
-            case .agents: .agents
-            case .hook: .hook
-            }
-        status = FencingStatus(method: method, nodes: [])
+        return plan
+    }
+
+    var status: FencingStatus {
+        switch settings.method {
+        case .manual: FencingStatus(method: .manual, nodes: reported)
+        case .agents: FencingStatus(method: .agents, nodes: reported)
+        case .hook: FencingStatus(method: .hook, nodes: reported)
+        }
     }
 
     mutating func listen(beside adminSocket: String) {
@@ -54,8 +61,16 @@ struct Fencer {
         file.flush()
     }
 
-    /// Applies the ring's reloaded votes and timers.
-    mutating func reconfigure(_ settings: BridgeSettings) { machine.rules = FencingMachine.Rules(settings, plan: plan) }
+    /// Applies reloaded settings, so that a wrong device can be corrected without the partition of a restart.
+    mutating func reconfigure(_ new: BridgeSettings) {
+        do {
+            plan = try Self.plan(new, logger)
+            settings = new.fencing
+        } catch {
+            logger.error("keeping the current fence methods: \(error)")
+        }
+        machine.reconfigure(FencingMachine.Rules(new, plan: plan))
+    }
 
     mutating func record(_ note: BridgeNote) {
         switch note {
@@ -75,12 +90,17 @@ struct Fencer {
             run = nil
         }
         if let attempt = machine.advance(to: now, evidence), let methods = plan.methods[attempt.node] {
-            run = FenceRun(methods[attempt.method], node: name(attempt.node), side: attempt.side, timeout: timeout)
+            run = FenceRun(
+                methods[attempt.method],
+                node: name(attempt.node),
+                side: attempt.side,
+                timeout: settings.timeout
+            )
         }
         saveChanges()
-        let previous = status.nodes
-        status.nodes = failedNodes
-        return status.nodes.filter { !previous.contains($0) }
+        let previous = reported
+        reported = failedNodes
+        return reported.filter { !previous.contains($0) }
     }
 
     private var failedNodes: [FencingStatus.Node] {

@@ -63,7 +63,7 @@ struct FencingMachine {
     private static let firstRetry = Interval.seconds(10)
     private static let longestRetry = Interval.seconds(300)
 
-    var rules: Rules
+    private(set) var rules: Rules
     private(set) var records: [UInt32: Record]
     private(set) var running: Attempt?
     private var natives = PerSide<Set<UInt32>>(both: [])
@@ -99,6 +99,15 @@ struct FencingMachine {
     mutating func confirm(_ node: UInt32) {
         guard let record = records[node], record.standing == .failed || state(of: node) == .unobserved else { return }
         set(Record(side: record.side, standing: .confirmed), of: node)
+    }
+
+    /// The methods may have changed, so each node starts again with its first, and without a pause.
+    mutating func reconfigure(_ rules: Rules) {
+        self.rules = rules
+        for node in progress.keys {
+            progress[node]?.nextMethod = 0
+            progress[node]?.notBefore = .zero
+        }
     }
 
     /// Returns the attempt to start now, if any.
