@@ -26,13 +26,13 @@ public struct EnvelopeLayout: Sendable, Hashable {
     public init?(_ scheme: SecurityScheme, count: Int) {
         let sizes = Self.sizes(of: scheme)
         let bodySize = count - sizes.prefix - sizes.salt - sizes.digest - sizes.trailer
-        guard bodySize > 0, bodySize % scheme.cipher.blockSize == 0 else { return nil }
+        guard bodySize > 0, bodySize % scheme.blockSize == 0 else { return nil }
         self.init(scheme, sizes, bodySize: bodySize)
     }
 
     /// The layout around `plaintextCount` bytes.
     init(_ scheme: SecurityScheme, plaintextCount: Int) {
-        let block = scheme.cipher.blockSize
+        let block = scheme.blockSize
         // PKCS#7 always adds something (docs/protocol/totem-security.md#corosync-2).
         let bodySize = block == 1 ? plaintextCount : (plaintextCount / block + 1) * block
         self.init(scheme, Self.sizes(of: scheme), bodySize: bodySize)

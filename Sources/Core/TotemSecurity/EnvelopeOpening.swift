@@ -41,6 +41,9 @@ extension KeyMaterial {
             }
         }
         guard authenticates(datagram, layout) else { return nil }
+        if layout.scheme.usesCounterMode {
+            return counterCipher(layout.scheme.cipher)?.decrypt(body, salt: salt, to: output)
+        }
         return blockCipher(layout.scheme.cipher)?.decrypt(body, salt: salt, to: output)
     }
 
@@ -53,6 +56,9 @@ extension KeyMaterial {
     ) -> Int? {
         let body = UnsafeRawBufferPointer(rebasing: datagram[layout.body.start..<layout.body.start + bodyCount])
         let salt = UnsafeRawBufferPointer(rebasing: datagram[layout.salt.range])
+        if layout.scheme.usesCounterMode {
+            return counterCipher(layout.scheme.cipher)?.decrypt(body, salt: salt, to: output)
+        }
         switch layout.scheme.cipher {
         case .none:
             return nil

@@ -126,18 +126,23 @@ struct EnvelopeCandidate {
     /// them.
     let ciphers: [SecurityCipher]
 
+    /// The schemes to try on a whole datagram, in order.
+    var schemes: [SecurityScheme] {
+        let released = ciphers.map { SecurityScheme(envelope, cipher: $0, hash: hash) }
+        return released + released.compactMap(\.inCounterMode)
+    }
+
     /// Whether the authentication code of `datagram` verifies with `key`.
     func isAuthentic(_ datagram: UnsafeRawBufferPointer, _ key: KeyMaterial) -> Bool {
-        for cipher in ciphers {
-            guard
-                let layout = EnvelopeLayout(SecurityScheme(envelope, cipher: cipher, hash: hash), count: datagram.count)
-            else { continue }
+        for scheme in schemes {
+            guard let layout = EnvelopeLayout(scheme, count: datagram.count) else { continue }
             return key.authenticates(datagram, layout)
         }
         return false
     }
 
-    /// Whether a datagram of `count` bytes can have this layout.
+    /// Whether a datagram of `count` bytes can have this layout. CTR mode allows any length, and no released corosync
+    /// uses it, so only a matching key is evidence of it.
     func isPossible(count: Int) -> Bool {
         ciphers.contains { EnvelopeLayout(SecurityScheme(envelope, cipher: $0, hash: hash), count: count) != nil }
     }
@@ -147,6 +152,12 @@ extension EnvelopeRecognition {
     /// The possible envelopes, most likely first. `wholeCount` is the original length if the capture truncated the
     /// datagram.
     func candidates(_ datagram: UnsafeRawBufferPointer, wholeCount: Int? = nil) -> [EnvelopeCandidate] {
+        candidatesOfAnyLength(datagram, isWhole: wholeCount == nil).filter {
+            $0.isPossible(count: wholeCount ?? datagram.count)
+        }
+    }
+
+    func candidatesOfAnyLength(_ datagram: UnsafeRawBufferPointer, isWhole: Bool) -> [EnvelopeCandidate] {
         // AES is less likely than `none` to be recognised by chance from its plaintext, and 3des is the rarest.
         let ciphers: [SecurityCipher] = [.aes256, .aes128, .aes192, .none, .tripleDES]
         let hashes: [SecurityHash] = [.sha1, .sha256, .sha512, .sha384, .md5]
@@ -169,7 +180,7 @@ extension EnvelopeRecognition {
                 EnvelopeCandidate(envelope: .knet, hash: $0, ciphers: ciphers.filter { $0 != .none })
             }
             let trailer: [EnvelopeCandidate] =
-                switch wholeCount == nil ? datagram.last : nil {
+                switch isWhole ? datagram.last : nil {
                 case 0: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.sober128])]
                 case 1: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.aes256])]
                 // The crypto type byte was not captured.
@@ -178,6 +189,6 @@ extension EnvelopeRecognition {
                 }
             all = trailer + [sober] + encrypted
         }
-        return all.filter { $0.isPossible(count: wholeCount ?? datagram.count) }
+        return all
     }
 }

@@ -20,7 +20,7 @@ public struct EnvelopeSealer: Sendable {
     /// A sealer with `key`, which is ignored if `scheme` needs none. Keys that are not from a file, such as cman's, may
     /// be short: daemons check the length only when they read a file.
     public init(_ scheme: SecurityScheme, key: SecurityKey) throws(Failure) {
-        guard scheme.isPossible else { throw .unsupported(scheme) }
+        guard scheme.isPossible, !scheme.usesCounterMode else { throw .unsupported(scheme) }
         let material = KeyMaterial(key)
         if scheme.needsKey, key.isFromFile, key.bytes.count < KeyMaterial.daemonKeySize {
             throw .unusableKey(name: key.name, count: key.bytes.count)

@@ -8,6 +8,7 @@ final class KeyMaterial: Sendable {
 
     /// Indexed by the cipher's raw value; nil where it is not a block cipher.
     private let blockCiphers: [BlockCipher?]
+    private let counterCiphers: [CounterCipher?]
     /// Of corosync 1's NSS mode.
     private let nss: MessageAuthentication?
     /// Of corosync 2.3 and later, by hash.
@@ -36,6 +37,7 @@ final class KeyMaterial: Sendable {
         let cipherKey = (Array(taken.prefix(32)) + [UInt8](repeating: 0, count: 32)).prefix(32)
         let ciphers: [SecurityCipher] = [.none, .aes256, .aes192, .aes128, .tripleDES]
         blockCiphers = ciphers.map { BlockCipher($0, key: Array(cipherKey)) }
+        counterCiphers = ciphers.map { CounterCipher($0, key: Array(cipherKey)) }
         nss = MessageAuthentication(.sha1, key: cipherKey)
         corosync2 = Self.byHash(key: taken)
         keyless = Self.byHash(key: [])
@@ -64,5 +66,11 @@ final class KeyMaterial: Sendable {
     func blockCipher(_ cipher: SecurityCipher) -> BlockCipher? {
         let index = Int(cipher.rawValue)
         return index < blockCiphers.count ? blockCiphers[index] : nil
+    }
+
+    /// `cipher` in CTR mode with this key; nil if it is not AES.
+    func counterCipher(_ cipher: SecurityCipher) -> CounterCipher? {
+        let index = Int(cipher.rawValue)
+        return index < counterCiphers.count ? counterCiphers[index] : nil
     }
 }

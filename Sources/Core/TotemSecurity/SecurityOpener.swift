@@ -87,9 +87,9 @@ public struct SecurityOpener {
         _ conversation: Conversation,
         key index: Int
     ) -> OpenedEnvelope? {
-        for candidate in recognition.candidates(datagram) where candidate.isAuthentic(datagram, keys[index]) {
-            for cipher in candidate.ciphers {
-                let scheme = SecurityScheme(candidate.envelope, cipher: cipher, hash: candidate.hash)
+        for candidate in recognition.candidatesOfAnyLength(datagram, isWhole: true)
+        where candidate.isAuthentic(datagram, keys[index]) {
+            for scheme in candidate.schemes {
                 guard let layout = EnvelopeLayout(scheme, count: datagram.count),
                     let content = content(datagram, layout, key: index)
                 else {
@@ -211,7 +211,7 @@ public struct SecurityOpener {
     {
         guard datagram.count > layout.body.start else { return nil }
         let end = min(datagram.count, layout.body.end)
-        let block = layout.scheme.cipher.blockSize
+        let block = layout.scheme.blockSize
         let count = (end - layout.body.start) / block * block
         guard count > 0 else { return nil }
         var plaintext = UnsafeRawBufferPointer(rebasing: datagram[layout.body.start..<layout.body.start + count])

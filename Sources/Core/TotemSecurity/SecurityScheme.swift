@@ -4,12 +4,29 @@ public struct SecurityScheme: Sendable, Hashable {
     public var cipher: SecurityCipher
     /// The hash of the message authentication code.
     public var hash: SecurityHash
+    /// Whether AES runs in CTR mode instead of CBC (docs/protocol/totem-security.md#knet). Such packets can be opened,
+    /// but not sealed.
+    public private(set) var usesCounterMode = false
 
     public init(_ envelope: SecurityEnvelope, cipher: SecurityCipher, hash: SecurityHash) {
         self.envelope = envelope
         self.cipher = cipher
         self.hash = hash
     }
+
+    /// The same scheme in CTR mode, which only knet's AES has.
+    var inCounterMode: SecurityScheme? {
+        guard envelope == .knet, CounterCipher.ciphers.contains(cipher) else { return nil }
+        var scheme = self
+        scheme.usesCounterMode = true
+        return scheme
+    }
+
+    /// The length of a ciphertext is a multiple of this.
+    var blockSize: Int { usesCounterMode ? 1 : cipher.blockSize }
+
+    /// The cipher with its mode, as corosync.conf names it.
+    package var cipherName: String { "\(cipher.name)\(usesCounterMode ? "-ctr" : "")" }
 
     /// openais, with `secauth: on`; libtotem_pg of 2005 always (docs/protocol/totem-security.md#sober-128).
     public static let openais = SecurityScheme(.openais, cipher: .sober128, hash: .sha1)
@@ -36,7 +53,7 @@ public struct SecurityScheme: Sendable, Hashable {
     /// (docs/protocol/totem.md#packet-sizes; corosync 2 subtracts two blocks, not one).
     public var largestOverhead: Int {
         let salt = cipher == .none ? 0 : EnvelopeLayout.saltSize
-        let padding = cipher.blockSize == 1 ? 0 : 2 * cipher.blockSize
+        let padding = blockSize == 1 ? 0 : 2 * blockSize
         return (prefix == nil ? 0 : EnvelopeLayout.prefixSize) + salt + padding + hash.digestSize
     }
 
@@ -46,7 +63,7 @@ public struct SecurityScheme: Sendable, Hashable {
 
 extension SecurityScheme: CustomStringConvertible {
     /// E.g. `knet aes256/sha256`.
-    public var description: String { "\(envelope.name) \(cipher.name)/\(hash.name)" }
+    public var description: String { "\(envelope.name) \(cipherName)/\(hash.name)" }
 }
 
 /// The layout of a security envelope, by the daemon that writes it (docs/protocol/totem-security.md).

@@ -48,8 +48,8 @@ struct SettingsEvidence {
         if odd.port != usual.port { return ([.port], "uses port \(odd.port), not \(usual.port)") }
         switch (odd.protection, usual.protection) {
         case (.opened(let one, let key), .opened(let other, let otherKey)):
-            if one.cipher != other.cipher {
-                return ([.cipher], "uses cipher \(one.cipher.name), not \(other.cipher.name)")
+            if one.cipherName != other.cipherName {
+                return ([.cipher], "uses cipher \(one.cipherName), not \(other.cipherName)")
             }
             if one.hash != other.hash { return ([.hash], "uses hash \(one.hash.name), not \(other.hash.name)") }
             return key == otherKey ? nil : ([.key], "uses another of the given keys")
