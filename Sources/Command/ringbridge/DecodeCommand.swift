@@ -111,6 +111,7 @@ private struct DecodeRun {
     private var writer: PacketFileWriter?
     private let source: any PacketSource
     private var output = StandardOutput()
+    private var decodability = Decodability()
 
     init(output: DecodeOutput, displayFilter: String?, source: any PacketSource, keys: [SecurityKey]) throws {
         // Building the catalogue takes longer than decoding a small file, so do it only if a name is looked up.
@@ -135,6 +136,7 @@ private struct DecodeRun {
     mutating func process(_ packet: CapturedPacket) throws {
         let dissection = dissection
         dissector.dissect(packet, into: dissection)
+        decodability.count(dissection)
         if filter?.admits(dissection) == false { return }
         if file != nil { try write(packet) }
         renderer?.append(dissection, to: &output.text)
@@ -161,6 +163,9 @@ private struct DecodeRun {
             table.append(to: &output.text)
         }
         try output.flush()
+        if let warning = decodability.warning {
+            StandardError.report("ringbridge: warning: \(warning); \(Decodability.advice)")
+        }
     }
 }
 

@@ -267,11 +267,18 @@ struct RecordingWatch {
     private(set) var cut = 0
     private(set) var firstCut: Int?
     private(set) var dialects: [Dialect: Int] = [:]
+    private(set) var decodability = Decodability()
+    private var hasToken = false
+
+    /// Whether the packets would show a broken ring even if it were healthy.
+    var hidesRing: Bool { decodability.warning != nil && !hasToken }
 
     private static let dlmPort: UInt16 = 21064
 
     mutating func process(_ packet: Dissection, _ kind: PacketKind) {
         packets += 1
+        decodability.count(packet)
+        if kind == .token, packet.problems.isEmpty { hasToken = true }
         let now = Moment(packet)
         if first == nil { first = now }
         if now.time >= last?.time ?? 0 { last = now }

@@ -1,4 +1,5 @@
 import ClusterLogs
+import Dissection
 import Reporting
 
 /// Findings about gaps in the input, with advice on how to capture better.
@@ -64,6 +65,15 @@ struct RecordingFindings {
                 let summary = "none of the \(recording.packets) packets is of corosync or cman\(dlm)"
                 note("no-cluster", summary, "capture on a member: `tcpdump -i any -s 0 -w FILE`")
             }
+        }
+        if let warning = recording.decodability.warning {
+            note(
+                "undecodable",
+                "\(warning), so the capture does not show whether the cluster is healthy",
+                frame: recording.decodability.firstFrame,
+                "analyse the logs without the capture, and \(Decodability.advice)",
+                as: .warning
+            )
         }
         if missesSecondPass {
             let summary =

@@ -40,6 +40,7 @@ struct Diagnosis {
                 aftermath += part.aftermath
             }
         }
+        if analysis.recording.hidesRing, analysis.log.events.isEmpty { faults = [] }
         var chains = Chains(faults, analysis.log, roster, wording, timeouts)
         chains.link(fences, resources, aftermath: aftermath)
         incidents = Incident.folded(chains.incidents + LegacyFindings(analysis: analysis, wording: wording).findings())
