@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
-        "cman-node", "totem-node",
+        "cman-node", "totem-node", "pacemaker-xml",
         "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf",
     ]
 
@@ -22,6 +22,7 @@ enum FuzzTargets {
         case "dlm-controld": DLMControlTarget()
         case "sctp": SCTPTarget()
         case "qdevice": QuorumDeviceTarget()
+        case "pacemaker-xml": PacemakerXMLTarget()
         case "capture": CaptureTarget()
         case "dissector": DissectorTarget()
         case "cman-node": CmanNodeTarget()

@@ -5,7 +5,7 @@ import WireFormat
 /// Dissects complete messages of the process groups.
 struct CarriedMessageDissector {
     let layouts: CarriedMessageLayouts
-    private let inflater = PacemakerInflater()
+    private let pacemaker = PacemakerDissector()
 
     init(layouts: CarriedMessageLayouts) { self.layouts = layouts }
 
@@ -158,7 +158,7 @@ struct CarriedMessageDissector {
                 $1.append($0)
             }
         } else if PacemakerMessage.matches(content, byteOrder) {
-            dissectPacemaker(message, start, byteOrder, into: result)
+            pacemaker.dissect(message, start, byteOrder, into: result)
         } else if Self.isOfDLMControl(message, position.generation) {
             dissect(DLMControlMessage(), DLMControlMessage.protocolName, message, start, byteOrder, into: result) {
                 $1.append($0)
@@ -168,51 +168,6 @@ struct CarriedMessageDissector {
                 $1.append($0)
             }
         }
-    }
-
-    /// Dissects a Pacemaker message that begins at `start`. Compressed XML follows the other fields as a separate run
-    /// of bytes.
-    private func dissectPacemaker(
-        _ message: UnsafeRawBufferPointer,
-        _ start: Int,
-        _ byteOrder: ByteOrder,
-        into result: Dissection
-    ) {
-        guard result.wantsFields || result.interest.contains(.text) else { return }
-        let tree = result.tree
-        var content = PacemakerMessage()
-        tree.beginProtocol(PacemakerMessage.protocolName, at: start)
-        var dissector = WireDissector(message, offset: start, byteOrder: byteOrder, sink: tree)
-        do throws(WireError) {
-            defer { tree.endProtocol(at: dissector.offset) }
-            try content.visit(&dissector)
-        } catch {
-            return result.problems.add { $0.append(error.description) }
-        }
-        if content.isCompressed != 0 {
-            switch inflater.inflate(
-                UnsafeRawBufferPointer(rebasing: message[content.compressed.range]),
-                size: Int(content.textSize)
-            ) {
-            case .text(let xml):
-                content.text = xml
-                xml.withUnsafeBytes { bytes in
-                    let range = ByteRange(start: 0, count: bytes.count)
-                    tree.beginBytes(bytes, .decompressed)
-                    tree.beginProtocol(PacemakerMessage.protocolName, at: 0)
-                    tree.field("xml", .bytes(range), at: range, .text)
-                    tree.endProtocol(at: bytes.count)
-                }
-            case .skipped(let reason): result.notes.add { $0.append(reason) }
-            case .damaged:
-                result.problems.add(
-                    "Pacemaker's XML is not bzip2 data of the announced ",
-                    Int(content.textSize),
-                    " bytes"
-                )
-            }
-        }
-        if result.interest.contains(.text) { result.notes.add { $0.append(content) } }
     }
 
     /// Whether a `cpg.mcast` goes to a group of dlm_controld 4. The daemon of RHEL 6 has the same groups, and numbers

@@ -22,7 +22,8 @@ import WireFormat
         #expect(
             notes == [
                 "Pacemaker: node2 to all: st_op=poke", "Pacemaker: node2 to node2: crm_task=hello",
-                "Pacemaker: node1 to all: st_op=st_notify st_target=node2 st_device_action=reboot st_delegate=node1",
+                "Pacemaker: node1 to all: st_op=st_notify st_target=node2 st_device_action=reboot st_delegate=node1"
+                    + " result=ok",
             ]
         )
         #expect(messages.map(\.messageID) == [1, 1, 10])

@@ -41,6 +41,7 @@ struct Corpus {
         }
         try write(Array(LogsTarget.seed.utf8), "logs", "constructed")
         try write(QuorumDeviceTarget.seed, "qdevice", "constructed")
+        try write(Array(PacemakerXMLTarget.seed.utf8), "pacemaker-xml", "constructed")
         for name in ["relay.pcap", "pacemaker-bzip2.pcap"] { try takeFrames(of: "../Tests/Captures/\(name)") }
         for type in UInt8(1)...18 {
             try write([3, 0, 1, 0, 1, 0, type] + [UInt8](repeating: 0, count: 1153), "dlm-controld", "\(type)")

@@ -166,6 +166,9 @@ extension CatalogueBuilder {
             var message = PacemakerMessage()
             try message.visit(&describer)
         }
+        var xml = LayoutCollector(PacemakerMessage.protocolName)
+        PacemakerContent.describe(to: &xml)
+        add(xml, of: "cpg.mcast", dialects: dialects)
     }
 
     private mutating func addRedHatPrograms() {
