@@ -325,8 +325,8 @@ Part.decoder.module("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "
 Part.decoder.module(
     "Fixtures",
     [
-        "CZlib", "Captures", "CmanWire", "Dissection", "Reporting", "TotemSecurity", "TotemWire", "WireFormat",
-        "YAMLReading",
+        "CZlib", "Captures", "CmanWire", "CompatWire", "Dissection", "Reporting", "TotemSecurity", "TotemWire",
+        "WireFormat", "YAMLReading",
     ],
     isHot: true
 )

@@ -1,8 +1,12 @@
+import Dissection
+
 /// What is known about a field's value in a test cluster. A field that has moved still fits the layout, but its old
 /// place then holds a value that breaks the rule.
 enum FieldRule: Sendable {
     /// Both builds must send the same value for the same action.
     case same
+    /// Timing decides which values occur, but two runs of a scenario have one in common.
+    case overlapping
     case sender
     case node
     /// A node id, or one of the two ways to name no node.
@@ -15,20 +19,29 @@ enum FieldRule: Sendable {
 
     /// No run lasts long enough to count further.
     private static let counterLimit: UInt64 = 1 << 24
-    private static let counter = within(0...counterLimit)
+    static let counter = within(0...counterLimit)
     private static let positive = within(1...counterLimit)
-    private static let flag = within(0...1)
+    static let flag = within(0...1)
     /// `PROCESSOR_COUNT_MAX`.
     private static let memberLimit: UInt64 = 384
+    /// `KNET_MAX_LINK` - 1.
+    private static let highestLink: UInt64 = 7
 
     /// The rules for a message, by the path of the field.
     static func rules(for message: SentMessage) -> [String: FieldRule] {
         switch message.layer {
-        case .knet: ["version": same, "node": sender]
+        case .knet: knet
+        case .totem where message.dialect == .totem2005 || message.dialect == .openais080: openais[message.name] ?? [:]
         case .totem: totem[message.name] ?? [:]
-        case .service: services[message.name] ?? [:]
+        case .kernelCman: kernelCman[message.name] ?? kernelCmanHeader
+        case .service: services[message.name] ?? cmanOnTotem[message.name] ?? [:]
         }
     }
+
+    private static let knet: [String: FieldRule] = [
+        "version": same, "node": sender, "link": within(0...highestLink), "timed": flag, "bcast": flag,
+        "frag_num": positive, "frag_seq": atMost("frag_num"), "channel": overlapping,
+    ]
 
     private static let totem = table(
         common: [
@@ -43,7 +56,7 @@ enum FieldRule: Sendable {
             ],
             "mcast": [
                 "encapsulated": within(1...2), "seq": positive, "totempg.version": same,
-                "totempg.msg_count": positive,
+                "totempg.msg_count": positive, "guarantee": overlapping,
             ],
             // A join that announces a leave has no node id in its header, and may list no processor.
             "join": [
@@ -61,6 +74,14 @@ enum FieldRule: Sendable {
         ]
     )
 
+    /// openais does not initialise totempg's version, and retransmits a token under the id of its first sender.
+    private static let openais = totem.mapValues { rules in
+        var rules = rules
+        rules["totempg.version"] = nil
+        rules["nodeid"] = nodeOrNone
+        return rules
+    }
+
     private static let services = table(
         common: [
             "header.size": length, "ring_id.rep": node, "ring_id.seq": positive, "source.nodeid": sender,
@@ -72,7 +93,8 @@ enum FieldRule: Sendable {
             "cpg.procjoin": ["reason": same],
             "cpg.procleave": ["reason": same],
             "cpg.joinlist": [
-                "entries.pid": positive, "entries.group_name.length": same, "entries.group_name.value": same,
+                "entries.pid": positive, "entries.group_name.length": overlapping,
+                "entries.group_name.value": overlapping,
             ],
             "cpg.mcast": [:],
             "cpg.partial-mcast": ["msglen": same, "fraglen": same, "type": same],
@@ -92,7 +114,7 @@ enum FieldRule: Sendable {
         ]
     )
 
-    private static func table(common: [String: FieldRule], _ messages: [String: [String: FieldRule]])
+    static func table(common: [String: FieldRule], _ messages: [String: [String: FieldRule]])
         -> [String: [String: FieldRule]]
     {
         messages.mapValues { $0.merging(common) { own, _ in own } }
@@ -103,7 +125,7 @@ enum FieldRule: Sendable {
         guard case .number(let value) = message.fields[index].value else { return nil }
         var isNode: Bool { UInt32(exactly: value).map(nodes.contains) ?? false }
         switch self {
-        case .same: return nil
+        case .same, .overlapping: return nil
         case .sender: return value == message.sender ? nil : "the sender's node id"
         case .node: return isNode ? nil : "a node id"
         case .nodeOrNone: return isNode || value == 0 || value == UInt32.max ? nil : "a node id"

@@ -29,6 +29,11 @@ struct LayoutChecker {
             let kind = Deviation.Kind.impossibleValue(field, expected: expected)
             return Deviation(kind: kind, offset: field.range.lowerBound, message: message)
         }
+        return Self.misfit(of: message)
+    }
+
+    /// Where the length of a message contradicts its layout.
+    static func misfit(of message: SentMessage) -> Deviation? {
         // A payload extends to the end of the message, so a field that was added before it shows only in the lengths.
         let payload = message["message"] ?? message["totempg.data"]
         let offset = payload?.range.lowerBound ?? message.layoutEnd

@@ -9,9 +9,10 @@ extension SentMessage {
 
     /// The messages of every layer in a packet from the node `source`.
     static func all(in packet: Dissection, from source: UInt32, nodes: Set<UInt32>) -> [SentMessage] {
-        guard let generation = packet.dialect?.generation, var outer = outer(in: packet, from: source) else {
-            return []
-        }
+        guard let dialect = packet.dialect else { return [] }
+        guard let generation = dialect.generation else { return kernelCman(in: packet, from: source) }
+        var layers = outerLayers(of: packet, from: source)
+        guard var outer = layers.popLast() else { return [] }
         // Any member may retransmit an mcast, but its originator has written it.
         if outer.name == "mcast", let node = packet.node, nodes.contains(node) { outer.sender = node }
         if packet.carries.isEmpty, !packet.problems.isEmpty { outer.problem = packet.problems.strings.first }
@@ -21,29 +22,42 @@ extension SentMessage {
             if !packet.problems.isEmpty { message.problem = problem(of: carried, in: packet.tree, generation) }
             return message
         }
-        return [outer] + carried
+        return layers + [outer] + carried
     }
 
-    /// The Totem message, including totempg's header, or else knet's own packet.
-    private static func outer(in packet: Dissection, from source: UInt32) -> SentMessage? {
-        func nodes(from name: String) -> Range<Int>? {
-            let start = (0..<packet.ownNodes).first { index in
-                guard case .protocol = packet.tree.nodes[index].kind else { return false }
-                return packet.tree.nodes[index].name.description == name
-            }
-            return start.map { $0..<packet.ownNodes }
+    /// The packet's own nodes, from the beginning of the protocol `name`.
+    private static func nodes(from name: String, in packet: Dissection) -> Range<Int>? {
+        let start = (0..<packet.ownNodes).first { index in
+            guard case .protocol = packet.tree.nodes[index].kind else { return false }
+            return packet.tree.nodes[index].name.description == name
         }
+        return start.map { $0..<packet.ownNodes }
+    }
+
+    private static func kernelCman(in packet: Dissection, from source: UInt32) -> [SentMessage] {
+        guard let nodes = nodes(from: "cman", in: packet) else { return [] }
+        var message = SentMessage("cman.\(packet.message)", .kernelCman, nodes, of: packet, source)
+        message.problem = packet.problems.strings.first
+        return [message]
+    }
+
+    /// knet's packet and the Totem message, which includes totempg's header, as far as the packet has them.
+    private static func outerLayers(of packet: Dissection, from source: UInt32) -> [SentMessage] {
         let name = packet.message.description
         let unknown = "totem.unknown"
-        if let totem = nodes(from: "totem") {
-            return SentMessage(name == "data" || name == "other" ? unknown : name, .totem, totem, of: packet, source)
+        let knet = nodes(from: "knet", in: packet)
+        if let totem = nodes(from: "totem", in: packet) {
+            let isKnown = name != knetData && name != "other"
+            let message = SentMessage(isKnown ? name : unknown, .totem, totem, of: packet, source)
+            guard let knet else { return [message] }
+            return [SentMessage(knetData, .knet, knet.lowerBound..<totem.lowerBound, of: packet, source), message]
         }
-        guard let knet = nodes(from: "knet") else { return nil }
+        guard let knet else { return [] }
         let message = SentMessage(name, .knet, knet, of: packet, source)
         guard message.number("frag_num") == 1, message.number("compress") == 0, let data = message["userdata"]?.range
-        else { return message }
+        else { return [message] }
         // A whole message without Totem's magic number.
-        return SentMessage(
+        let content = SentMessage(
             name: unknown,
             layer: .totem,
             sender: source,
@@ -51,6 +65,7 @@ extension SentMessage {
             length: data.count,
             bytes: Array(message.bytes.dropFirst(data.lowerBound))
         )
+        return [message, content]
     }
 
     private static func problem(of carried: CarriedMessage, in tree: FieldTree, _ generation: TotemGeneration)
@@ -74,6 +89,7 @@ extension SentMessage {
         self.init(
             name: name,
             layer: layer,
+            dialect: packet.dialect,
             sender: sender,
             frame: packet.frame,
             length: tree.withBytes(ofNode: nodes.lowerBound) { $0.count },

@@ -1,8 +1,10 @@
+import Dissection
+
 /// One message in a capture, read with the decoder's layout.
 struct SentMessage: Sendable {
     /// In the order in which a receiver reads them. A fault in one layer garbles the layers that follow.
     enum Layer: Sendable, Comparable {
-        case knet, totem, service
+        case knet, totem, kernelCman, service
     }
 
     struct Field: Sendable {
@@ -29,6 +31,7 @@ struct SentMessage: Sendable {
     /// The decoder's name, such as `token` or `cpg.mcast`.
     var name: String
     var layer: Layer
+    var dialect: Dialect?
     var sender: UInt32
     var capture = ""
     var frame: Int

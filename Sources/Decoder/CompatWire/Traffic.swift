@@ -8,12 +8,23 @@ package struct Traffic: Sendable {
         var sender: UInt32?
     }
 
+    struct FieldName: Sendable, Hashable {
+        var message: String
+        var path: String
+    }
+
     /// A message that fits its layout, by name and length.
     private(set) var conforming: [String: [Int: SentMessage]] = [:]
     /// A message that does not, by name and length.
     private(set) var deviating: [String: [Int: Deviation]] = [:]
     /// A message for each combination of the values that are compared.
     private(set) var variants: [Action: [[SentMessage.Value]: SentMessage]] = [:]
+    /// A message for each value of the fields that have the rule ``FieldRule/overlapping``.
+    private(set) var values: [FieldName: [SentMessage.Value: SentMessage]] = [:]
+    /// The latest message that fits its layout, by name and sender.
+    private(set) var latest: [String: [UInt32: SentMessage]] = [:]
+    /// How many data packets of knet have their Totem message at each offset.
+    private var totemOffsets: [Int: Int] = [:]
     /// The first message of a synchronisation, by the order of the services in it.
     var syncOrders: [[String]: SentMessage] = [:]
     /// A datagram for each combination of dialect and encryption.
@@ -25,11 +36,23 @@ package struct Traffic: Sendable {
 
     package init() {}
 
+    package var messageNames: Set<String> { Set(conforming.keys).union(deviating.keys) }
+
+    /// The messages of which at least one does not fit its layout.
+    package var deviatingNames: Set<String> { Set(deviating.keys) }
+
     mutating func record(_ message: SentMessage, deviation: Deviation?, step: String) {
         if let deviation {
             keep(deviation)
         } else {
             keep(message)
+            latest[message.name, default: [:]][message.sender] = message
+        }
+        if let offset = message.totemOffset { totemOffsets[offset, default: 0] += 1 }
+        let rules = FieldRule.rules(for: message)
+        for field in message.fields {
+            guard case .overlapping = rules[field.path] else { continue }
+            keep(message, value: field.value, of: FieldName(message: message.name, path: field.path))
         }
         var action = Action(message: message.name)
         if Self.stepDependentServices.contains(where: message.name.hasPrefix) {
@@ -46,6 +69,11 @@ package struct Traffic: Sendable {
         for (action, examples) in other.variants {
             for (values, message) in examples { keep(message, values: values, for: action) }
         }
+        for (field, examples) in other.values {
+            for (value, message) in examples { keep(message, value: value, of: field) }
+        }
+        latest.merge(other.latest) { $0.merging($1) { _, second in second } }
+        totemOffsets.merge(other.totemOffsets, uniquingKeysWith: +)
         syncOrders.merge(other.syncOrders) { first, _ in first }
         formats.merge(other.formats) { first, _ in first }
     }
@@ -54,6 +82,26 @@ package struct Traffic: Sendable {
     func shortest(_ name: String) -> SentMessage? {
         let examples = Array(conforming[name, default: [:]].values) + deviating[name, default: [:]].map(\.value.message)
         return examples.min { $0.length < $1.length }
+    }
+
+    /// How much longer a message is than in `other`; nil if the examples do not tell.
+    func growth(of name: String, over other: Traffic) -> Int? {
+        guard let own = comparableLength(of: name), let reference = other.comparableLength(of: name) else { return nil }
+        return own - reference
+    }
+
+    /// Fragments and path MTU probes can have any length.
+    private func comparableLength(of name: String) -> Int? {
+        switch name {
+        case SentMessage.knetData: totemOffsets.max { ($0.value, $0.key) < ($1.value, $1.key) }?.key
+        case "pmtud": nil
+        default: shortest(name)?.length
+        }
+    }
+
+    private mutating func keep(_ message: SentMessage, value: SentMessage.Value, of field: FieldName) {
+        guard values[field]?[value] == nil, values[field]?.count ?? 0 < Self.exampleLimit else { return }
+        values[field, default: [:]][value] = message
     }
 
     private mutating func keep(_ message: SentMessage, values: [SentMessage.Value], for action: Action) {

@@ -23,7 +23,9 @@ public struct TrafficReader {
     /// Reads a packet that the node `source` sent during `step`. `build` returns the build that a node ran then.
     public mutating func read(_ packet: Dissection, from source: UInt32, step: String, build: (UInt32) -> String?) {
         for var message in SentMessage.all(in: packet, from: source, nodes: checker.nodes) {
-            guard checker.nodes.contains(message.sender), let build = build(message.sender) else { continue }
+            // A node of kernel cman has no id until it has joined.
+            let isOfCluster = message.layer == .kernelCman || checker.nodes.contains(message.sender)
+            guard isOfCluster, let build = build(message.sender) else { continue }
             messageCount += 1
             message.position = messageCount
             message.capture = capture
@@ -34,14 +36,15 @@ public struct TrafficReader {
             } else {
                 recordFormat(of: packet, message, of: build)
                 // What a garbled mcast seems to carry was never sent.
-                if deviation != nil { return }
+                if deviation != nil, message.layer == .totem { return }
             }
         }
     }
 
     private mutating func recordFormat(of packet: Dissection, _ message: SentMessage, of build: String) {
         guard let dialect = packet.dialect else { return }
-        let format = "\(dialect.name) (\(packet.envelope?.scheme.description ?? "no crypto"))"
+        let plain = packet.upperProtocols.contains { $0.isEqual(to: "knet") } ? "knet, no crypto" : "no crypto"
+        let format = "\(dialect.name) (\(packet.envelope?.scheme.description ?? plain))"
         guard traffic[build]?.formats[format] == nil else { return }
         var datagram = message
         packet.tree.withBytes(ofRun: 0) { bytes in

@@ -48,10 +48,12 @@ package struct WireComparison {
     }
 
     private var findings: [Finding] {
-        if let format = formatDifference { return [format] }
+        // Either of these garbles everything else.
+        if let outermost = formatDifference ?? knetHeaderDifference { return [outermost] }
         let deviations = self.deviations(of: new, from: old) + self.deviations(of: old, from: new)
         var named: Set<String> = []
-        let all = (deviations + valueDifferences + [orderDifference].compactMap { $0 }).sorted { $0.rank < $1.rank }
+        let values = valueDifferences + disjointValues
+        let all = (deviations + values + [orderDifference].compactMap { $0 }).sorted { $0.rank < $1.rank }
         return all.filter { named.insert($0.name).inserted }
     }
 
@@ -98,6 +100,23 @@ package struct WireComparison {
         return Finding(kind: .format, name: "any", summary: summary, build: new.build, own: now.value, other: was.value)
     }
 
+    private var knetHeaderDifference: Finding? {
+        guard let header = KnetHeaderChange(old: old.traffic, new: new.traffic) else { return nil }
+        var summary = "knet's header has " + contrast("\(header.newLength) bytes", "\(header.oldLength)")
+        if let data = Self.lengthSummary("the data header after it", growth: header.dataGrowth, build: new.build) {
+            summary += ", and " + data
+        }
+        return Finding(
+            kind: .layout,
+            name: "knet",
+            offset: KnetHeaderChange.knownLength,
+            summary: summary,
+            build: new.build,
+            own: header.newPing,
+            other: header.oldPing
+        )
+    }
+
     private var orderDifference: Finding? {
         guard let (was, now) = Self.conflict(old.traffic.syncOrders, new.traffic.syncOrders) else { return nil }
         let orders = contrast(now.key.joined(separator: ", "), was.key.joined(separator: ", "))
@@ -110,21 +129,42 @@ package struct WireComparison {
             guard let (was, now) = Self.conflict(old.traffic.variants[action] ?? [:], variants) else { return nil }
             let pairs = zip(was.value.comparedFields, now.value.comparedFields)
             guard let (before, after) = pairs.first(where: { $0.value != $1.value }) else { return nil }
-            let hasMoved = [old, new].count { $0.traffic.deviating[action.message] != nil } == 1
-            let growth = hasMoved ? Self.growth(of: action.message, on: new, over: old) : 0
-            return Finding(
-                kind: hasMoved ? .layout : .value,
-                name: action.message,
-                field: after.path,
-                offset: after.range.lowerBound,
-                summary: (Self.lengthSummary(action.message, growth: growth, build: new.build) ?? action.message)
-                    + ": \(after.path) is " + contrast("\(after.value)", "\(before.value)"),
-                build: new.build,
-                own: now.value,
-                other: was.value
-            )
+            return finding(after, of: now.value, insteadOf: before.value, of: was.value)
         }
         return findings.sorted { ($0.own.position, $0.own.capture) < ($1.own.position, $1.own.capture) }
+    }
+
+    private var disjointValues: [Finding] {
+        let findings: [Finding] = new.traffic.values.compactMap { name, values in
+            guard let earlier = old.traffic.values[name], Set(earlier.keys).isDisjoint(with: values.keys),
+                let (was, now) = Self.conflict(earlier, values),
+                let before = was.value[name.path], let after = now.value[name.path]
+            else { return nil }
+            return finding(after, of: now.value, insteadOf: before.value, of: was.value)
+        }
+        return findings.sorted { $0.offset < $1.offset }
+    }
+
+    private func finding(
+        _ field: SentMessage.Field,
+        of message: SentMessage,
+        insteadOf value: SentMessage.Value,
+        of oldMessage: SentMessage
+    ) -> Finding {
+        let name = message.name
+        let hasMoved = [old, new].count { $0.traffic.deviating[name] != nil } == 1
+        let growth = hasMoved ? Self.growth(of: name, on: new, over: old) : 0
+        return Finding(
+            kind: hasMoved ? .layout : .value,
+            name: name,
+            field: field.path,
+            offset: field.range.lowerBound,
+            summary: (Self.lengthSummary(name, growth: growth, build: new.build) ?? name)
+                + ": \(field.path) is " + contrast("\(field.value)", "\(value)"),
+            build: new.build,
+            own: message,
+            other: oldMessage
+        )
     }
 
     // MARK: Each build against the layouts
@@ -148,7 +188,7 @@ package struct WireComparison {
                 && side.traffic.conforming[candidate.name] == nil
         }
         guard let original = candidates.min(by: { $0.name < $1.name }),
-            let id = original["header.id"] ?? original["type"]
+            let id = original["header.id"] ?? original["cmd"] ?? original["type"]
         else { return nil }
         let meaning = message.isUnknown ? "an unknown \(id.path)" : "the \(id.path) of \(message.name)"
         return Finding(
@@ -182,7 +222,11 @@ package struct WireComparison {
             detail = "the decoder does not know this message"
         case .impossibleValue(let field, let expected):
             finding.field = field.path
-            detail = "\(field.path) is \(field.value); expected \(expected)"
+            if let counterpart = other.traffic.latest[name]?[message.sender], counterpart[field.path] != nil {
+                finding.other = counterpart
+            }
+            let example = finding.other?[field.path].map { " (\($0.value) from \(other.build))" } ?? ""
+            detail = "\(field.path) is \(field.value); expected \(expected)\(example)"
         case .unreadable(let problem): detail = problem
         case .surplus(let count):
             let isAtEnd = deviation.offset + count == message.length
@@ -196,8 +240,11 @@ package struct WireComparison {
     }
 
     private static func growth(of name: String, on side: Side, over other: Side) -> Int {
-        guard let own = side.traffic.shortest(name), let reference = other.traffic.shortest(name) else { return 0 }
-        return own.length - reference.length
+        // While all lengths agree with the layout, they differ only by the contents of lists and payloads.
+        let deviations = [side, other].flatMap { $0.traffic.deviating[name, default: [:]].values }
+        let hasMisfit = deviations.contains { LayoutChecker.misfit(of: $0.message) != nil }
+        guard hasMisfit || deviations.isEmpty || name == SentMessage.knetData else { return 0 }
+        return side.traffic.growth(of: name, over: other.traffic) ?? 0
     }
 
     private static func lengthSummary(_ name: String, growth: Int, build: String) -> String? {

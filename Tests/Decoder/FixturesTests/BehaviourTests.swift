@@ -32,7 +32,7 @@ import Testing
         func against(_ name: String) throws -> [String] {
             let other = try LibraryUnderTest.catalogue.fixture(name)
             return failures(
-                try mine.with(
+                mine.with(
                     captures: other.settings.captures.map(other.path),
                     keys: other.settings.keys.map(other.path)
                 )
@@ -57,7 +57,6 @@ import Testing
         let fixture = try replace(expectations: "source: test\n", in: copy)
         try? FileManager.default.removeItem(atPath: fixture.directory + "/summary.txt")
         #expect(failures(fixture) == ["expectations"])
-        #expect(throws: FixtureError.self) { try fixture.with(captures: ["other.pcap"], keys: []) }
     }
 
     @Test func aReportThatYieldsNothingIsRefused() throws {

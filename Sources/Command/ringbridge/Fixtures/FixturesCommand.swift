@@ -8,7 +8,8 @@ struct FixturesCommand: ParsableCommand {
         commandName: "fixtures",
         abstract: "Manage test fixtures: captures together with their expected results.",
         discussion: """
-            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See \
+            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. If the \
+            current directory has none, list, show and verify use the installed library. See \
             \(Documentation.path("docs/reference/fixtures.md")).
             """,
         subcommands: [
@@ -26,4 +27,13 @@ struct LibraryOptions: ParsableArguments {
     var library = "."
 
     var catalogue: FixtureCatalogue { FixtureCatalogue(directory: library) }
+
+    /// Commands that write nothing fall back on the library of the package.
+    func catalogueForReading() -> FixtureCatalogue {
+        // The parser does not tell `--library .` from the default.
+        let isNamed = CommandLine.arguments.contains { $0.hasPrefix("--library") }
+        guard !isNamed, !catalogue.exists, let installed = FixtureCatalogue.installed else { return catalogue }
+        StandardError.report("ringbridge: no fixtures/ in the current directory; using \(installed.directory)")
+        return installed
+    }
 }

@@ -11,7 +11,7 @@ struct FixturesListCommand: ParsableCommand {
     var json = false
 
     func run() throws {
-        let fixtures = try options.catalogue.fixtures()
+        let fixtures = try options.catalogueForReading().fixtures()
         if json {
             for fixture in fixtures { print(FixtureText.json(fixture)) }
             return

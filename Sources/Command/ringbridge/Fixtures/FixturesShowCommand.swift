@@ -13,7 +13,7 @@ struct FixturesShowCommand: ParsableCommand {
     var name: String
 
     func run() throws {
-        let found = try options.catalogue.fixtures(matching: [name])
+        let found = try options.catalogueForReading().fixtures(matching: [name])
         let exact = found.filter { $0.name == name }
         guard let fixture = exact.first ?? found.first, exact.count == 1 || found.count == 1 else {
             throw ValidationError("\(name) is ambiguous: it matches \(found.map(\.name).joined(separator: ", "))")

@@ -40,7 +40,7 @@ struct FixturesVerifyCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Check this recording against the behaviour of one fixture; repeatable, for each network.",
+            "Compare this recording with one fixture's wire format and behaviour; repeat it for each network.",
             valueName: "file"
         ),
         completion: .file()
@@ -61,8 +61,9 @@ struct FixturesVerifyCommand: ParsableCommand {
         if replay == true {
             StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n")
         }
-        let catalogue = options.catalogue
-        let requirements = try catalogue.requirements()
+        let catalogue = options.catalogueForReading()
+        // Requirements describe the stored captures.
+        let requirements = capture.isEmpty || coverage ? try catalogue.requirements() : nil
         var fixtures = try catalogue.fixtures(matching: names + only)
         guard !fixtures.isEmpty else {
             throw ValidationError("\(catalogue.fixturesDirectory) has no fixtures, so nothing was checked")
@@ -73,7 +74,7 @@ struct FixturesVerifyCommand: ParsableCommand {
             guard exact.count == 1 || fixtures.count == 1 else {
                 throw ValidationError("--capture needs the name of one fixture, but \(fixtures.count) match")
             }
-            fixtures = [try (exact.first ?? fixtures[0]).with(captures: capture, keys: key)]
+            fixtures = [(exact.first ?? fixtures[0]).with(captures: capture, keys: key)]
         }
         // Earlier versions checked replay.yaml by default, so warn that this one does not.
         if replay != false, case let count = fixtures.count(where: \.hasReplay), count > 0 {

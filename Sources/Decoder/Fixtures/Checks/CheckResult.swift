@@ -14,7 +14,7 @@ public enum CheckOutcome: Sendable, Hashable {
 }
 
 /// A check of a fixture, by name: `dialect`, `problems`, `bytes`, `roundtrip`, `summary`, `counts`, `views`,
-/// `formations`, `departures`, `deliveries`, `behaviour`, `expectations`, `requirements`, `replay`.
+/// `formations`, `departures`, `deliveries`, `behaviour`, `wire`, `messages`, `expectations`, `requirements`, `replay`.
 public struct CheckResult: Sendable, Hashable {
     /// The name of the check.
     public var check: String

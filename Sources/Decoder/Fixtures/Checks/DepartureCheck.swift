@@ -8,7 +8,7 @@ struct DepartureCheck {
     let timeline: CaptureTimeline
 
     func outcome(_ expected: [Departure]) -> CheckOutcome {
-        guard !expected.isEmpty else { return .skipped("no node departed") }
+        guard !expected.isEmpty else { return .skipped("expected.yaml lists none") }
         for departure in expected {
             if let reason = difference(departure) {
                 let text = "node \(departure.node) was \(departure.manner.rawValue) at \(yamlSeconds(departure.at)) s"

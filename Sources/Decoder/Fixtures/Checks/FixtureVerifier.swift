@@ -52,13 +52,19 @@ public struct FixtureVerifier: Sendable {
         add("problems", problems(of: timeline, expected))
         add("bytes", bytes.accounting)
         add("roundtrip", bytes.roundTrip)
-        add("summary", summary.outcome)
-        add("counts", CountCheck(timeline: timeline).outcome(expected))
+        if !fixture.isOtherRecording {
+            add("summary", summary.outcome)
+            add("counts", CountCheck(timeline: timeline).outcome(expected))
+        }
         let isIndependent = !expected.isDraft && expected.source != "decoder"
         if !expected.behaviour.isEmpty {
             add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour))
         }
-        if isIndependent {
+        if let stored = fixture.stored {
+            let wire = try WireCheck(stored: stored, new: fixture)
+            add("wire", wire.outcome(requiresMessages: expected.behaviour.isEmpty))
+            if let omissions = wire.omissions { add("messages", .skipped(omissions)) }
+        } else if isIndependent {
             add("views", membership.views(expected.views))
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
             add("departures", DepartureCheck(timeline: timeline).outcome(expected.departures))

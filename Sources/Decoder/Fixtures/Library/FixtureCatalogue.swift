@@ -8,20 +8,24 @@ public struct Fixture: Sendable {
     public let settings: FixtureSettings
     /// The base directory of its paths, except for files in its own directory.
     package let capturesDirectory: String
-    /// Whether its captures are another recording of the scenario, to which only `behaviour` applies.
-    var isOtherRecording = false
+    /// The settings in the library, if `settings` names another recording of the scenario.
+    var storedSettings: FixtureSettings?
+
+    /// Of the expectations, only `behaviour` applies to another recording.
+    var isOtherRecording: Bool { storedSettings != nil }
+
+    /// For another recording, the fixture as it is in the library.
+    var stored: Fixture? {
+        storedSettings.map {
+            Fixture(name: name, directory: directory, settings: $0, capturesDirectory: capturesDirectory)
+        }
+    }
 
     /// The fixture with another recording of its scenario. Paths are those of the file system.
-    public func with(captures: [String], keys: [String]) throws -> Fixture {
-        guard !(try expectations().behaviour.isEmpty) else {
-            throw FixtureError(
-                "\(directory)/expected.yaml",
-                "has no `behaviour`, the only expectation that applies to another recording"
-            )
-        }
+    public func with(captures: [String], keys: [String]) -> Fixture {
         var other = FixtureSettings()
         other.captures = captures
-        other.keys = keys
+        other.keys = keys + settings.keys.map(path)
         other.clusters = settings.clusters
         other.dialect = settings.dialect
         other.provenance = settings.provenance
@@ -31,7 +35,7 @@ public struct Fixture: Sendable {
             directory: directory,
             settings: other,
             capturesDirectory: capturesDirectory,
-            isOtherRecording: true
+            storedSettings: settings
         )
     }
 
@@ -72,6 +76,17 @@ public struct FixtureCatalogue: Sendable {
         self.directory = directory
     }
 
+    /// The library of the package that this program belongs to, under whichever prefix it is installed.
+    public static var installed: FixtureCatalogue? {
+        guard let program = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe") else {
+            return nil
+        }
+        let prefix = URL(fileURLWithPath: program).deletingLastPathComponent().deletingLastPathComponent()
+        let catalogue = FixtureCatalogue(directory: prefix.appendingPathComponent("share/ringbridge/library").path)
+        return catalogue.exists ? catalogue : nil
+    }
+
+    public var exists: Bool { FileManager.default.fileExists(atPath: fixturesDirectory) }
     public var fixturesDirectory: String { "\(directory)/fixtures" }
     public var capturesDirectory: String { "\(directory)/captures" }
 
@@ -83,7 +98,7 @@ public struct FixtureCatalogue: Sendable {
     /// The names of all fixtures, in order.
     public func names() throws -> [String] {
         let manager = FileManager.default
-        guard manager.fileExists(atPath: fixturesDirectory) else {
+        guard exists else {
             throw FixtureError(fixturesDirectory, "there is no library; name its directory with --library")
         }
         var names: [String] = []

@@ -1,0 +1,117 @@
+import Captures
+import Dissection
+import Fixtures
+import Foundation
+import TestSupport
+import Testing
+import WireFormat
+
+/// `fixtures verify --capture`: another recording against the wire format of the stored one.
+@Suite struct WireCheckTests {
+    private static let small = "\(TestSupport.folder)/../Tests/Captures"
+    private static let kernel = "cman-kernel/01-form-join-leave"
+    private static let totem = "corosync-3/3.1.7-udpu-form"
+
+    private func verify(_ name: String, _ captures: [String], keys: [String] = []) throws -> FixtureResult {
+        FixtureVerifier().verify(try LibraryUnderTest.catalogue.fixture(name).with(captures: captures, keys: keys))
+    }
+
+    private func verify(_ name: String, against other: String) throws -> FixtureResult {
+        let fixture = try LibraryUnderTest.catalogue.fixture(other)
+        return try verify(name, fixture.settings.captures.map(fixture.path))
+    }
+
+    private func failure(_ result: FixtureResult) -> String {
+        result.failures.first { $0.check == "wire" }?.outcome.text ?? ""
+    }
+
+    /// The failure after `change` is applied to every datagram that holds `message`.
+    private func failure(_ name: String, changing message: String, _ change: (inout [UInt8]) -> Void) throws -> String {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let path = folder.path + "/changed.pcap"
+        let writer = try CaptureWriter(path: path)
+        try CaptureReading.forEachPacket(of: LibraryUnderTest.catalogue.fixture(name)) { packet in
+            guard packet.dialect != nil, let source = packet.content.sourceEndpoint,
+                let destination = packet.content.destinationEndpoint
+            else { return }
+            var bytes = packet.tree.withBytes(ofRun: 0) { Array($0) }
+            if packet.message.description == message { change(&bytes) }
+            try bytes.withUnsafeBytes { try writer.write($0, from: source, to: destination, time: packet.time) }
+        }
+        return failure(try verify(name, [path]))
+    }
+
+    @Test(arguments: [
+        kernel, totem, "cman-5/02-join3-k", "cman-kernel/05-service-groups", "corosync-3/3.1.7-knet-aes256-sha256-form",
+        "corosync-2/needle2.4-udpu-stop", "corosync-1/flatiron1.4-udp-form", "corosync-1/cman3-da8bc8bc-leave",
+        "openais-0.80/cman2-02a34df25-join3", "totem-2005/cman0-06267550e-join3",
+    ])
+    func everyMessageOfAReleasedBuildIsCompared(name: String) throws {
+        let result = try verify(name, against: name)
+        #expect(result.failures.isEmpty && result.skips.isEmpty, "\(result.line)")
+    }
+
+    @Test(arguments: [
+        (totem, "corosync-3/3.1.7-udp-form"), ("corosync-2/needle2.4-udp-stop", "corosync-2/needle2.4-udpu-stop"),
+        ("cman-5/02-join3-k", "cman-5/03-leave-k"),
+    ])
+    func anotherRecordingOfTheBuildPasses(name: String, other: String) throws {
+        #expect(try verify(name, against: other).failures == [])
+    }
+
+    @Test func theLeaveMessageOfAnOlderBuildFails() throws {
+        let library = try TemporaryFolder()
+        defer { withExtendedLifetime(library) {} }
+        let catalogue = FixtureCatalogue(directory: library.path)
+        let stored = catalogue.capturesDirectory + "/stop.pcap.gz"
+        try FileManager.default.createDirectory(atPath: catalogue.capturesDirectory, withIntermediateDirectories: true)
+        try FileManager.default.copyItem(atPath: Self.small + "/stop.pcap.gz", toPath: stored)
+        var proposal = try FixtureProposal(captures: [stored], keys: [], clusters: [], catalogue: catalogue)
+        proposal.settings.shows = "node 2 stops"
+        _ = try proposal.write(as: "stop", behaviourOnly: true)
+        let fixture = try catalogue.fixture("corosync-3/stop")
+        let changed = fixture.with(captures: [Self.small + "/stop-changed.pcap.gz"], keys: [])
+        let text = failure(FixtureVerifier().verify(changed))
+        #expect(
+            text.hasPrefix("join from the new build: system_from.nodeid is 0; expected the sender's node id (2 from")
+        )
+        #expect(!text.contains("]; "), "nothing else has changed")
+    }
+
+    @Test func aLongerHeaderOfKnetIsNamed() throws {
+        let capture = Self.small + "/knet-checksums"
+        let result = try verify(
+            "corosync-3/3.1.7-knet-aes256-sha256-form",
+            [capture + ".pcap.gz"],
+            keys: [capture + ".key"]
+        )
+        #expect(failure(result).hasPrefix("knet's header has 10 bytes from the new build, but 6 from the stored build"))
+        #expect(failure(result).contains("the data header after it is 4 bytes longer"))
+    }
+
+    @Test func swappedFieldsOfTheTokenFail() throws {
+        let aru = 21..<25
+        let text = try failure(Self.totem, changing: "token") { for index in aru { $0.swapAt(index, index + 4) } }
+        #expect(text.hasPrefix("token from the new build: aru") && text.contains("from the stored build"))
+    }
+
+    @Test func changesOfKernelCmanFail() throws {
+        let command = 20
+        let votes = try failure(Self.kernel, changing: "joinreq") { $0[command + 1] = 9 }
+        #expect(votes.hasPrefix("cman.joinreq: votes is 9 from the new build, but 1 from the stored build"))
+        let longer = try failure(Self.kernel, changing: "endtrans") { $0 += [0, 0, 0, 0] }
+        #expect(longer.hasPrefix("cman.endtrans is 4 bytes longer"))
+        let renumbered = try failure(Self.kernel, changing: "endtrans") { $0[command] = 99 }
+        #expect(renumbered.hasPrefix("cman.endtrans has an unknown cmd"))
+    }
+
+    @Test func whatCannotBeComparedDoesNotPass() throws {
+        #expect(try failure(Self.totem, changing: "token") { $0[0] = 0x55 }.contains("fit no known dialect"))
+        #expect(try failure(verify(Self.totem, [Self.small + "/knet-ctr.pcap.gz"])).contains("--key"))
+        #expect(try failure(verify(Self.totem, against: "corosync-3/3.1.7-knet-form")).contains("knet, no crypto"))
+        let idle = try verify(Self.totem, against: "corosync-3/3.1.7-udpu-idle")
+        #expect(failure(idle).hasPrefix("the new capture has no"))
+        #expect(idle.line.contains("only in the stored capture"))
+    }
+}
