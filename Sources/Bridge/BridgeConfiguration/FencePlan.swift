@@ -18,6 +18,10 @@ package struct FencePlan: Sendable {
 
     /// These agents need a cluster node's own daemons or storage registrations.
     package static let nodeAgents: Set = ["fence_manual", "fence_scsi", "fence_mpath", "fence_pcmk"]
+    /// The prefixes of agents for management controllers, which serve one host and ignore `nodename`.
+    private static let controllerAgents = ["ipmilan", "ilo", "drac", "idrac", "imm", "rsa", "rsb", "redfish", "amt"]
+    /// The parameters with which other agents select a host instead of `nodename`.
+    private static let selectors = ["port", "plug", "domain", "blade", "nodename"]
     /// The actions that cut a node off. An agent's default is one of them.
     private static let fencingActions: Set = ["off", "reboot", "disable"]
     /// This much fits into any pipe, so writing it never blocks.
@@ -37,7 +41,8 @@ package struct FencePlan: Sendable {
         case .hook(let path):
             for node in settings.nodes { methods[node.id] = [[.hook(path: path)]] }
         case .agents(let directory):
-            for node in settings.nodes { addAgents(of: node, settings.clusterConf, directory, isExecutable) }
+            let users = Self.usersOfTargets(settings.clusterConf.fencing)
+            for node in settings.nodes { addAgents(of: node, settings.clusterConf, users, directory, isExecutable) }
         }
         if let delay = settings.fencing.delay, delay < settings.fencingDelay {
             let summary = "fencing.delay has no effect, because the timers require \(settings.fencingDelay)"
@@ -52,12 +57,22 @@ package struct FencePlan: Sendable {
     private mutating func addAgents(
         of node: BridgeSettings.Node,
         _ conf: ClusterConf,
+        _ users: [Target: Set<String>],
         _ directory: String,
         _ isExecutable: (String) -> Bool
     ) {
         for method in conf.fencing.methods[node.name] ?? [] {
             do throws(ConfigurationError) {
                 let calls = try Self.calls(of: method, node: node.name, conf.fencing, directory, isExecutable)
+                for call in method.calls {
+                    let nodes = Self.target(of: call, conf.fencing).flatMap { users[$0] } ?? []
+                    guard let other = nodes.subtracting([node.name]).min() else { continue }
+                    throw ConfigurationError(
+                        call.place,
+                        "the device \(call.device) would fence the same host as for \(other)",
+                        remedy: "give each node its own device or port"
+                    )
+                }
                 methods[node.id, default: []].append(calls)
             } catch {
                 let summary = "the bridge skips fence method \(method.name) of \(node.name): \(error.problem)"
@@ -72,6 +87,29 @@ package struct FencePlan: Sendable {
                 remedy: "add one, or set fencing.method to hook or manual"
             )
         )
+    }
+
+    /// The agent and parameters that select a host.
+    private typealias Target = [String: String]
+
+    /// Nil if the agent may select the host by the node's name.
+    private static func target(of call: ClusterConfFencing.Call, _ fencing: ClusterConfFencing) -> Target? {
+        guard let device = fencing.device(of: call), let agent = device.agent else { return nil }
+        var target = call.attributes.merging(device.attributes) { $1 }
+        for key in ["action", "option", "delay"] { target[key] = nil }
+        target["agent"] = agent
+        let isController = controllerAgents.contains { agent.contains("fence_\($0)") }
+        return isController || selectors.contains { target[$0] != nil } ? target : nil
+    }
+
+    private static func usersOfTargets(_ fencing: ClusterConfFencing) -> [Target: Set<String>] {
+        var users: [Target: Set<String>] = [:]
+        for (node, methods) in fencing.methods {
+            for target in methods.flatMap(\.calls).compactMap({ target(of: $0, fencing) }) {
+                users[target, default: []].insert(node)
+            }
+        }
+        return users
     }
 
     private static func calls(

@@ -24,7 +24,7 @@ extension StatusDocument {
             noteRemaining(configured)
             check(try given ?? Self.liveCIB(), against: configured)
         } catch let error as ClusterTool.Failure {
-            services = .notChecked("\(error); pass Pacemaker's CIB with --cib")
+            services = .notChecked("no Pacemaker answers on this host (\(error)); pass its CIB with --cib")
         } catch {
             services = .notChecked("\(error)")
         }

@@ -39,7 +39,7 @@ package struct FencingStatus: Codable, Sendable, Equatable {
             case .noQuorum: "\(name) is not fenced: the bridge is not in contact with a majority of the votes"
             case .notListening: "\(name) is not fenced: the bridge has no link or no proxy on the \(side) side"
             case .stillHeard: "\(name) is not fenced: it is not a member, but still sends cluster traffic"
-            case .waiting: "\(name) is not fenced yet: the bridge will fence it unless it returns"
+            case .waiting: "\(name) is not fenced yet: the bridge fences it if it stays silent and a majority answers"
             case .running: "\(name) is not fenced yet: the bridge is fencing it"
             case .failed: "\(name) is not fenced: attempt \(failures) failed, and the bridge will try again"
             }

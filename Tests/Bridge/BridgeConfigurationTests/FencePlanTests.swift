@@ -12,9 +12,10 @@ import Testing
                 <cluster name="alpha" config_version="1"><clusternodes>
                 <clusternode name="node1" nodeid="1"><fence><method name="a">\(devices)</method></fence></clusternode>
                 <clusternode name="node2" nodeid="2"><fence><method name="z"><device name="old"/></method>
-                <method name="a"><device name="apc"/></method></fence></clusternode></clusternodes>
-                <fencedevices><fencedevice name="apc" agent="fence_apc" passwd="s3cret"/>
+                <method name="a"><device name="apc" port="2"/><device name="bmc"/></method></fence></clusternode>
+                </clusternodes><fencedevices><fencedevice name="apc" agent="fence_apc" passwd="s3cret"/>
                 <fencedevice name="human" agent="fence_manual"/><fencedevice name="ilo" agent="fence_ilo"/>
+                <fencedevice name="bmc" agent="fence_ipmilan" ipaddr="192.0.2.2"/>
                 </fencedevices><fence_devices><device name="old" agent="/opt/fence"/></fence_devices></cluster>
                 """
         )
@@ -51,6 +52,15 @@ import Testing
         try #require(plan.findings.map(\.severity) == [.warning, .critical])
         #expect(plan.findings[0].place?.line == line && plan.findings[0].summary.contains(reason))
         #expect(!"\(plan.findings)".contains("s3cret"))
+    }
+
+    @Test func twoNodesMustNotShareAControllerOrAPort() throws {
+        for device in [#"<device name="bmc" delay="5"/>"#, #"<device name="apc" port="2"/>"#] {
+            let plan = try plan(device)
+            #expect(plan.methods[1] == nil && plan.methods[2]?.count == 1)
+            #expect(plan.findings[0].summary.hasSuffix("would fence the same host as for node2"))
+        }
+        #expect(try plan(#"<device name="old"/>"#).findings.map(\.severity) == [.passed])
     }
 
     @Test func aFileWithoutTheSectionWorksWithAWarning() throws {

@@ -109,6 +109,14 @@ private final class Bench {
         #expect(bench.wait() == nil && state == nil)
     }
 
+    @Test func theWitnessHasTimeToJoinBeforeTheNetworkIsBlamed() {
+        bench.kill1()
+        bench.evidence.answering.totem = []
+        #expect(bench.wait(10) == nil && state == .waiting)
+        bench.evidence.answering.totem = [2, 3]
+        #expect(bench.wait() == 15)
+    }
+
     @Test func aPauseOfTheBridgeIsNoEvidence() {
         bench.kill1()
         #expect(bench.wait(5) == nil)

@@ -51,6 +51,7 @@ struct FencingMachine {
     private struct Progress {
         /// The condition that did not hold at the last `advance`.
         var obstacle: FencingStatus.State? = .noQuorum
+        var began: Instant?
         var unobstructedSince: Instant?
         var isRunning = false
         var nextMethod = 0
@@ -122,6 +123,12 @@ struct FencingMachine {
         for (node, var work) in progress.sorted(by: { ($0.value.notBefore, $0.key) < ($1.value.notBefore, $1.key) }) {
             guard let side = records[node]?.side else { continue }
             work.obstacle = obstacle(toFencing: node, on: side, evidence)
+            let began = work.began ?? now
+            work.began = began
+            // No member answers until the witness has joined, which is no reason for an alarm.
+            if work.obstacle == .noQuorum, now - began < rules.delay, witness(on: side.other) != nil {
+                work.obstacle = .waiting
+            }
             let since = wasPaused ? now : work.unobstructedSince ?? now
             work.unobstructedSince = work.obstacle == nil ? since : nil
             let hasWaited = now - since >= rules.delay

@@ -132,9 +132,11 @@ struct UpgradeAdvice {
         let members = legacy.union(
             status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id)
         )
+        // The members drop a leaving proxy before the bridge does.
+        let leaving = status.legacy.proxies.count { $0.phase == .leaving && !legacy.contains($0.id) }
         return status.legacy.natives.compactMap { native in
             guard let view = circumstances.legacyViews[native.id] else { return nil }
-            if view.members != members.count {
+            if !(members.count - leaving...members.count).contains(view.members) {
                 return
                     """
                     \(native.name) counts \(view.members) members of the legacy side, but there are \(members.count): if this lasts \

@@ -14,13 +14,16 @@ enum MoveInstructions {
         let second = settings.secondAddresses[node].map { ", " + add("\($0)", to: settings.secondInterface) } ?? ""
         return [
             """
-            stop the cluster's services, then `fence_tool leave` and `cman_tool leave`; never `leave force`, \
-            which gets the node fenced
+            move or hand over the node's services, then `fence_tool leave`, and `cman_tool leave` until it succeeds; \
+            never `leave force`, which gets the node fenced
             """,
             "`ip addr del \(legacyAddress)/PREFIX dev \(settings.legacyInterface ?? "INTERFACE")`; "
                 + "wait until `ringbridge status` shows no proxy for it",
             "\(add(totemAddress, to: settings.totemInterface))\(second); make the change persistent across reboots",
-            settings.totemClusterConf == nil ? "`systemctl start corosync`" : "`service cman start`",
+            settings.totemClusterConf == nil
+                ? "`systemctl start corosync`; then change the CIB and start Pacemaker in the order that "
+                    + "`ringbridge status` gave under `with Pacemaker`"
+                : "`service cman start`",
             "continue when `ringbridge status` reports `healthy` on the bridge's host",
         ]
     }
