@@ -1,3 +1,4 @@
+import BridgeConfiguration
 import BridgeStatusAPI
 import Bridging
 import EngineKit
@@ -92,6 +93,22 @@ import Testing
         status.isFinished = true
         #expect(StatusText.render(status).hasPrefix("cluster alpha: finished on the legacy side"))
         #expect(try StatusCoding.encode(status).contains("\"isFinished\":true"))
+    }
+
+    @Test func aRejectedProxyPointsToTheConfigurationVersion() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [3])
+        status.legacy.proxies[0].failures = 1
+        status.legacy.proxies[0].lastLoss = BridgeLogText.describe(ProxyLoss.joinFailed("rejected"))
+        #expect(StatusTests.advice(status).nextStep.contains("config_version"))
+    }
+
+    @Test func theNextStepHasItsChangeToTheCIB() {
+        func commands(legacy: [UInt32], totem: [UInt32]) -> [String] {
+            StatusTests.advice(StatusTests.document(legacy: legacy, totem: totem)).pacemakerStep?.commands ?? []
+        }
+        let nodes = (1...2).map { PacemakerExclusion(id: $0, name: "node\($0)") }
+        #expect(commands(legacy: [1, 2, 3], totem: []) == nodes.flatMap(\.addCommands))
+        #expect(commands(legacy: [1, 2], totem: [3]) == nodes[1].removeCommands)
     }
 
     @Test func aStaleBacklogClosesTheNextStep() {

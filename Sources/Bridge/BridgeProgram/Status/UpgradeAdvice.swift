@@ -157,8 +157,12 @@ struct UpgradeAdvice {
                 problems.append("the \(side.name) address of \(proxy.name) is in use: \(holder)")
             } else if proxy.failures > 0 {
                 let reason = proxy.lastLoss.map { ": \($0)" } ?? ""
+                // A kernel logs why it rejects a join, but does not tell the sender.
+                let remedy =
+                    reason.hasSuffix("rejected")
+                    ? "; give the bridge the members' cluster.conf, with their config_version, and restart it" : ""
                 problems.append(
-                    "the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)"
+                    "the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)\(remedy)"
                 )
             }
         }
@@ -196,7 +200,7 @@ struct UpgradeAdvice {
             return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
         }
         let fenced = status.fencing?.nodes.filter { $0.isFenced && $0.side == SideID.legacy.name }.map(\.id) ?? []
-        if !fenced.isEmpty { return away.filter { fenced.contains($0.id) }.map { down($0, cause: "it was fenced") } }
+        if !fenced.isEmpty, unfenced.isEmpty { return away.filter { fenced.contains($0.id) }.map(fencedLegacyNode) }
         let inRing = away.filter { circumstances.departures[$0.id]?.side == .totem }
         if !inRing.isEmpty {
             return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })]
@@ -262,6 +266,19 @@ struct UpgradeAdvice {
         )
     }
 
+    /// `node` was fenced, and no legacy node is left to take its services over.
+    private func fencedLegacyNode(_ node: StatusDocument.Node) -> Absence {
+        Absence(
+            problem: "\(node.name) is down: it was fenced, and the services in cluster.conf run nowhere",
+            remedy:
+                """
+                start cman on \(node.name) again with \(node.legacyAddress); or keep cman from starting there, hand \
+                those services over, and start \(circumstances.totemDaemon) with \
+                \(circumstances.totemAddresses(of: node))
+                """
+        )
+    }
+
     private func absence(_ node: StatusDocument.Node) -> Absence {
         if node.standing == .unseen {
             return Absence(
@@ -283,11 +300,7 @@ struct UpgradeAdvice {
                 remedy: "wait until the proxy of \(node.name) has left the \(place)"
             )
         }
-        return down(node, cause: cause)
-    }
-
-    private func down(_ node: StatusDocument.Node, cause: String) -> Absence {
-        Absence(
+        return Absence(
             problem: "\(node.name) is down: \(cause)",
             remedy:
                 """
