@@ -152,6 +152,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var refusedPackets: UInt64
         /// Proxies of this side that were lost without being withdrawn.
         public var proxiesLost: UInt64
+        /// Interruptions, one for each sender. Earlier versions do not report them.
+        public var gaps: UInt64?
 
         package init(
             carried: UInt64,
@@ -160,7 +162,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             withoutListener: UInt64,
             refused: [String: UInt64],
             refusedPackets: UInt64,
-            proxiesLost: UInt64
+            proxiesLost: UInt64,
+            gaps: UInt64? = nil
         ) {
             self.carried = carried
             self.acknowledgedEarly = acknowledgedEarly
@@ -169,6 +172,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             self.refused = refused
             self.refusedPackets = refusedPackets
             self.proxiesLost = proxiesLost
+            self.gaps = gaps
         }
     }
 
@@ -196,6 +200,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var counters: Counters
         /// Absent before the first refusal, and from a bridge of an earlier version.
         public var lastRefusal: LastRefusal?
+        /// The ids of the members that each master a stalled transition; absent if there are none.
+        public var rivalMasters: [UInt32]?
 
         package init(
             name: String,

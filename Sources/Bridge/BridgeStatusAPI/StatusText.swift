@@ -94,6 +94,7 @@ package enum StatusText {
             let reasons = counters.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
             lines.append("  refused: \(reasons.joined(separator: ", "))")
         }
+        if let gaps = counters.gaps, gaps > 0 { lines.append("  gaps in the messages of its nodes: \(gaps)") }
         if counters.refusedPackets > 0 { lines.append("  packets refused: \(counters.refusedPackets)") }
         for queue in side.queues {
             lines.append(

@@ -13,6 +13,7 @@ import EngineKit
 /// - A message waits in its sender's queue until that sender's proxy can send it. Each sender's messages are ordered on
 ///   the other side in order of arrival, each at most once. A message whose fate is unknown because its proxy was lost
 ///   is counted, not resent.
+/// - Where messages are missing, the clients on the other side see their sender leave.
 /// - A sender that waits for an acknowledgement gets it when its message is ordered, refused, or
 ///   `BridgeLimits.acknowledgeAfter` old.
 public struct Bridge: Sendable {
@@ -26,6 +27,12 @@ public struct Bridge: Sendable {
     /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)
+    /// The ports whose messages the bridge cannot receive now, by the side of their senders.
+    var uncarriedPorts = PerSide<Set<UInt8>>(both: [])
+    /// The senders whose current gap is counted, by their own side.
+    var interruptedSenders = PerSide<Set<UInt32>>(both: [])
+    /// See `BridgeStatus.Side.rivalMasters`.
+    var rivalMasters = PerSide<[UInt32]>(both: [])
     var isOperational = PerSide<Bool>(both: false)
     var quorum = PerSide<SideQuorum?>(both: nil)
     /// The expected votes that an administrator last set, on either side.
@@ -76,7 +83,7 @@ public struct Bridge: Sendable {
             actions.append(.note(.operational(value, side: side)))
             if value { dispatchAll(to: side, at: now, into: &actions) }
         case .listening(let node, let port, let isListening):
-            listening(node, port, isListening, on: side, into: &actions)
+            listening(node, port, isListening, on: side, at: now, into: &actions)
         case .message(let message): accept(message, from: side, at: now, into: &actions)
         case .ordered(let sender, let tag): settled(sender, tag, refusal: nil, on: side, at: now, into: &actions)
         case .sendFailed(let sender, let tag, let refusal):
@@ -108,6 +115,22 @@ public struct Bridge: Sendable {
             let origin = natives[side][node] == nil && natives[side.other][node] != nil ? side.other : side
             refuse(refusal, of: node, from: origin, at: now, into: &actions)
         case .doubleIdentity(let node, let holder): yield(node, on: side, to: holder, at: now, into: &actions)
+        case .missed(let node, let target, let port):
+            missed(port: port, target: target, of: node, from: side, at: now, into: &actions)
+        case .interrupted(let node): interrupt(node, ports: configuration.ports, from: side, at: now, into: &actions)
+        case .possiblyInterrupted(let node):
+            if natives[side][node] != nil { queues[side.other][node, default: SendQueue()].appendDoubt() }
+        case .uninterrupted(let node):
+            queues[side.other][node]?.dismissDoubts()
+            dispatch(node, to: side.other, at: now, into: &actions)
+        case .needsVotes: readmitExpelledProxies(on: side, at: now, into: &actions)
+        case .rivalMasters(let masters):
+            rivalMasters[side] = masters
+            if !masters.isEmpty { raise(.rivalMasters(masters, side: side), at: now, into: &actions) }
+        }
+        switch report {
+        case .memberUp, .memberDown, .proxy: updateUncarriedPorts(at: now, into: &actions)
+        default: break
         }
     }
 

@@ -28,6 +28,10 @@ public enum BridgeAlarm: Sendable, Hashable {
     case refused(Refusal, side: SideID, node: UInt32, count: UInt64)
     /// A message was acknowledged before it was ordered; `count` so far.
     case acknowledgedEarly(side: SideID, count: UInt64)
+    /// Messages of a native member of `side` may not have reached the other side. `count` is the side's total of gaps.
+    case gap(node: UInt32, side: SideID, count: UInt64)
+    /// Several native members master a transition, which makes no progress.
+    case rivalMasters([UInt32], side: SideID)
 }
 
 /// A state change to log.

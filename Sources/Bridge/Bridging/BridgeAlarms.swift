@@ -10,6 +10,8 @@ extension Bridge {
         case proxyLost(UInt32, SideID)
         case refused(Refusal, SideID)
         case acknowledgedEarly(SideID)
+        case gap(UInt32, SideID)
+        case rivalMasters(SideID)
 
         init(_ alarm: BridgeAlarm) {
             self =
@@ -20,6 +22,8 @@ extension Bridge {
                 case .proxyLost(let node, let side, _): .proxyLost(node, side)
                 case .refused(let refusal, let side, _, _): .refused(refusal, side)
                 case .acknowledgedEarly(let side, _): .acknowledgedEarly(side)
+                case .gap(let node, let side, _): .gap(node, side)
+                case .rivalMasters(_, let side): .rivalMasters(side)
                 }
         }
     }
@@ -94,7 +98,8 @@ extension Bridge {
                 )
             },
             listeners: listeners[side],
-            lastRefusal: lastRefusals[side].map { BridgeStatus.LastRefusal(reason: $0.reason, age: now - $0.time) }
+            lastRefusal: lastRefusals[side].map { BridgeStatus.LastRefusal(reason: $0.reason, age: now - $0.time) },
+            rivalMasters: rivalMasters[side]
         )
     }
 }

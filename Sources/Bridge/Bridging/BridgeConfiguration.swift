@@ -43,6 +43,11 @@ public struct SideTraits: Sendable, Hashable {
     public var unsafePayloads: ClosedRange<Int>?
     /// The optional features that the protocol has.
     public var abilities: SideAbilities
+    /// Whether a message is received only through a member proxy that listens on its port, although the native members
+    /// stay visible without one.
+    public var needsListeningProxy: Bool
+    /// The ports on which a message cannot name a target.
+    public var broadcastOnlyPorts: Set<UInt8>
 
     public init(
         proxiesFormAlone: Bool,
@@ -50,7 +55,9 @@ public struct SideTraits: Sendable, Hashable {
         sendWindow: Int,
         largestPayload: Int,
         unsafePayloads: ClosedRange<Int>? = nil,
-        abilities: SideAbilities = []
+        abilities: SideAbilities = [],
+        needsListeningProxy: Bool = false,
+        broadcastOnlyPorts: Set<UInt8> = []
     ) {
         self.proxiesFormAlone = proxiesFormAlone
         self.readmission = readmission
@@ -58,14 +65,16 @@ public struct SideTraits: Sendable, Hashable {
         self.largestPayload = largestPayload
         self.unsafePayloads = unsafePayloads
         self.abilities = abilities
+        self.needsListeningProxy = needsListeningProxy
+        self.broadcastOnlyPorts = broadcastOnlyPorts
     }
 }
 
 /// The timeouts and size limits of the bridge.
 public struct BridgeLimits: Sendable, Hashable {
     /// An acknowledgement is given after this even though the message is not ordered yet
-    /// (docs/upgrade/bridge.md#messages).
-    public var acknowledgeAfter = Interval.milliseconds(2500)
+    /// (docs/upgrade/bridge.md#messages). The copy that arrives may be a kernel's last, 1 s before it gives up.
+    public var acknowledgeAfter = Interval.milliseconds(400)
     /// How long a proxy whose node has gone may take to send that node's remaining messages.
     public var drain = Interval.seconds(15)
     /// How long a proxy may take to leave cleanly before it is dropped.

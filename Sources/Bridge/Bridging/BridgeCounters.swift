@@ -12,6 +12,8 @@ public struct BridgeCounters: Sendable, Hashable {
     public var withoutListener = PerSide<UInt64>(both: 0)
     /// Refused messages and requests of this side's native members, by reason.
     public var refused = PerSide<[Refusal: UInt64]>(both: [:])
+    /// Interruptions in the messages of this side's native members, one for each sender.
+    public var gaps = PerSide<UInt64>(both: 0)
     /// Proxies of this side that were lost without being withdrawn.
     public var proxiesLost = PerSide<UInt64>(both: 0)
 

@@ -11,6 +11,8 @@ extension Bridge {
         message.receipt = nil
         if let refusal = refusal(of: message, from: side) {
             refuse(refusal, of: message.source, from: side, at: now, into: &actions)
+            let port = message.targetPort
+            missed(port: port, target: message.target, of: message.source, from: side, at: now, into: &actions)
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
         }
@@ -20,7 +22,10 @@ extension Bridge {
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
         }
-        if !isHeard(message, on: toward) { counters.withoutListener[side] += 1 }
+        if !isHeard(port: message.targetPort, target: message.target, on: toward) {
+            counters.withoutListener[side] += 1
+        }
+        if !interruptedSenders[side].isEmpty { interruptedSenders[side].remove(message.source) }
         if let receipt {
             unacknowledged[side].insert(receipt)
             acknowledgements.append(
@@ -42,9 +47,9 @@ extension Bridge {
         message.target == 0 ? !natives[side].isEmpty : natives[side][message.target] != nil
     }
 
-    private func isHeard(_ message: SideMessage, on side: SideID) -> Bool {
-        if message.target != 0 { return listeners[side][message.target]?.contains(message.targetPort) ?? false }
-        return listeners[side].values.contains { $0.contains(message.targetPort) }
+    func isHeard(port: UInt8, target: UInt32, on side: SideID) -> Bool {
+        if target != 0 { return listeners[side][target]?.contains(port) ?? false }
+        return listeners[side].values.contains { $0.contains(port) }
     }
 
     private func refusal(of message: SideMessage, from side: SideID) -> Refusal? {
@@ -61,6 +66,11 @@ extension Bridge {
         if message.target != 0, natives[toward][message.target] == nil, natives[side][message.target] == nil {
             return .noSuchTarget
         }
+        if natives[toward][message.target] != nil,
+            configuration.traits[toward].broadcastOnlyPorts.contains(message.targetPort)
+        {
+            return .unicastOnRawPort
+        }
         let limits = configuration.limits
         if queuedBytes[toward] + message.payload.count > limits.queueBytes { return .queueFull }
         if queues[toward][message.source]?.count ?? 0 >= limits.queueMessages { return .queueFull }
@@ -68,7 +78,7 @@ extension Bridge {
     }
 
     mutating func dispatchAll(to side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
-        for sender in queues[side].keys.sorted() { dispatch(sender, to: side, at: now, into: &actions) }
+        for sender in proxies[side].keys.sorted() { dispatch(sender, to: side, at: now, into: &actions) }
     }
 
     /// Passes as much of `sender`'s queue to the side as its send window allows.
@@ -77,23 +87,27 @@ extension Bridge {
         let window = configuration.traits[side].sendWindow
         // Access the queue in place: a second reference would make every mutation copy it.
         while isOperational[side], queues[side][sender]?.outstanding.count ?? window < window,
-            let target = queues[side][sender]?.waiting.first?.message.target
+            let next = queues[side][sender]?.waiting.first?.message, passGap(of: sender, on: side, into: &actions)
         {
-            guard target == 0 || natives[side][target] != nil else {
+            guard next.target == 0 || natives[side][next.target] != nil else {
                 if let entry = takeWaiting(of: sender, on: side) {
                     refuse(.noSuchTarget, of: sender, from: side.other, at: now, into: &actions)
                     acknowledge(entry.receipt, on: side.other, into: &actions)
                 }
                 continue
             }
+            show(next.targetPort, of: sender, on: side, into: &actions)
             lastTag += 1
             let tag = SendTag(lastTag)
             guard let message = queues[side][sender]?.dispatch(as: tag) else { break }
             actions.append(.order(.send(message, tag), on: side))
         }
-        if case .draining(let departure, _) = proxy.state, queues[side][sender]?.isEmpty ?? true {
+        guard queues[side][sender]?.isEmpty ?? true else { return }
+        if case .draining(let departure, _) = proxy.state {
             leave(sender, departure, on: side, at: now, into: &actions)
             noteProxyDeadline()
+        } else if isOperational[side], passGap(of: sender, on: side, into: &actions) {
+            hide(uncarriedPorts[side.other], of: sender, on: side, into: &actions)
         }
     }
 

@@ -94,6 +94,7 @@ extension Bridge {
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
         actions.append(.note(.memberDown(node, departure, side: side)))
+        noteGaps(after: departure, of: node, from: side)
         if proxies[side.other][node] == nil {
             discardQueue(of: node, on: side.other, at: now, into: &actions)
         } else {
@@ -109,6 +110,7 @@ extension Bridge {
         _ port: UInt8,
         _ isListening: Bool,
         on side: SideID,
+        at now: Instant,
         into actions: inout [BridgeAction]
     ) {
         guard natives[side][node] != nil, configuration.ports.contains(port) else { return }
@@ -117,6 +119,7 @@ extension Bridge {
         } else {
             guard listeners[side][node]?.remove(port) != nil else { return }
         }
+        updateUncarriedPorts(at: now, into: &actions)
         guard let proxy = proxies[side.other][node] else { return }
         switch proxy.state {
         case .joining, .member, .draining:
@@ -146,6 +149,8 @@ extension Bridge {
             proxy.failures = 0
             proxies[side][node] = proxy
             actions.append(.note(.proxy(node, .member, side: side)))
+            interruptedSenders[side].removeAll()
+            interruptedSenders[side.other].remove(node)
             dispatch(node, to: side, at: now, into: &actions)
         case (.gone(let loss), .joining), (.gone(let loss), .member), (.gone(let loss), .draining):
             lost(node, loss, on: side, at: now, into: &actions)
@@ -189,12 +194,16 @@ extension Bridge {
 
     private mutating func admit(_ node: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
         guard let configured = nodes[node] else { return }
-        let identity = ProxyIdentity(
+        var identity = ProxyIdentity(
             id: node,
             name: configured.name,
             votes: witnesses[side] == node ? 0 : natives[side.other][node]?.votes ?? configured.votes,
             openPorts: listeners[side.other][node] ?? []
         )
+        identity.hiddenPorts = uncarriedPorts[side.other]
+        proxies[side][node]?.hiddenPorts = identity.hiddenPorts
+        // Clients have seen the whole node leave since that gap.
+        _ = queues[side][node]?.takeGap()
         proxies[side][node]?.state = .joining
         actions.append(.note(.proxy(node, .joining, side: side)))
         actions.append(.order(.admit(identity), on: side))
@@ -238,6 +247,7 @@ extension Bridge {
         proxies[side][node]?.state = .leaving(until: now + configuration.limits.withdraw)
         actions.append(.note(.proxy(node, .leaving, side: side)))
         actions.append(.order(.withdraw(node, departure), on: side))
+        updateUncarriedPorts(at: now, into: &actions)
     }
 
     /// Handles the loss of a proxy that was not ordered to leave.
@@ -252,6 +262,7 @@ extension Bridge {
         counters.proxiesLost[side] += 1
         proxy.lastLoss = loss
         raise(.proxyLost(node: node, side: side, loss), at: now, into: &actions)
+        if proxy.isMember { noteGaps(ofLostProxy: node, on: side, at: now, into: &actions) }
         failOutstanding(of: node, on: side, at: now, into: &actions)
         guard isWanted(node, on: side) else {
             proxies[side][node] = proxy
@@ -267,6 +278,16 @@ extension Bridge {
         proxy.state = .waiting(until: now + wait)
         proxies[side][node] = proxy
         actions.append(.note(.proxy(node, .waiting, side: side)))
+    }
+
+    /// Ends the first wait of expelled proxies, whose votes the members need. Further failures back off as usual.
+    mutating func readmitExpelledProxies(on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+        for (node, proxy) in proxies[side].sorted(by: { $0.key < $1.key }) {
+            guard case .waiting = proxy.state, case .expelled = proxy.lastLoss, proxy.failures == 1 else { continue }
+            proxies[side][node]?.state = .waiting(until: now)
+            proxyOverdue(node, on: side, at: now, into: &actions)
+        }
+        noteProxyDeadline()
     }
 
     /// Handles the departure of a proxy that was ordered to leave.
@@ -302,15 +323,23 @@ extension Bridge {
         into actions: inout [BridgeAction]
     ) {
         guard var proxy = proxies[side][node] else { return }
-        raise(.doubleIdentity(node: node, holder: "\(holder) on the \(side.name) side"), at: now, into: &actions)
-        proxy.notBefore = now + configuration.limits.longestBackoff
+        // A node that has left the other side is only early.
+        if natives[side.other][node] != nil {
+            raise(.doubleIdentity(node: node, holder: "\(holder) on the \(side.name) side"), at: now, into: &actions)
+        }
+        let notBefore = now + configuration.limits.longestBackoff
+        proxy.notBefore = notBefore
         proxy.lastLoss = .doubleIdentity
         proxy.addressHolder = holder
         proxies[side][node] = proxy
         switch proxy.state {
         case .joining, .member, .draining:
             leave(node, .left, on: side, at: now, into: &actions)
-        case .acquiring, .leaving, .waiting: break
+        case .waiting:
+            if proxy.holdsAddress { actions.append(.releaseAddress(node: node, side: side)) }
+            proxies[side][node]?.holdsAddress = false
+            proxies[side][node]?.state = .waiting(until: notBefore)
+        case .acquiring, .leaving: break
         }
         noteProxyDeadline()
     }

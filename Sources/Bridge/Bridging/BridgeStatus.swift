@@ -18,6 +18,8 @@ public struct BridgeStatus: Sendable, Hashable {
         public var listeners: [UInt32: Set<UInt8>]
         /// The last message or request of its native members that was refused.
         public var lastRefusal: LastRefusal?
+        /// Native members that each master a transition that makes no progress, ascending.
+        public var rivalMasters: [UInt32]
     }
 
     /// The most recent refusal.

@@ -18,6 +18,8 @@ struct Proxy: Sendable {
     var addressHolder: String?
     /// After a double identity: no attempt before this.
     var notBefore: Instant?
+    /// The ports that its side was last ordered to hide.
+    var hiddenPorts: Set<UInt8> = []
 
     var phase: ProxyPhase {
         switch state {

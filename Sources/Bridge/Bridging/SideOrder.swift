@@ -16,6 +16,8 @@ public enum SideOrder: Sendable, Hashable {
     case openPort(UInt8, proxy: UInt32)
     /// No program of the node behind a proxy listens on a port any more.
     case closePort(UInt8, proxy: UInt32)
+    /// Make the node behind a proxy appear to have left exactly these ports. Messages for that node are still reported.
+    case hidePorts(Set<UInt8>, proxy: UInt32)
     /// Kill a native member, in the name of the proxy `by` if that is a member.
     case kill(UInt32, by: UInt32)
     /// The votes of the node behind a proxy have changed.
@@ -38,6 +40,8 @@ public struct ProxyIdentity: Sendable, Hashable {
     public var votes: UInt32
     /// Ports on which programs of the node listen already.
     public var openPorts: Set<UInt8>
+    /// The ports to hide from the start (`SideOrder.hidePorts`).
+    public var hiddenPorts: Set<UInt8> = []
 
     public init(id: UInt32, name: String, votes: UInt32, openPorts: Set<UInt8> = []) {
         self.id = id

@@ -39,6 +39,18 @@ public enum SideReport: Sendable, Hashable {
     case refused(Refusal, node: UInt32)
     /// A native member uses the id of a proxy.
     case doubleIdentity(UInt32, holder: String)
+    /// A message of a native member for `port` of `target`, or of all nodes if that is 0, is not reported.
+    case missed(node: UInt32, target: UInt32, port: UInt8)
+    /// A native member was out of reach, so any number of its messages are missing.
+    case interrupted(UInt32)
+    /// Messages of a native member may be missing. Its next ones wait for `uninterrupted`, or for a proxy's loss.
+    case possiblyInterrupted(UInt32)
+    /// No message of a native member is missing so far.
+    case uninterrupted(UInt32)
+    /// The native members lack quorum, and no proxy is among them.
+    case needsVotes
+    /// These native members, ascending, each master a transition that makes no progress. Empty when that is over.
+    case rivalMasters([UInt32])
 }
 
 /// A program's message at a barrier, which lets several nodes wait for each other.

@@ -130,7 +130,7 @@ public struct BridgeEngine: Sendable {
             if address.isWanted { bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions) }
             return settle(at: now, into: &effects)
         }
-        sides[side][0].addressLost(node)
+        sides[side][0].addressLost(node, at: now, into: &effects)
         bridge.addressLost(node, on: side, holder: holder, at: now, into: &actions)
         settle(at: now, into: &effects)
     }

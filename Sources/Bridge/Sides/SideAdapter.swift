@@ -48,7 +48,7 @@ protocol SideAdapter: SideSuccession {
     var tokenRotations: DurationHistogram { get }
 
     /// Another host has the address of a proxy, which must stop sending.
-    mutating func addressLost(_ node: UInt32)
+    mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects)
 
     /// Applies the ring's reloaded `settings`.
     mutating func reconfigure(
@@ -68,8 +68,6 @@ extension SideAdapter {
     func timeSinceStall(at now: Instant) -> Interval? { nil }
 
     var tokenRotations: DurationHistogram { DurationHistogram() }
-
-    mutating func addressLost(_ node: UInt32) {}
 
     mutating func reconfigure(
         _ settings: BridgeEngineConfiguration.Totem,

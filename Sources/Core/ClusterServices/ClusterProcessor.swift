@@ -165,7 +165,8 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
-    mutating func leaveRing(at now: Instant, into effects: inout ProcessorEffects) {
+    /// Leaves the ring at once, without sending the queued messages.
+    package mutating func leaveRing(at now: Instant, into effects: inout ProcessorEffects) {
         departure = nil
         totem[0].leave(at: now, into: &ringEffects)
         carryOut(at: now, into: &effects)

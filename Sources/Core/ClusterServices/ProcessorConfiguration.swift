@@ -36,6 +36,8 @@ public struct ProcessorConfiguration: Sendable, Hashable {
     public var bootTime: UInt64 = 0
     /// Whether messages of groups without a local process are reported as `ProcessorEvent.unheard`.
     public var reportsUnheardMessages = false
+    /// Whether those messages are delivered instead, unless they come in pieces.
+    package var overhearsGroups = false
     /// The maximum number of bytes delivered of a fragmented CPG message; clients fragment above 1 MB. For callers that
     /// must notice long messages but do not need their contents. Nil delivers up to 16 MB in full.
     public var keptBytesOfPieces: Int?

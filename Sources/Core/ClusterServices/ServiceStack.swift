@@ -62,6 +62,7 @@ package struct ServiceStack: Sendable {
             node: node,
             generation: generation,
             reportsUnheard: configuration.reportsUnheardMessages,
+            overhears: configuration.overhearsGroups,
             keptBytes: configuration.keptBytesOfPieces
         )
         clusterMembership = ClusterMembershipService(of: generation, configuration)

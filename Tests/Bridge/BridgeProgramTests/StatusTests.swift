@@ -166,6 +166,22 @@ import Testing
         )
     }
 
+    @Test func twoMastersAreNamedAndNoSenderIsBlamed() {
+        var status = Self.document(legacy: [1, 2], totem: [3])
+        status.legacy.isOperational = false
+        status.legacy.rivalMasters = [1, 2]
+        status.legacy.queues = [StatusDocument.Queue(sender: 3, messages: 9, bytes: 90, oldestMilliseconds: 8000)]
+        let advice = Self.advice(status)
+        #expect(advice.nextStep.contains("two masters, node1 and node2"))
+        #expect(!advice.problems.contains { $0.contains("send rate") })
+    }
+
+    @Test func gapsAreShown() {
+        var status = Self.document(legacy: [1, 2], totem: [3])
+        status.legacy.counters.gaps = 2
+        #expect(StatusText.render(status).contains("\n  gaps in the messages of its nodes: 2\n"))
+    }
+
     @Test func rendersOneRowPerNode() {
         let text = StatusText.render(Self.document(legacy: [1, 2], totem: [3]))
         let lines = text.split(separator: "\n").map(String.init)

@@ -32,7 +32,7 @@ import Testing
         let orders = bench.orders(to: .totem)
         let tag = try #require(tags(orders).first)
         #expect(orders == [.send(message(1), tag)])
-        bench.advance(by: .milliseconds(2400))
+        bench.advance(by: .milliseconds(300))
         #expect(bench.orders(to: .legacy).isEmpty)
         bench.report(.ordered(from: 1, tag), from: .totem)
         #expect(bench.orders(to: .legacy) == [.acknowledge(Receipt(9))])
@@ -46,7 +46,7 @@ import Testing
         var bench = BridgeBench.upgrading()
         bench.report(.operational(false), from: .totem)
         bench.report(.message(message(1, 0, [1], receipt: 1)), from: .legacy)
-        bench.advance(by: .milliseconds(2499))
+        bench.advance(by: .milliseconds(399))
         #expect(bench.orders(to: .legacy).isEmpty)
         bench.advance(by: .milliseconds(1))
         #expect(bench.orders(to: .legacy) == [.acknowledge(Receipt(1))])
@@ -199,6 +199,29 @@ import Testing
             if case .send(let message, _) = order { message.payload } else { nil }
         }
         #expect(payloads == [[2], [3]])
+    }
+
+    @Test func aGapIsAnnouncedInItsPlace() throws {
+        var bench = BridgeBench.upgrading()
+        bench.report(.listening(node: 1, port: 11, true), from: .legacy)
+        bench.report(.message(message(3)), from: .totem)
+        for _ in 0..<3 { bench.report(.missed(node: 3, target: 0, port: 11), from: .totem) }
+        bench.report(.message(message(3, 0, [2])), from: .totem)
+        #expect(bench.orders(to: .legacy) == [.send(message(3), SendTag(1))])
+        bench.report(.ordered(from: 3, SendTag(1)), from: .legacy)
+        let announcement: [SideOrder] = [.hidePorts([11], proxy: 3), .hidePorts([], proxy: 3)]
+        #expect(bench.orders(to: .legacy) == announcement + [.send(message(3, 0, [2]), SendTag(2))])
+        #expect(bench.bridge.status(at: bench.now).counters.gaps == PerSide(legacy: 0, totem: 1))
+    }
+
+    @Test func aDoubtThatIsDismissedOnlyDelays() {
+        var bench = BridgeBench.upgrading()
+        bench.report(.possiblyInterrupted(1), from: .legacy)
+        bench.report(.message(message(1)), from: .legacy)
+        #expect(bench.orders(to: .totem).isEmpty)
+        bench.report(.uninterrupted(1), from: .legacy)
+        #expect(bench.orders(to: .totem) == [.send(message(1), SendTag(1))])
+        #expect(bench.bridge.status(at: bench.now).counters.gaps == PerSide(both: 0))
     }
 
     @Test func aTargetThatGoesWhileItsMessageWaitsIsRefused() {

@@ -31,7 +31,7 @@ import Testing
             let causes: Set<Refusal> = [.proxyLost, .senderGone, .noSuchTarget]
             #expect(Set(status.counters.refused[side].keys).isSubset(of: causes), "seed \(seed), \(side)")
         }
-        #expect(cluster.longestWait <= .milliseconds(2500), "seed \(seed)")
+        #expect(cluster.longestWait <= .milliseconds(400), "seed \(seed)")
         // Proxies cannot form the first side: without a native member there it stays empty.
         #expect(status.isConverged || status.sides.legacy.natives.isEmpty, "seed \(seed)")
     }

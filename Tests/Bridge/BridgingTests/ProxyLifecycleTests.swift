@@ -159,6 +159,16 @@ import Testing
         #expect(bench.take().contains(.acquireAddress(node: 3, side: .legacy)))
     }
 
+    @Test func aProxyThatWaitsGivesUpAClaimedAddress() {
+        var bench = BridgeBench.upgrading()
+        bench.report(.proxy(3, .gone(.expelled("no response"))), from: .legacy)
+        bench.perform { $0.bridge.addressLost(3, on: .legacy, holder: "02:00:00:00:00:03", at: $0.now, into: &$1) }
+        #expect(bench.take().contains(.releaseAddress(node: 3, side: .legacy)))
+        bench.report(.needsVotes, from: .legacy)
+        bench.advance(by: .seconds(59))
+        #expect(bench.phase(3, on: .legacy) == .waiting)
+    }
+
     @Test func anUnknownNodeIsNamedAndGetsNoProxy() {
         var bench = BridgeBench()
         bench.memberUp(77, on: .legacy)

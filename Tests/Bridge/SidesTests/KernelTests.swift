@@ -310,7 +310,10 @@ import WireFormat
         )
         lab.cutLegacy(false)
         #expect(members(lab) == [1, 2, 3, 5])
-        #expect(lab.run(atMost: lab.configuration.legacy.timers.deadNode) { members($0).isEmpty }, "\(lab.description)")
+        let hasNoticed = lab.run(atMost: lab.configuration.legacy.timers.deadNode) {
+            $0.bridge?.status(at: $0.now).counters.proxiesLost.legacy == 4
+        }
+        #expect(hasNoticed, "\(lab.description)")
         expectRecovery(lab)
     }
 
@@ -388,6 +391,8 @@ import WireFormat
         try #require(Self.natives.allSatisfy { lab.node($0)?.state == .transition }, "\(lab.description)")
         lab.startBridge()
         #expect(lab.run(atMost: .seconds(45)) { $0.agree(on: hasRing ? $0.nodes : Self.natives) }, "\(lab.description)")
+        #expect(lab.alarms.contains(.rivalMasters([1, 2], side: .legacy)))
+        #expect(lab.bridge?.status(at: lab.now).sides.legacy.rivalMasters == [])
         #expect(lab.legacy.values.allSatisfy { !$0.ended && $0.lost.isEmpty })
     }
 
@@ -412,6 +417,7 @@ import WireFormat
         )
         // The deadlock begins 5 s after the first of these packets, and a client asks after 15 s.
         #expect((Interval.seconds(15)...(.seconds(30))).contains(nominate.time - origin))
+        #expect(lab.bridge?.status(at: lab.now).sides.legacy.rivalMasters == [1, 2])
     }
 
     /// Capture 16. Each transition of two kernels takes a second, and the later proxies wait longer than the bridge

@@ -27,6 +27,8 @@ final class Lab {
         var underWay = 0
         /// Every node that its member ever removed from its membership.
         var lost: [UInt32] = []
+        /// The senders that it saw leave the cluster, the group or the port, by the length of its inbox then.
+        var notices: [Int: Set<UInt32>] = [:]
         /// Barriers that it has passed.
         var barriers: [String] = []
         /// Reasons that leaving members gave.
@@ -34,6 +36,8 @@ final class Lab {
         /// The highest configuration version that its member has seen.
         var newestConfiguration: UInt32 = 0
         var ended = false
+
+        mutating func noteDeparture(of node: UInt32) { notices[inbox.count, default: []].insert(node) }
     }
 
     static let port: UInt8 = 20
@@ -512,7 +516,10 @@ final class Lab {
                 )
             )
         case .sent, .sendFailed: legacy[id]?.underWay -= 1
-        case .memberDown(let member, _): legacy[id]?.lost.append(member.id)
+        case .memberDown(let member, _):
+            legacy[id]?.lost.append(member.id)
+            legacy[id]?.noteDeparture(of: member.id)
+        case .portClosed(let node, Self.port): legacy[id]?.noteDeparture(of: node)
         case .left: legacy[id]?.ended = true
         case .barrier(let name, .completed): legacy[id]?.barriers.append(name)
         default: break
@@ -533,6 +540,9 @@ final class Lab {
                 )
             )
         case .membership(let membership) where !membership.isTransitional: totem[id]?.lost += membership.left
+        case .group(let group): for change in group.left { totem[id]?.noteDeparture(of: change.process.node) }
+        case .cman(.portClosed(let node, Self.port)), .cman(.memberDown(let node, _)):
+            totem[id]?.noteDeparture(of: node)
         case .cman(.barrier(let name)): totem[id]?.barriers.append(name)
         case .cman(.newerConfiguration(let version, _)): totem[id]?.newestConfiguration = version
         case .cman(.leaving(_, let reason)): totem[id]?.reasons.append(reason)

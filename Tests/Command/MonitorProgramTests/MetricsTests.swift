@@ -53,6 +53,7 @@ import UpgradeModel
             "ringbridge_bridge_proxies{node=\"node1\",id=\"1\",side=\"totem\",status=\"member\"} 1",
             "ringbridge_bridge_messages_refused_total{side=\"legacy\",reason=\"tooLarge\"} 3",
             "ringbridge_bridge_messages_refused_total{side=\"legacy\",reason=\"barrier\"} 0",
+            "ringbridge_bridge_gaps_total{side=\"legacy\"} 5",
             "ringbridge_bridge_message_wait_seconds{side=\"legacy\"} 1.5",
         ] { #expect(bridge.contains("\n\(line)\n"), "\(line)") }
         let relay = Self.text(.relay(SampleStatus.relay()))

@@ -37,7 +37,8 @@ enum SampleStatus {
                     withoutListener: 2,
                     refused: ["tooLarge": 3],
                     refusedPackets: 4,
-                    proxiesLost: 0
+                    proxiesLost: 0,
+                    gaps: 5
                 )
             )
         }

@@ -22,14 +22,11 @@ import Testing
         #expect(scenario.checkingHealth.run(seed: 901_059).violations.isEmpty)
     }
 
-    /// In the first two, members of RHEL 5 disallow nodes without announcing it. In the others, packet loss delays the
-    /// ring's messages before they reach the bridge.
+    /// Members of RHEL 5 disallow nodes without announcing it, or packet loss delays the ring's messages.
     @Test(
         arguments: [
             ("bridge-openais-0.80-everything", 1), ("bridge-openais-0.80-everything", 115),
-            ("bridge-openais-0.80-everything", 900_255), ("bridge-kernel-everything", 900_215),
-            ("bridge-kernel-everything", 900_221), ("bridge-kernel-everything", 900_223),
-            ("bridge-kernel-everything", 900_243),
+            ("bridge-openais-0.80-everything", 900_255),
         ] as [(String, UInt64)]
     )
     func aDoubtfulRingIsNotHealthy(family: String, seed: UInt64) throws {

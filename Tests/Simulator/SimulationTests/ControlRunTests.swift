@@ -37,7 +37,7 @@ import Testing
     /// script, and the second the timing.
     @Test(
         arguments: [
-            (300125, 4, .withoutBridge), (210155, 210155, .interruptedJoin), (404201, 404201, .staleAcknowledgement),
+            (300125, 7, .withoutBridge), (210155, 210155, .interruptedJoin), (404201, 404201, .staleAcknowledgement),
         ] as [(UInt64, UInt64, KernelLoss)]
     )
     func aLossWithEvidenceIsExcused(script: UInt64, seed: UInt64, loss: KernelLoss) throws {

@@ -43,7 +43,20 @@ enum BridgeLogText {
             """
         case .acknowledgedEarly(let side, let count):
             "messages of the \(side.name) side are acknowledged before the ring has ordered them, \(count) so far"
+        case .gap(let node, let side, let count):
+            """
+            gap in the messages of \(name(of: node, nodes)), \(count) so far from the \(side.name) side: clients on the \
+            \(side.other.name) side see that sender leave, and must resynchronise
+            """
+        case .rivalMasters(let masters, _): describeRivalMasters(masters.map { name(of: $0, nodes) })
         }
+    }
+
+    static func describeRivalMasters(_ names: [String]) -> String {
+        """
+        the legacy transition is stalled by \(names.count == 2 ? "two" : "\(names.count)") masters, \
+        \(names.joined(separator: " and ")): the bridge normally ends this within a minute; otherwise reboot one of them
+        """
     }
 
     /// The meaning and remedy of a refusal, if the operator can act on it (docs/upgrade/bridge.md#what-is-refused).

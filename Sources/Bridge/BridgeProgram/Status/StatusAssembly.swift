@@ -132,7 +132,8 @@ extension StatusDocument.Side {
             withoutListener: counts.withoutListener[id],
             refused: Dictionary(uniqueKeysWithValues: counts.refused[id].map { ($0.key.rawValue, $0.value) }),
             refusedPackets: refusedPackets,
-            proxiesLost: counts.proxiesLost[id]
+            proxiesLost: counts.proxiesLost[id],
+            gaps: counts.gaps[id]
         )
         self.init(
             name: id.name,
@@ -144,6 +145,7 @@ extension StatusDocument.Side {
             listeners: listeners,
             counters: counters
         )
+        rivalMasters = side.rivalMasters.isEmpty ? nil : side.rivalMasters
         lastRefusal = side.lastRefusal.map {
             StatusDocument.LastRefusal(reason: $0.reason.rawValue, ageMilliseconds: $0.age.milliseconds)
         }

@@ -59,13 +59,18 @@ struct UpgradeAdvice {
         for id in status.doubleIdentities {
             problems.append("\(name(id)) is a native member of both sides: stop cman or corosync on that node")
         }
+        if let masters = status.legacy.rivalMasters {
+            problems.append(BridgeLogText.describeRivalMasters(masters.map(name)))
+        }
         problems += status.nodes.compactMap { circumstances.faults[$0.id] }
         problems += circumstances.hostProblems
         for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] {
             problems += detectedProblems(of: side, other)
         }
         if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
-            problems.append("the legacy side is not quorate, according to its members: start more legacy nodes")
+            let remedy =
+                status.legacy.proxies.isEmpty ? "start more legacy nodes" : "wait until the proxies have joined"
+            problems.append("the legacy side is not quorate, according to its members: \(remedy)")
         }
         if circumstances.isTwoNode, !legacy.isEmpty, !totem.isEmpty {
             problems.append(
@@ -109,10 +114,11 @@ struct UpgradeAdvice {
 
     /// A node that is upgraded now would lose its backlog, and an application may depend on what was refused.
     private func messageProblems(of side: StatusDocument.Side) -> [String] {
+        let remedy = side.isOperational ? ", or reduce the send rate" : ""
         var problems = side.queues.filter { $0.oldestMilliseconds > Self.backlogLimit.milliseconds }.map {
             """
             \($0.messages) messages of \(name($0.sender)) are queued for the \(side.name) side, the oldest for \
-            \($0.oldestMilliseconds / 1000) s: wait until they are delivered, or reduce the send rate
+            \($0.oldestMilliseconds / 1000) s: wait until they are delivered\(remedy)
             """
         }
         if let refusal = side.lastRefusal, refusal.ageMilliseconds < Self.refusalMemory.milliseconds {

@@ -64,7 +64,8 @@ struct CmanOnTotemSide: RingSide {
     /// lost.
     var lingering: Interval? { generation == .openais080 ? traits.readmission : nil }
 
-    mutating func addressLost(_ node: UInt32) {
+    /// The proxy still sends cman's LEAVE through the ring, because members fence a node that vanishes without it.
+    mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) {
         ring.displaced.insert(node)
         ring.departed[node]? = .zero
     }
@@ -126,10 +127,8 @@ struct CmanOnTotemSide: RingSide {
         for index in ring.all.indices where !ring.all[index].isMember && isReady(ring.all[index]) {
             ring.all[index].isMember = true
             reports.append(.proxy(ring.all[index].id, .member))
-            for port in ring.all[index].openPorts.sorted() {
-                run(index, at: now, into: &effects) { $0.open(port: port, at: now, into: &$1) }
-            }
         }
+        for index in ring.all.indices { announcePorts(index, at: now, into: &effects) }
         reportChanges(at: now)
         passBarriers(at: now, into: &effects)
         if let authority {

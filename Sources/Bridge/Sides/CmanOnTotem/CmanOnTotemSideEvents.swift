@@ -21,9 +21,8 @@ extension CmanOnTotemSide {
         case .ring(let state):
             if state == .left { ring.all[index].end = ring.all[index].end ?? .withdrawn }
         case .membership(let membership):
-            ring.all[index].stream.membership(membership)
+            follow(membership, of: index)
             guard !membership.isTransitional else { return }
-            ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
             joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
             if generation == .openais080 {
                 merges.enter(membership, from: ring.all[index].processor.totem[0].formerRings)
@@ -91,6 +90,7 @@ extension CmanOnTotemSide {
         if ring.natives[source.node] == nil { reportMembers(at: now) }
         guard payload.count <= BridgeEngine.largestPayload else {
             reports.append(.refused(.tooLarge, node: source.node))
+            reports.append(.missed(node: source.node, target: target, port: port))
             return
         }
         reports.append(

@@ -24,6 +24,7 @@ extension CmanOnTotemSide {
                 reports.append(.sendFailed(from: message.source, tag, .proxyLost))
                 return
             }
+            ring.all[index].sentPorts.insert(message.targetPort)
             ring.all[index].pending.append((message, tag))
             sendPending(index, at: now, into: &effects)
         case .acknowledge:
@@ -35,6 +36,18 @@ extension CmanOnTotemSide {
         case .closePort(let port, let proxy):
             guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil else { return }
             run(index, at: now, into: &effects) { $0.close(port: port, at: now, into: &$1) }
+        case .hidePorts(let ports, let proxy):
+            guard let index = ring.index(of: proxy) else { return }
+            ring.all[index].hiddenPorts = ports
+            announcePorts(index, at: now, into: &effects)
+            // Only an open port can be closed.
+            for port in ring.all[index].sentPorts.intersection(ports).subtracting(ring.all[index].openPorts).sorted() {
+                run(index, at: now, into: &effects) {
+                    $0.open(port: port, at: now, into: &$1)
+                    $0.close(port: port, at: now, into: &$1)
+                }
+            }
+            ring.all[index].sentPorts.subtract(ports)
         case .kill(let node, let killer):
             guard let index = ring.all.firstIndex(where: { $0.id == killer && isReady($0) }) ?? authority else {
                 return
@@ -87,10 +100,20 @@ extension CmanOnTotemSide {
         reconfigureRing(settings, at: now, into: &effects)
     }
 
-    /// A proxy announces its open ports only once it is a member.
     mutating func open(_ port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects) {
-        guard ring.all[index].openPorts.insert(port).inserted, ring.all[index].isMember else { return }
-        run(index, at: now, into: &effects) { $0.open(port: port, at: now, into: &$1) }
+        if ring.all[index].openPorts.insert(port).inserted { announcePorts(index, at: now, into: &effects) }
+    }
+
+    /// Opens a member proxy's ports, and closes the hidden ones. The processor ignores a request that changes nothing.
+    mutating func announcePorts(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {
+        guard ring.all[index].isMember, !ring.all[index].isLeaving else { return }
+        for port in ring.all[index].openPorts.sorted() {
+            if ring.all[index].hiddenPorts.contains(port) {
+                run(index, at: now, into: &effects) { $0.close(port: port, at: now, into: &$1) }
+            } else {
+                run(index, at: now, into: &effects) { $0.open(port: port, at: now, into: &$1) }
+            }
+        }
     }
 
     mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {

@@ -1,3 +1,4 @@
+import Bridging
 import CmanNode
 import CmanWire
 import EngineKit
@@ -16,10 +17,17 @@ struct DeadEnds: Sendable {
     /// When a native member of another, quorate cluster was first and last heard, while the proxies' cluster was
     /// inquorate.
     var outsider: (first: Instant, last: Instant)?
-    /// When a quorate HELLO was heard last while no proxy was a member.
-    var lastQuorateHello: Instant?
+    /// The time of each native member's last HELLO, if that was quorate.
+    var quorateHellos: [UInt32: Instant] = [:]
+    /// Whether the current input is a HELLO without quorum.
+    var hasInquorateHello = false
     /// Since when the proxies have listed native members of which none is heard.
     var unheardSince: Instant?
+
+    mutating func note(_ hello: CmanHello, from sender: UInt32, at now: Instant) {
+        hasInquorateHello = hello.flags & CmanHello.quorateFlag == 0
+        quorateHellos[sender] = hasInquorateHello ? nil : now
+    }
 }
 
 extension LegacySide {
@@ -109,7 +117,7 @@ extension LegacySide {
     }
 
     /// Whether a datagram is a HELLO that a joining proxy must ignore.
-    mutating func leadsIntoDeadEnd(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
+    func leadsIntoDeadEnd(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
         guard proxies.contains(where: { !$0.isMember }), case .hello = CmanPacket(shapeOf: datagram).body,
             let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
             case .hello(let hello) = packet.body,
@@ -119,8 +127,19 @@ extension LegacySide {
         if let authority {
             return !view(authority).contains(sender) && (!isQuorate || proxies[authority].node.quorum.isQuorate)
         }
-        if isQuorate { deadEnds.lastQuorateHello = now }
-        return !isQuorate
-            && (deadEnds.lastQuorateHello.map { now - $0 <= configuration.legacy.timers.hello * 2 } ?? false)
+        return !isQuorate && hearsQuorateMember(at: now)
+    }
+
+    private func hearsQuorateMember(at now: Instant) -> Bool {
+        deadEnds.quorateHellos.contains { member, heard in
+            now - heard <= configuration.legacy.timers.hello * 2 && observer.members.contains(member)
+        }
+    }
+
+    /// Tells the bridge when a HELLO has shown that only the proxies can restore quorum.
+    mutating func reportNeedOfVotes(at now: Instant) {
+        guard deadEnds.hasInquorateHello else { return }
+        deadEnds.hasInquorateHello = false
+        if authority == nil, !hearsQuorateMember(at: now) { reports.append(.needsVotes) }
     }
 }

@@ -61,24 +61,12 @@ extension LegacySide {
                 generation: hello.generation,
                 at: now,
                 memory: memory
-            ),
-            authority == nil, let endpoint = observer.addresses[nominee]?.first
+            )
         else { return }
-        // A silent nominee may have rebooted, and a kernel obeys NOMINATE even while it starts.
-        let timers = configuration.legacy.timers
-        guard observer.hasHeard(nominee, since: now - timers.hello - timers.retransmit) else { return }
-        deadlock.reset()
+        rivalry.noteDeadlock(of: [client, master], at: now)
+        guard authority == nil else { return }
         var check = CmanTransitionStart()
         check.reason = CmanTransitionReason.check.rawValue
-        var packet = CmanPacket()
-        packet.header.sourcePort = CmanPort.membership
-        packet.header.targetPort = CmanPort.membership
-        packet.header.cluster = clusterNumber
-        packet.header.sequence = 1
-        packet.header.flags = .noAck
-        packet.body = .nominate(check)
-        guard let datagram = try? packet.bytes() else { return }
-        let bytes = datagram.withUnsafeBytes { effects.keep($0) }
-        effects.transmit(bytes, to: .legacy(proxy: BridgeDestination.host, to: .endpoint(endpoint, interface: 0)))
+        if sendFromHost(.nominate(check), to: nominee, at: now, into: &effects) { deadlock.reset() }
     }
 }

@@ -43,7 +43,7 @@ extension LegacySide {
             let reason = proxies[index].farewell?.reason
         {
             proxies[index].farewell = nil
-            proxies[index].isDeparting = true
+            proxies[index].departure = reason
             run(index, at: now, into: &effects) {
                 // Without a native member, no transition is worth waiting for.
                 if $0.isOrphaned { $0.resign(at: now, into: &$1) } else { $0.leave(reason: reason, at: now, into: &$1) }
@@ -56,10 +56,10 @@ extension LegacySide {
     /// another proxy is leaving.
     private func turn(of index: Int) -> Instant? {
         guard let notBefore = proxies[index].farewell?.notBefore, !proxies[index].isBeingAdmitted else { return nil }
-        guard proxies[index].isMember, !proxies[index].hasLostAddress, !proxies[index].node.isOrphaned else {
+        guard proxies[index].isMember, !proxies[index].node.isOrphaned else {
             return notBefore
         }
-        guard !proxies.contains(where: { $0.isDeparting && $0.end == nil }) else { return nil }
+        guard !proxies.contains(where: { $0.departure != nil && $0.end == nil }) else { return nil }
         guard let latest = farewells.latest else { return notBefore }
         let timers = configuration.legacy.timers
         // Without a NODEDOWN, the LEAVE was lost and there is no transition to wait for.
@@ -71,9 +71,23 @@ extension LegacySide {
         return max(notBefore, min(limit, ended + Farewells.settleTime))
     }
 
-    /// Another host is using the address of `node`, so its proxy must stop answering.
-    mutating func addressLost(_ node: UInt32) {
-        if let index = index(of: node) { proxies[index].hasLostAddress = true }
+    /// Another host is using the address of `node`. Its proxy sends LEAVE unless it already has, and nothing more.
+    mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) {
+        guard let index = index(of: node) else { return }
+        let reason = proxies[index].farewell?.reason ?? proxies[index].departure ?? .down
+        proxies[index].isLeaving = true
+        proxies[index].farewell = nil
+        run(index, at: now, into: &effects) { $0.resign(reason: reason, at: now, into: &$1) }
+        lingerWhereLeft(at: now)
+        stopLingering(node, at: now)
+        finishInput(at: now, into: &effects)
+    }
+
+    /// Removes the proxy of `node` if it has left, because the node itself is back.
+    mutating func stopLingering(_ node: UInt32, at now: Instant) {
+        guard let index = index(of: node), proxies[index].lingersUntil != nil else { return }
+        proxies[index].lingersUntil = nil
+        removeEndedProxies(at: now)
     }
 
     /// Keeps withdrawn proxies for a moment after they have left.
@@ -81,7 +95,7 @@ extension LegacySide {
         for index in proxies.indices
         where proxies[index].end != nil && proxies[index].isMember && proxies[index].isLeaving {
             proxies[index].isMember = false
-            proxies[index].lingersUntil = proxies[index].hasLostAddress ? now : now + repetition
+            proxies[index].lingersUntil = now + repetition
             farewells.latest = (proxies[index].id, now, proxies[index].node.generation)
             isStale = true
         }

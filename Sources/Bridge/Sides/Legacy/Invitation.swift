@@ -69,6 +69,17 @@ extension LegacySide {
         return proxies.contains { $0.node.state == .joinAck || $0.node.state == .joining && now - $0.invited < timeout }
     }
 
+    /// Asks the members for a HELLO when a transition has left them without quorum and without a proxy.
+    mutating func solicitInvitation(at now: Instant, into effects: inout BridgeEffects) {
+        guard authority == nil, !proxies.contains(where: \.isBeingAdmitted) else { return }
+        // Earlier tests expected answers from the members that this transition has dropped.
+        if case .request? = linkTest?.purpose { linkTest = nil }
+        linkVerdict.tested = nil
+        for member in observer.members.sorted() {
+            sendFromHost(CmanNode.helloRequest, to: member, at: now, into: &effects)
+        }
+    }
+
     /// Replays the last HELLO to the proxy that has waited longest, once the link has passed its test.
     mutating func inviteNext(at now: Instant, into effects: inout BridgeEffects) {
         guard invitation.isOpen else { return }

@@ -18,12 +18,14 @@ struct LegacyProxy: Sendable {
     var isLeaving = false
     /// The reason that it gives when its turn to leave comes, and the earliest time.
     var farewell: (reason: CmanLeaveReason, notBefore: Instant)?
-    /// Whether its engine was ordered to leave.
-    var isDeparting = false
+    /// The reason with which its engine was ordered to leave.
+    var departure: CmanLeaveReason?
     /// After leaving, it keeps acknowledging until this time.
     var lingersUntil: Instant?
-    /// Another host has its address.
-    var hasLostAddress = false
+    /// The ports to which it has sent.
+    var sentPorts: Set<UInt8> = []
+    /// The ports on which it has announced a gap, and has sent nothing since.
+    var announcedPorts: Set<UInt8> = []
     /// When a stored HELLO was last replayed to it.
     var invited = Instant.zero
     /// Set when the engine reports that it is no longer a member.
@@ -45,6 +47,9 @@ struct LegacyProxy: Sendable {
         self.node = node
     }
 
+    /// Whether the messages for its node are passed on.
+    var forwardsMessages: Bool { !isLeaving && end == nil && (isMember || node.isInTransition) }
+
     /// Whether it has left and acknowledges for a while.
     func isLingering(at now: Instant) -> Bool { lingersUntil.map { now < $0 } ?? false }
 
@@ -59,7 +64,7 @@ struct LegacyProxy: Sendable {
 
     /// Whether a master is admitting it. If it left now, that master would hold up the cluster for 15 s, and its death
     /// in that time would hang the next one (docs/protocol/cman-membership.md#b6).
-    var isBeingAdmitted: Bool { !isMember && !hasLostAddress && (node.state == .joinAck || node.isInTransition) }
+    var isBeingAdmitted: Bool { !isMember && (node.state == .joinAck || node.isInTransition) }
 
     /// Calls `body` with the engine, in place.
     mutating func call(_ effects: inout CmanEffects, _ body: (inout CmanNode, inout CmanEffects) -> Void) {

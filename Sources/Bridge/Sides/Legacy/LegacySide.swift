@@ -20,6 +20,8 @@ struct LegacySide: EngineSide {
     private var admissions: UInt64 = 0
     var observer: LegacyObserver
     var received: ReceivedMessages
+    /// By the id of a configured node.
+    var continuity: [UInt32: Continuity] = [:]
     var prober: ListenerProber
     /// Native members as reported.
     var natives: [UInt32: NativeMember] = [:]
@@ -30,6 +32,7 @@ struct LegacySide: EngineSide {
     private var proxyEnds: [UInt32: Instant] = [:]
     var deadEnds = DeadEnds()
     var deadlock = ElectionDeadlock()
+    var rivalry = MasterRivalry()
     var linkTest: LinkTest?
     var linkVerdict = LinkVerdict()
     var farewells = Farewells()
@@ -110,6 +113,7 @@ struct LegacySide: EngineSide {
         } else {
             let shape = CmanPacket(shapeOf: datagram).body
             if !proxies.contains(where: { $0.addresses.contains(source) }) {
+                followSequence(of: datagram, from: source)
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
             } else if case .listenResp = shape {
                 // Proxies do not probe each other, so this is a ping or an answer to a native member.
@@ -149,6 +153,9 @@ struct LegacySide: EngineSide {
         inviteNext(at: now, into: &effects)
         removeEndedProxies(at: now)
         reportChanges(at: now)
+        askForHellos(at: now, into: &effects)
+        reportNeedOfVotes(at: now)
+        reportRivalMasters(at: now)
     }
 
     /// Inspects the messages of foreign hosts before the engines do, to track the members and notice what cannot be
@@ -185,14 +192,18 @@ struct LegacySide: EngineSide {
             reports.append(.configurationVersion(message.value, by: sender))
         case .startTrans(let start):
             deadlock.reset()
+            rivalry.noteStart(by: sender, at: now)
             dropConfirmation()
             followJoin(start, of: sender, from: source, at: now, into: &effects)
-        case .endTrans:
+        case .endTrans(let end):
             deadlock.reset()
+            rivalry.end()
             joiner = nil
+            if end.totalVotes < end.quorum { solicitInvitation(at: now, into: &effects) }
         default:
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
             guard case .hello(let hello) = packet.body else { return }
+            deadEnds.note(hello, from: sender, at: now)
             if packet.header.targetID == 0 {
                 if !invitation.passesOver(source, at: now, lifetime: invitationLifetime) {
                     invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
@@ -216,9 +227,12 @@ struct LegacySide: EngineSide {
         switch CmanTransitionReason(rawValue: start.reason) {
         case .newNode, .restart:
             // RESTART names the joining node, or else the master.
-            if let node = UInt32(exactly: start.nodeID), node != master { joiner = node }
+            if let node = UInt32(exactly: start.nodeID), node != master {
+                joiner = node
+                stopLingering(node, at: now)
+            }
         case .deadMaster:
-            for index in proxies.indices where proxies[index].end == nil && !proxies[index].hasLostAddress {
+            for index in proxies.indices where proxies[index].end == nil {
                 let isInherited = proxies[index].id == joiner
                 run(index, at: now, into: &effects) {
                     $0.withdrawJoin(from: source, isInherited: isInherited, at: now, into: &$1)
@@ -268,6 +282,7 @@ struct LegacySide: EngineSide {
         if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
+        if let rivals = rivalry.deadline { earliest = earliest.map { min($0, rivals) } ?? rivals }
         if let succession, succession.isWaiting {
             earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline
         }
@@ -341,6 +356,26 @@ struct LegacySide: EngineSide {
 
     func destination(_ destination: CmanDestination, of index: Int) -> BridgeDestination {
         .legacy(proxy: proxies[index].id, to: destination)
+    }
+
+    /// Sends a membership message from the bridge's own address, which needs no proxy. Returns false, and sends
+    /// nothing, if `node` has been silent: it may have rebooted, and a kernel obeys such messages even while it starts.
+    @discardableResult
+    func sendFromHost(_ body: CmanBody, to node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
+        let timers = configuration.legacy.timers
+        var packet = CmanPacket()
+        packet.header.sourcePort = CmanPort.membership
+        packet.header.targetPort = CmanPort.membership
+        packet.header.cluster = clusterNumber
+        packet.header.sequence = 1
+        packet.header.flags = .noAck
+        packet.body = body
+        guard observer.hasHeard(node, since: now - timers.hello - timers.retransmit),
+            let endpoint = observer.addresses[node]?.first, let datagram = try? packet.bytes()
+        else { return false }
+        let bytes = datagram.withUnsafeBytes { effects.keep($0) }
+        effects.transmit(bytes, to: .legacy(proxy: BridgeDestination.host, to: .endpoint(endpoint, interface: 0)))
+        return true
     }
 
     /// Queries the native members for their open ports.
@@ -425,6 +460,7 @@ struct LegacySide: EngineSide {
         for id in natives.keys.sorted() where now[id] == nil {
             natives[id] = nil
             received.forget(id, keepRestored: false)
+            continuity[id] = nil
             prober.forget(id)
             observer.forget(id)
             reports.append(.memberDown(id, departures[id] ?? observer.departures[id] ?? .died))

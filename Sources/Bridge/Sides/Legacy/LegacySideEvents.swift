@@ -18,6 +18,7 @@ extension LegacySide {
                 return
             }
             received.forgetOldMessages(at: now)
+            for sender in continuity.keys { continuity[sender]?.forgetNumber() }
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.probeNow(at: now) }
         case .left(let reason):
@@ -30,6 +31,9 @@ extension LegacySide {
             isStale = true
             invitation.isOpen = true
             farewells.transitionEnded = now
+            rivalry.end()
+            // Members ignore the question during a transition.
+            for sender in continuity.keys { continuity[sender]?.enquiry? = (0, now) }
             if isAuthority { prober.probeNow(at: now) }
         case .quorum:
             isStale = true
@@ -49,6 +53,7 @@ extension LegacySide {
                 prober.add([port])
                 prober.probeNow(at: now)
             }
+            reports.append(.missed(node: source, target: target, port: port))
             reports.append(isMapped ? .unheard(node: source) : .refused(.unmappedPort, node: source))
         case .sent(let tag):
             proxies[index].sent.settle(tag, refusal: nil)
@@ -103,6 +108,9 @@ extension LegacySide {
             // If this proxy knows a sender that has not been reported yet, report the sender first.
             if natives[message.source] == nil { reportMembers() }
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
+            if receipt != nil, continuity[message.source]?.doubtsMessage(at: now) == true {
+                reports.append(.possiblyInterrupted(message.source))
+            }
             prober.add([message.targetPort])
             // The sender has its source port open.
             if message.sourcePort > 2 {

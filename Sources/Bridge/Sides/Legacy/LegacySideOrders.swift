@@ -14,15 +14,12 @@ extension LegacySide {
             guard let index = index(of: node) else { return gone(node) }
             proxies[index].isLeaving = true
             // Its last acknowledgements must not be overtaken: those of a node that has left do not count.
-            let leavesAtOnce = proxies[index].hasLostAddress
-            proxies[index].farewell = (
-                CmanLeaveReason(departure), leavesAtOnce ? now : now + Farewells.acknowledgementLead
-            )
+            proxies[index].farewell = (CmanLeaveReason(departure), now + Farewells.acknowledgementLead)
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
             // A member's turn will come, and its engine limits the wait for a transition. Vanishing would cost the
             // other members a timeout.
-            if let proxy = proxies.first(where: { $0.id == node }), proxy.isLeaving, !proxy.hasLostAddress,
+            if let proxy = proxies.first(where: { $0.id == node }), proxy.isLeaving,
                 proxy.isMember || proxy.node.isInTransition
             {
                 return
@@ -44,6 +41,9 @@ extension LegacySide {
         case .closePort(let port, let proxy):
             guard let index = index(of: proxy) else { return }
             run(index, at: now, into: &effects) { $0.closePort(port, at: now, into: &$1) }
+        case .hidePorts(let ports, let proxy):
+            guard let index = index(of: proxy) else { return }
+            announceGap(on: ports, index, at: now, into: &effects)
         case .kill(let node, let killer):
             guard let index = proxies.firstIndex(where: { $0.id == killer && $0.isMember }) ?? authority else { return }
             run(index, at: now, into: &effects) { $0.kill(node: node, at: now, into: &$1) }
@@ -67,6 +67,21 @@ extension LegacySide {
 
     private mutating func gone(_ node: UInt32) { reports.append(.proxy(node, .gone(.withdrawn))) }
 
+    /// Sends PORTCLOSED, and keeps listening. cman has no message for an opened port, so the next data ends the gap.
+    private mutating func announceGap(
+        on ports: Set<UInt8>,
+        _ index: Int,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        guard proxies[index].isMember else { return }
+        for port in ports.sorted()
+        where proxies[index].node.isListening(port) || proxies[index].sentPorts.contains(port) {
+            guard proxies[index].announcedPorts.insert(port).inserted else { continue }
+            run(index, at: now, into: &effects) { $0.announceClosed(port, at: now, into: &$1) }
+        }
+    }
+
     private mutating func reconfigure(
         _ parameter: CmanParameter,
         _ value: UInt32,
@@ -89,6 +104,8 @@ extension LegacySide {
             reports.append(.sendFailed(from: message.source, tag, .proxyLost))
             return
         }
+        proxies[index].sentPorts.insert(message.targetPort)
+        proxies[index].announcedPorts.remove(message.targetPort)
         var failure: CmanSendError?
         var engineTag: CmanTag?
         call(index) { node, engineEffects in

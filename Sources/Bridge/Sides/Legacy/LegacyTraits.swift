@@ -11,7 +11,8 @@ extension LegacySide {
             sendWindow: 2,
             largestPayload: BridgeEngine.largestPayload,
             unsafePayloads: configuration.legacy.allowsUnsafeSizes ? nil : CmanNode.unsafePayloads,
-            abilities: [.barriers, .configurationVersion]
+            abilities: [.barriers, .configurationVersion],
+            needsListeningProxy: true
         )
     }
 }

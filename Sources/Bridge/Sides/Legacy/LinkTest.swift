@@ -35,6 +35,7 @@ struct LinkTest: Sendable {
     let tester: UInt32
     var purpose: Purpose
     var sequences: [UInt16] = []
+    var isRepetition = false
     /// When the next round is due or, after the last one, when the test has failed.
     var deadline: Instant
     private var answers: [Endpoint: Answers] = [:]
@@ -55,6 +56,15 @@ struct LinkTest: Sendable {
 
     /// The pings that the node at `addresses` has answered.
     func answered(at addresses: [Endpoint]) -> UInt32 { addresses.reduce(0) { $0 | (answers[$1]?.pings ?? 0) } }
+
+    /// Whether a vote would fail because a node has answered all pings but the first ones. A kernel that has just
+    /// started keeps only its last three answers while it resolves the proxy's address.
+    var deservesRepetition: Bool {
+        guard case .vote = purpose, !isRepetition else { return false }
+        return answers.values.contains {
+            $0.pings == UInt32.max << $0.pings.trailingZeroBitCount && !suffices($0.pings)
+        }
+    }
 
     /// How many members have answered well enough.
     var reliableMembers: Int {
@@ -159,6 +169,11 @@ extension LegacySide {
             return
         }
         let objection = objection(of: test, index)
+        if objection != nil, test.deservesRepetition {
+            linkTest = LinkTest(tester: test.tester, purpose: test.purpose, at: now)
+            linkTest?.isRepetition = true
+            return
+        }
         guard objection == nil || test.deadline <= now else { return }
         linkTest = nil
         finish(test, index, objection: objection, at: now, into: &effects)

@@ -19,6 +19,8 @@ struct RingProxies: Sendable {
     var farewells: [UInt32: Departure] = [:]
     /// Native members whose last witness among the proxies was withdrawn, and how long others may take to find them.
     var unwitnessed: [UInt32: Instant] = [:]
+    /// Native members that a proxy has lost from its ring, until one finds them again or they are reported as gone.
+    var parted: Set<UInt32> = []
     /// Proxies that have left and are not reported as gone yet (`RingSide.lingering`), with the time at which to look
     /// again.
     var departed: [UInt32: Instant] = [:]

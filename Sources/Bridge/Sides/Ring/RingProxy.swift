@@ -21,6 +21,10 @@ struct RingProxy: Sendable {
     var end: ProxyLoss?
     /// Ports on which programs of its node listen, or from which they have sent.
     var openPorts: Set<UInt8> = []
+    /// See `SideOrder.hidePorts`.
+    var hiddenPorts: Set<UInt8>
+    /// On a ring with cman: the ports to which it has sent since it last hid them.
+    var sentPorts: Set<UInt8> = []
     /// Votes of a quorum disk that it counts.
     var quorumDiskVotes: UInt32 = 0
     /// Messages for which the processor has had no room yet.
@@ -41,6 +45,7 @@ struct RingProxy: Sendable {
         self.identity = identity
         self.address = address
         self.processor = processor
+        hiddenPorts = identity.hiddenPorts
     }
 
     /// Calls `body` with the processor, in place.

@@ -237,12 +237,27 @@ extension RingSide {
         ring.isStale = true
         let timers = ring.configuration.totem.timers
         for id in witnessed.subtracting(self.witnessed) where ring.natives[id] != nil {
+            ring.parted.insert(id)
             ring.unwitnessed[id] = now + (timers.token + timers.consensus) * 2
         }
         ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
     }
 
     // MARK: Reporting changes
+
+    /// Handles a configuration change of the proxy at `index`. A member can return from a ring of its own without ever
+    /// having been absent from the rings of all proxies.
+    mutating func follow(_ membership: TotemMembership, of index: Int) {
+        ring.all[index].stream.membership(membership)
+        guard !membership.isTransitional else { return }
+        ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
+        for node in membership.left.map(ring.configuration.node(onRing:)) where ring.natives[node] != nil {
+            ring.parted.insert(node)
+        }
+        for node in membership.joined.map(ring.configuration.node(onRing:)) where ring.parted.remove(node) != nil {
+            reports.append(.interrupted(node))
+        }
+    }
 
     /// Reports changes since the last report.
     mutating func reportChanges(at now: Instant) {
@@ -298,6 +313,7 @@ extension RingSide {
                 continue
             }
             ring.natives[id] = nil
+            ring.parted.remove(id)
             ring.unwitnessed[id] = nil
             let farewell = ring.farewells.removeValue(forKey: id)
             for port in ring.listeners.keys { ring.listeners[port]?.remove(id) }

@@ -8,6 +8,7 @@ import WireFormat
 /// A ring of corosync 2 or 3: programs communicate in CPG groups, and votequorum counts the votes.
 ///
 /// Each proxy has one process, which joins the group of a port when a program of its node listens there or sends to it.
+/// Its processor delivers the messages of all groups, so none is lost while the process has left to announce a gap.
 struct TotemSide: RingSide {
     /// The pid of every proxy's process, in all incarnations.
     static let processID: UInt32 = 6809
@@ -34,8 +35,17 @@ struct TotemSide: RingSide {
             proxiesFormAlone: true,
             readmission: .seconds(1),
             sendWindow: 64,
-            largestPayload: BridgeEngine.largestPayload
+            largestPayload: BridgeEngine.largestPayload,
+            broadcastOnlyPorts: Set(ports.entries.filter { $0.value.mapping == .raw }.keys)
         )
+    }
+
+    /// An orderly shutdown needs the token, which now goes to the other host.
+    mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) {
+        guard let index = ring.index(of: node) else { return }
+        ring.all[index].isLeaving = true
+        run(index, at: now, into: &effects) { $0.leaveRing(at: now, into: &$1) }
+        reportChanges(at: now)
     }
 
     /// Only a LEAVE distinguishes a clean departure from a crash; the ring reports only that the member is gone.
@@ -50,6 +60,7 @@ struct TotemSide: RingSide {
         let settings = ring.configuration.totem
         configuration.configurationVersion = settings.configurationVersion
         configuration.reportsUnheardMessages = true
+        configuration.overhearsGroups = true
         // One byte more than can be forwarded.
         configuration.keptBytesOfPieces = CmanOnTotemHeader.byteCount + BridgeEngine.largestPayload + 1
         configuration.quorum = VoteQuorumConfiguration(

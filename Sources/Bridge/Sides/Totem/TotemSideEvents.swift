@@ -20,8 +20,7 @@ extension TotemSide {
         case .ring(let state):
             if state == .left { ring.all[index].end = ring.all[index].end ?? .withdrawn }
         case .membership(let membership):
-            ring.all[index].stream.membership(membership)
-            if !membership.isTransitional { ring.reported.keep(rings: Set(ring.all.map(\.stream.ring))) }
+            follow(membership, of: index)
         case .synchronised:
             ring.all[index].stream.synchronised()
             changedPorts.formUnion(ring.listeners.keys)
@@ -38,7 +37,7 @@ extension TotemSide {
         case .message(let group, let process, let payload):
             handle(payload, group: group, from: process, of: index, at: now)
         case .unheard(let group, let process):
-            noteUnheard(group, process, by: index)
+            handle(nil, group: group, from: process, of: index, at: now)
         case .killed(let killer):
             if ring.natives[killer] != nil { reports.append(.killed(proxy: proxy, by: killer)) }
             ring.all[index].end = .killed
@@ -69,20 +68,9 @@ extension TotemSide {
         }
     }
 
-    /// Counts a message that no proxy forwards because no program behind them listens. Every processor sees it, but
-    /// only one counts it.
-    private mutating func noteUnheard(_ group: String, _ process: CPGProcess, by index: Int) {
-        guard let port = ports.port(for: group) else { return }
-        // The processors in the group count it too. One that joins while a ring is ending, when group changes do not
-        // restart the count, must continue with the same number.
-        _ = ring.all[index].stream.delivered(port)
-        guard index == authority, ring.natives[process.node] != nil else { return }
-        let isCarried = ring.all[index].processor.processes(in: group).contains { ring.index(of: $0.node) != nil }
-        if !isCarried { reports.append(.unheard(node: process.node)) }
-    }
-
+    /// - Parameter payload: nil for a message in pieces that the processor has not put together.
     private mutating func handle(
-        _ payload: ByteRange,
+        _ payload: ByteRange?,
         group: String,
         from process: CPGProcess,
         of index: Int,
@@ -91,16 +79,23 @@ extension TotemSide {
         guard let port = ports.port(for: group) else { return }
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if process.node == ring.all[index].id {
-            settle(port, payload.count, of: index)
+            if let payload { settle(port, payload.count, of: index) }
             return
         }
         guard ring.reported.take(stretch, number), ring.index(of: process.node) == nil else { return }
         // If this processor knows a member that has not been reported yet, report the member first.
         if ring.natives[process.node] == nil { reportMembers(at: now) }
-        switch engineEffects.withBytes(payload, { message($0, port: port, from: process.node) }) {
-        case .success(let message): reports.append(.message(message))
-        case .failure(let refusal): reports.append(.refused(refusal.refusal, node: process.node))
+        if !ring.all.contains(where: { $0.openPorts.contains(port) }) {
+            reports.append(.unheard(node: process.node))
+        } else if let payload {
+            switch engineEffects.withBytes(payload, { message($0, port: port, from: process.node) }) {
+            case .success(let message): return reports.append(.message(message))
+            case .failure(let refusal): reports.append(.refused(refusal.refusal, node: process.node))
+            }
+        } else {
+            reports.append(.refused(.tooLarge, node: process.node))
         }
+        reports.append(.missed(node: process.node, target: 0, port: port))
     }
 
     private struct RefusedMessage: Error {

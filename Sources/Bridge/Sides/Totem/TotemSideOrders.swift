@@ -18,10 +18,6 @@ extension TotemSide {
                 reports.append(.sendFailed(from: message.source, tag, .proxyLost))
                 return
             }
-            if ports.entry(for: message.targetPort)?.mapping == .raw, message.target != 0 {
-                reports.append(.sendFailed(from: message.source, tag, .unicastOnRawPort))
-                return
-            }
             open(message.targetPort, index, at: now, into: &effects)
             ring.all[index].pending.append((message, tag))
             sendPending(index, at: now, into: &effects)
@@ -32,12 +28,12 @@ extension TotemSide {
             guard let index = ring.index(of: proxy) else { return }
             open(port, index, at: now, into: &effects)
         case .closePort(let port, let proxy):
-            guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil,
-                let entry = ports.entry(for: port)
-            else { return }
-            run(index, at: now, into: &effects) {
-                $0.leave(group: entry.group, pid: Self.processID, at: now, into: &$1)
-            }
+            guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil else { return }
+            updateGroup(of: port, index, at: now, into: &effects)
+        case .hidePorts(let hidden, let proxy):
+            guard let index = ring.index(of: proxy) else { return }
+            ring.all[index].hiddenPorts = hidden
+            for port in ring.all[index].openPorts.sorted() { updateGroup(of: port, index, at: now, into: &effects) }
         case .kill(let node, let killer):
             guard let index = ring.all.firstIndex(where: { $0.id == killer && $0.isSynchronised }) ?? authority else {
                 return
@@ -79,10 +75,19 @@ extension TotemSide {
         if !isAccepted { reports.append(.refused(.reconfiguration, node: proxy)) }
     }
 
-    /// The proxy's process joins the group of `port`, once.
     mutating func open(_ port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects) {
-        guard let entry = ports.entry(for: port), ring.all[index].openPorts.insert(port).inserted else { return }
-        run(index, at: now, into: &effects) { $0.join(group: entry.group, pid: Self.processID, at: now, into: &$1) }
+        if ring.all[index].openPorts.insert(port).inserted { updateGroup(of: port, index, at: now, into: &effects) }
+    }
+
+    /// Keeps the proxy's process in the group of `port` while that is open and not hidden.
+    private mutating func updateGroup(of port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects)
+    {
+        guard let group = ports.entry(for: port)?.group else { return }
+        if ring.all[index].openPorts.contains(port), !ring.all[index].hiddenPorts.contains(port) {
+            run(index, at: now, into: &effects) { $0.join(group: group, pid: Self.processID, at: now, into: &$1) }
+        } else {
+            run(index, at: now, into: &effects) { $0.leave(group: group, pid: Self.processID, at: now, into: &$1) }
+        }
     }
 
     mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {

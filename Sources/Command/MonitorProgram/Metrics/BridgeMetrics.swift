@@ -56,6 +56,14 @@ extension ProgramMetrics {
         }
         addMessages(of: sides, to: &metrics)
         metrics.add(
+            "ringbridge_bridge_gaps_total",
+            .counter,
+            "Interruptions in the messages of a side's nodes, one for each sender.",
+            sides.compactMap { side -> (MetricsText.Labels, UInt64)? in
+                side.counters.gaps.map { (["side": side.name], $0) }
+            }
+        )
+        metrics.add(
             "ringbridge_bridge_packets_refused_total",
             .counter,
             "Packets of a side that proxies refused.",

@@ -11,6 +11,8 @@ package struct ProcessGroupService: Sendable {
     private let node: UInt32
     private let rules: ProcessGroupRules
     private let reportsUnheard: Bool
+    /// See `ProcessorConfiguration.overhearsGroups`.
+    private let overhears: Bool
     private var table = ProcessGroupTable()
     private var partialMessages: PartialMessages
     /// Own processes as the joinlist names them: by process id, then in the order of joining.
@@ -30,10 +32,12 @@ package struct ProcessGroupService: Sendable {
         node: UInt32,
         generation: TotemGeneration = .corosync3,
         reportsUnheard: Bool = false,
+        overhears: Bool = false,
         keptBytes: Int? = nil
     ) {
         self.node = node
         self.reportsUnheard = reportsUnheard
+        self.overhears = overhears
         partialMessages = PartialMessages(keptBytes: keptBytes)
         rules = ProcessGroupRules(of: generation)
         downList.nodeids = Array(repeating: 0, count: CPGDownList.capacity)
@@ -233,7 +237,7 @@ package struct ProcessGroupService: Sendable {
         guard let group = table[message.groupName], group.hasProcess(of: node) else {
             // A message without a local recipient is counted once, at its last fragment.
             if message.type == CPGPartialMulticast.Part.last.rawValue {
-                deliver(content, to: message.groupName, from: process, into: &effects)
+                deliver(content, to: message.groupName, from: process, isWhole: false, into: &effects)
             }
             return
         }
@@ -266,10 +270,11 @@ package struct ProcessGroupService: Sendable {
         _ content: UnsafeRawBufferPointer,
         to name: CPGName,
         from process: CPGProcess,
+        isWhole: Bool = true,
         into effects: inout ProcessorEffects
     ) {
         table.withGroup(name) { group in
-            guard group.hasProcess(of: node) else {
+            guard group.hasProcess(of: node) || overhears && isWhole && group.hasProcess(of: process.node) else {
                 if reportsUnheard, group.hasProcess(of: process.node) {
                     effects.report(.unheard(group: group.text, from: process))
                 }

@@ -17,12 +17,17 @@ extension CmanNode {
         sharedLink?.countedUntil = until
     }
 
+    /// Whether the sender of `hello` has the same members as this node.
+    package func sharesView(of hello: CmanHello) -> Bool {
+        Int(hello.members) == table.memberCount && hello.generation == currentGeneration
+    }
+
     /// Looks for proof of this node's membership in a packet from the node at `index`, regardless of its target.
     mutating func checkMembershipProof(_ packet: CmanPacket, from index: Int, into effects: inout CmanEffects) {
         switch packet.body {
         case .hello(let hello):
             guard hasOwnLink(table[index].id) else { return }
-            guard Int(hello.members) == table.memberCount, hello.generation == currentGeneration else {
+            guard sharesView(of: hello) else {
                 sharedLink?.countedUntil = .zero
                 return
             }
@@ -69,13 +74,22 @@ extension CmanNode {
         }
     }
 
-    /// Sends NEWCLUSTER to the members that owe an acknowledgement, because a member answers that with HELLO at once.
-    /// Its value is the highest, to which no starting node yields (membership.c:2574-2597@cman-kernel).
-    mutating func askForHello(owing sequence: UInt16, into effects: inout CmanEffects) {
+    /// A NEWCLUSTER, which a member answers with HELLO at once. Its value is the highest, to which no starting node
+    /// yields (membership.c:2574-2597@cman-kernel).
+    package static var helloRequest: CmanBody {
         var question = CmanNewCluster()
         question.value = .max
+        return .newCluster(question)
+    }
+
+    /// Asks the members that owe an acknowledgement for a HELLO.
+    mutating func askForHello(owing sequence: UInt16, into effects: inout CmanEffects) {
         for index in table.records.indices where table[index].owes(sequence) && hasOwnLink(table[index].id) {
-            send(.newCluster(question), to: .node(table[index].id), flags: .noAck, into: &effects)
+            askForHello(from: table[index].id, into: &effects)
         }
+    }
+
+    package mutating func askForHello(from node: UInt32, into effects: inout CmanEffects) {
+        send(Self.helloRequest, to: .node(node), flags: .noAck, into: &effects)
     }
 }

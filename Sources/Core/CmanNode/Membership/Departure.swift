@@ -25,9 +25,13 @@ extension CmanNode {
 
     /// Ends the membership immediately, in any state. For a node that is isolated, or does not belong in the cluster
     /// that hears it.
-    package mutating func resign(at now: Instant, into effects: inout CmanEffects) {
+    package mutating func resign(
+        reason: CmanLeaveReason = .inconsistent,
+        at now: Instant,
+        into effects: inout CmanEffects
+    ) {
         self.now = now
-        become(.left, reason: .inconsistent, into: &effects)
+        become(.left, reason: reason, into: &effects)
     }
 
     /// Whether a leave command has nothing to wait for.

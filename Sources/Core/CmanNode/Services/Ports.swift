@@ -29,7 +29,7 @@ extension CmanNode {
         announceClosed(port, at: now, into: &effects)
     }
 
-    /// Sends PORTCLOSED whether or not the port was open, for replaying captures.
+    /// Sends PORTCLOSED whether or not the port was open, and leaves the port as it is.
     package mutating func announceClosed(_ port: UInt8, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         var message = CmanPortClosed()

@@ -47,6 +47,7 @@ package final class BridgedCluster {
     let count: Int
     private(set) var history: LegacyHistory
     var ringHistory: RingHistory
+    var clientViews = ClientViews()
     var violations: [Violation] = []
     /// Native legacy members that ran, and lost their membership, in order of time.
     var losses: [Loss] = []

@@ -101,6 +101,7 @@ extension BridgedCluster {
     /// Records that the native member on `host` has declared `node` dead.
     func noteLoss(of node: UInt32, by host: Int, _ reason: CmanLeaveReason) {
         guard isRunningMember(node) else { return }
+        if let index = nodeIDs.firstIndex(of: node) { clientViews.expel(legacyHosts[index].process) }
         let isStale = reason == .noResponse && staleAcknowledgements.explainsLoss(of: node, by: nodeIDs[host])
         lose(
             node,

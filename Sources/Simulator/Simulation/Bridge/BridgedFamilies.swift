@@ -10,7 +10,20 @@ public enum BridgedFamilies {
         return mix
     }
 
-    public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels
+    public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels + [withStreams]
+
+    /// Steady traffic through short faults of the bridge, which one side often survives while the other does not.
+    private static let withStreams: BridgedScenario = {
+        var mix = FaultMix(count: 0, span: .seconds(40), duration: .seconds(1)...(.seconds(10)))
+        var scenario = BridgedScenario(name: "bridge-kernel-streams", legacy: 3, totem: 2, profile: .kernel, mix: mix)
+        mix.count = 3
+        mix.pauses = true
+        mix.partitions = true
+        mix.staggeredCuts = true
+        scenario.bridgeFaults = mix
+        scenario.streamPeriod = .milliseconds(500)
+        return scenario
+    }()
 
     /// Kernel nodes beside a bridge that suffers every fault: first while they stay up, then while they crash and move.
     private static let withKernels: [BridgedScenario] = [("cuts", 0), ("everything", 2)].map { name, changes in

@@ -75,6 +75,7 @@ final class LegacyPart: EngineEnvironment {
         on host: EngineHost<LegacyPart>
     ) {
         let process = host.process
+        noteSight(event, in: effects, by: process)
         switch event {
         case .joined(let id): cluster.note(.joined(id: id), of: process)
         case .left(let reason):
@@ -106,6 +107,21 @@ final class LegacyPart: EngineEnvironment {
         case .state(let state): cluster.note(.state(state.rawValue), of: process)
         case .barrier, .quorum, .heard, .transitionBegan, .unheard, .portClosed, .listener, .reconfigured, .refused:
             break
+        }
+    }
+
+    private func noteSight(_ event: CmanEvent, in effects: borrowing CmanEffects, by process: ProcessID) {
+        switch event {
+        case .memberUp(let member): cluster.note(.appeared, of: member.id, by: process)
+        case .memberDown(let member, _): cluster.note(.left, of: member.id, by: process)
+        case .portClosed(let node, BridgedCluster.port): cluster.note(.left, of: node, by: process)
+        case .message(let message):
+            guard let label = effects.withBytes(message.payload, { MessageLabel(payload: $0) }) else { return }
+            let node = cluster.nodeIDs[Int(label.host)]
+            cluster.note(.received(label), of: node, by: process)
+            // A kernel delivers the messages of a node that it has dropped, but without that node's id.
+            if message.source == 0 { cluster.note(.left, of: node, by: process) }
+        default: break
         }
     }
 
@@ -198,6 +214,7 @@ final class TotemPart: EngineEnvironment {
         on host: EngineHost<TotemPart>
     ) {
         let process = host.process
+        noteSight(event, by: process)
         switch event {
         case .membership(let membership):
             cluster.ringHistory.add(
@@ -241,6 +258,23 @@ final class TotemPart: EngineEnvironment {
         }
     }
 
+    private func noteSight(_ event: ProcessorEvent, by process: ProcessID) {
+        switch event {
+        case .group(let group):
+            let own = cluster.nodeIDs[process.host]
+            guard group.members.contains(where: { $0.node == own }) else { return }
+            let isFirst = group.joined.contains { $0.process.node == own }
+            for change in group.left { cluster.note(.left, of: change.process.node, by: process) }
+            for member in isFirst ? group.members : group.joined.map(\.process) {
+                cluster.note(.appeared, of: member.node, by: process)
+            }
+        case .cman(.portOpened(let node, BridgedCluster.port)): cluster.note(.appeared, of: node, by: process)
+        case .cman(.portClosed(let node, BridgedCluster.port)), .cman(.memberDown(let node, _)):
+            cluster.note(.left, of: node, by: process)
+        default: break
+        }
+    }
+
     /// A ring's id is unique only as long as its representative keeps the last sequence number. A node and its proxy
     /// each keep their own, so a node that has just moved can repeat an id of its proxy, as a reinstalled node repeats
     /// its own.
@@ -272,6 +306,7 @@ final class TotemPart: EngineEnvironment {
         guard label.process != process, message.target == 0 || message.target == cluster.nodeIDs[host.number] else {
             return
         }
+        cluster.note(.received(label), of: sender, by: process)
         cluster.note(.delivered(label, port: BridgedCluster.port, isUnicast: message.target != 0), of: process)
     }
 

@@ -30,6 +30,8 @@ public struct BridgedScenario: Scenario {
     public var moves: Int
     /// The maximum number of messages in a run.
     public var messages: Int
+    /// If set, every node also broadcasts with this period, so that any fault hits a stream of messages.
+    var streamPeriod: Interval?
     /// If set, a run fails when this calls the bridge healthy although it is not.
     package var healthVerdict: HealthVerdict?
 
@@ -98,6 +100,15 @@ public struct BridgedScenario: Scenario {
             mix.victim = nodes
             script.add(mix.schedule(hosts: 0..<nodes + 1, from: begin, random: &faults))
         }
+        if let streamPeriod {
+            for node in 0..<nodes {
+                var time = begin + random.interval(upTo: streamPeriod)
+                while time < begin + span + Self.stability {
+                    script.add(.send(node: node, to: nil, length: MessageLabel.size), at: time)
+                    time = time + streamPeriod
+                }
+            }
+        }
         return script.sorted()
     }
 
@@ -148,6 +159,7 @@ public struct BridgedScenario: Scenario {
             violations.append(Violation("traffic is bounded", "\(cluster.network.deliveries) datagrams"))
         }
         violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
+        violations += cluster.gapViolations(isWhole: isWhole)
         violations += cluster.membershipViolations()
         if let healthVerdict { violations += cluster.healthViolations(healthVerdict) }
         if bridgeFaults != nil, let loss = cluster.ringLosses.first {

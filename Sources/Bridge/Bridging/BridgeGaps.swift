@@ -1,0 +1,135 @@
+import EngineKit
+
+/// Gaps in a sender's messages (docs/upgrade/bridge.md#gaps).
+///
+/// A gap takes its place in the sender's queue. When its turn comes, the proxy hides the ports concerned, so that their
+/// clients see the sender leave. It shows them again as soon as the sender's messages can be carried.
+extension Bridge {
+    /// A message of `sender` for `port` of `target`, or of all nodes if that is 0, will not reach the other side.
+    mutating func missed(
+        port: UInt8,
+        target: UInt32,
+        of sender: UInt32,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        guard isHeard(port: port, target: target, on: side.other), !uncarriedPorts[side].contains(port) else { return }
+        interrupt(sender, ports: [port], from: side, at: now, into: &actions)
+    }
+
+    /// Messages of `sender`, a native member of `side`, are missing after those that are queued now.
+    mutating func interrupt(
+        _ sender: UInt32,
+        ports: Set<UInt8>,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        guard natives[side][sender] != nil else { return }
+        reportGap(of: sender, from: side, at: now, into: &actions)
+        queues[side.other][sender, default: SendQueue()].appendGap(on: ports)
+        dispatch(sender, to: side.other, at: now, into: &actions)
+    }
+
+    /// The members of `side` have dropped the proxy of `node`, and have not waited for it since.
+    mutating func noteGaps(
+        ofLostProxy node: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        // Clients see the whole node leave, so this direction needs no announcement.
+        reportGap(of: node, from: side.other, at: now, into: &actions)
+        guard configuration.traits[side].needsListeningProxy else { return }
+        for sender in natives[side].keys.sorted() { reportGap(of: sender, from: side, at: now, into: &actions) }
+        appendGaps(on: configuration.ports, from: side)
+    }
+
+    /// Call it when native member `node` has departed. It may return while its proxy still sends its last messages.
+    mutating func noteGaps(after departure: Departure, of node: UInt32, from side: SideID) {
+        queues[side.other][node]?.confirmDoubts(on: configuration.ports)
+        queues[side.other][node]?.appendGap(on: configuration.ports)
+        // A node that seems dead may only be cut off.
+        guard departure == .died, !natives[side.other].isEmpty else { return }
+        countGap(of: node, from: side)
+        guard natives[side].isEmpty else { return }
+        for sender in natives[side.other].keys { countGap(of: sender, from: side.other) }
+    }
+
+    /// Counts a gap, unless it only prolongs the sender's last one.
+    @discardableResult
+    private mutating func countGap(of sender: UInt32, from side: SideID) -> Bool {
+        guard interruptedSenders[side].insert(sender).inserted else { return false }
+        counters.gaps[side] += 1
+        return true
+    }
+
+    private mutating func reportGap(
+        of sender: UInt32,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        guard natives[side][sender] != nil, countGap(of: sender, from: side) else { return }
+        raise(.gap(node: sender, side: side, count: counters.gaps[side]), at: now, into: &actions)
+    }
+
+    /// Appends a gap for every native member of `side`, whose doubts can no longer be dismissed.
+    private mutating func appendGaps(on ports: Set<UInt8>, from side: SideID) {
+        for sender in natives[side].keys {
+            queues[side.other][sender, default: SendQueue()].appendGap(on: ports)
+            queues[side.other][sender]?.confirmDoubts(on: configuration.ports)
+        }
+    }
+
+    // MARK: Ports that cannot be carried
+
+    /// Call it after a change of members, proxies or listeners.
+    mutating func updateUncarriedPorts(at now: Instant, into actions: inout [BridgeAction]) {
+        for side in SideID.allCases where configuration.traits[side].needsListeningProxy {
+            let ports = portsWithoutProxy(on: side)
+            let added = ports.subtracting(uncarriedPorts[side])
+            uncarriedPorts[side] = ports
+            if !added.isEmpty { appendGaps(on: added, from: side) }
+            dispatchAll(to: side.other, at: now, into: &actions)
+        }
+    }
+
+    /// All ports if `side` has no member proxy, and otherwise those whose listeners all lack one.
+    private func portsWithoutProxy(on side: SideID) -> Set<UInt8> {
+        guard proxies[side].values.contains(where: \.isMember) else { return configuration.ports }
+        var wanted: Set<UInt8> = []
+        var served: Set<UInt8> = []
+        for (node, ports) in listeners[side.other] {
+            if proxies[side][node]?.isMember == true { served.formUnion(ports) } else { wanted.formUnion(ports) }
+        }
+        return wanted.subtracting(served)
+    }
+
+    // MARK: Announcements
+
+    /// Announces the gap that the queue of `sender` is at, if any. Returns false if its next message has to wait.
+    mutating func passGap(of sender: UInt32, on side: SideID, into actions: inout [BridgeAction]) -> Bool {
+        if queues[side][sender]?.isAtGap == true {
+            // The announcement must not overtake earlier messages.
+            guard queues[side][sender]?.outstanding.isEmpty == true, let ports = queues[side][sender]?.takeGap()
+            else { return false }
+            hide(ports.union(proxies[side][sender]?.hiddenPorts ?? []), of: sender, on: side, into: &actions)
+        }
+        return queues[side][sender]?.isInDoubt != true
+    }
+
+    /// Shows the ports that can be carried again, and `port`, to which the proxy of `sender` is about to send.
+    mutating func show(_ port: UInt8, of sender: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
+        guard let hidden = proxies[side][sender]?.hiddenPorts, !hidden.isEmpty else { return }
+        hide(hidden.intersection(uncarriedPorts[side.other]).subtracting([port]), of: sender, on: side, into: &actions)
+    }
+
+    /// Makes the proxy of `sender` hide exactly `ports`.
+    mutating func hide(_ ports: Set<UInt8>, of sender: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
+        guard proxies[side][sender]?.hiddenPorts != ports else { return }
+        proxies[side][sender]?.hiddenPorts = ports
+        actions.append(.order(.hidePorts(ports, proxy: sender), on: side))
+    }
+}
