@@ -7,6 +7,22 @@ enum CIBTools {
         try Tool.run("cibadmin", ["--query"] + (scope.map { ["--scope=\($0)"] } ?? []), isParsed: true)
     }
 
+    /// Nil if nothing matches.
+    static func query(xpath: String) throws -> String? {
+        // No match is CRM_EX_NOSUCH, and ENXIO in Pacemaker 1.1.
+        let noMatch: [Int32] = [105, 6]
+        let options = ["--query", "--xpath=\(xpath)"]
+        let text = try Tool.run("cibadmin", options, accepting: [0] + noMatch, isParsed: true, seconds: 10)
+        return text.contains("<") ? text : nil
+    }
+
+    static func failCounts() throws -> [String] {
+        let xpath = "//transient_attributes//nvpair[starts-with(@name,'fail-count-') and @value!='0']"
+        guard let text = try query(xpath: xpath) else { return [] }
+        let root = try CIBElement(text)
+        return ([root] + root.children).compactMap { $0["name"] }
+    }
+
     /// The value that the object itself has, without what it inherits.
     static func value(of setting: CIBSetting) throws -> String? {
         let scope =

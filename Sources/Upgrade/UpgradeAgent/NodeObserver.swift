@@ -44,8 +44,11 @@ final class NodeObserver {
             report.dcVersion = Self.dcVersion(in: status)
             let isDC =
                 status.first { $0.name == "current_dc" }?["id"] == report.observed.corosync.value?.node.map(String.init)
-            // The history is for the report, so its absence closes no gate.
+            // Most gates need no history, so a report without it is still of use.
             if isDC { report.operations = try? ResourceOperation.history() }
+            if isDC, report.observed.pacemaker.value?.failures.isEmpty == false {
+                report.failCounts = try? CIBTools.failCounts()
+            }
         }
         report.ringID = ToolOutput.ringID(quorumtool: printed["corosync-quorumtool"] ?? "")
         if withLinks, let own = report.observed.corosync.value?.node {

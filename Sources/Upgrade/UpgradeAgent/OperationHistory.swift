@@ -6,11 +6,7 @@ extension ResourceOperation {
     /// The latest actions in the live CIB. Monitors and probes are most of the history, and stay there.
     static func history() throws -> [ResourceOperation] {
         let tasks = Task.allCases.map { "@operation='\($0.rawValue)'" }.joined(separator: " or ")
-        // No match is CRM_EX_NOSUCH, and ENXIO in Pacemaker 1.1.
-        let noMatch: [Int32] = [105, 6]
-        let options = ["--query", "--xpath=//lrm_rsc_op[\(tasks)]"]
-        let text = try Tool.run("cibadmin", options, accepting: [0] + noMatch, isParsed: true, seconds: 10)
-        return text.contains("<") ? try list(history: text) : []
+        return try CIBTools.query(xpath: "//lrm_rsc_op[\(tasks)]").map { try list(history: $0) } ?? []
     }
 
     /// From the `<lrm_rsc_op>` elements in `text`.
@@ -23,6 +19,7 @@ extension ResourceOperation {
             let resource = key.dropLast("_\(task.rawValue)_0".count).prefix { $0 != ":" }
             var operation = ResourceOperation(task, String(resource), on: node)
             operation.call = element["call-id"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
+            if operation.call != nil { operation.hasFailed = element["rc-code"].map { $0 != "0" } }
             // For an action that does not recur, this is when it began.
             operation.start = element["last-rc-change"].flatMap { UInt32($0) }.map(Double.init)
             operation.seconds = Double(element["exec-time"].flatMap { UInt32($0) } ?? 0) / 1000

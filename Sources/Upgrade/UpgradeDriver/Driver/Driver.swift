@@ -192,6 +192,16 @@ package final class Driver {
         )
     }
 
+    /// A cleanup or a `failure-timeout` can erase every trace of a promotion from the CIB.
+    func recordPromotions(in snapshot: ClusterSnapshot) throws {
+        let promoted = snapshot.unrecordedPromotions
+        guard !promoted.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done, node: progress.visit?.node)
+        entry.promoted = promoted
+        try site.record(entry)
+        progress.add(entry)
+    }
+
     /// Throws unless every node has confirmed the change.
     func send(_ change: NodeChange, to names: [String]) throws {
         latest = nil

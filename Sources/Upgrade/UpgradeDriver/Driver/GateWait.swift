@@ -39,6 +39,7 @@ struct GateWait {
     mutating func run(while condition: Condition?) throws -> ClusterSnapshot {
         while true {
             let snapshot = driver.surveyCluster()
+            try driver.recordPromotions(in: snapshot)
             guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {
                 return snapshot
             }

@@ -1,3 +1,4 @@
+import Applications
 import UpgradeModel
 
 /// One survey of the cluster, with the plan and the journal that say what it should look like.
@@ -61,6 +62,9 @@ struct ClusterSnapshot {
     /// Where the resources are active; nil if no node knows.
     var instances: [ResourceInstance]? { nodesWithDC().first?.report.instances }
 
+    /// Only the DC reads the history.
+    var reportWithHistory: NodeReport? { nodesWithDC().first { $0.report.operations != nil }?.report }
+
     /// The actions that Pacemaker names; nil unless it is known to be in a transition.
     var transition: [PendingAction]? {
         guard let peer = nodesWithDC().first else { return nil }
@@ -103,6 +107,8 @@ struct ClusterSnapshot {
         if entry.step == .begin, let report = entry.node.flatMap({ survey[$0] }) {
             // The gate has seen a DC, unless there is no Pacemaker or the node is already out.
             entry.departure = Departure(report, instances: instances?.filter(\.isRunning) ?? [])
+            let replicated = Set(plan.replicated.map(\.resource))
+            entry.departure?.operations = reportWithHistory?.operations?.filter { replicated.contains($0.resource) }
         }
     }
 }

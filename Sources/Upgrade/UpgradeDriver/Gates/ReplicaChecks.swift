@@ -113,37 +113,6 @@ extension ClusterSnapshot {
         return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: isRollback)]
     }
 
-    /// Why `node` must stay in standby. Its copy has missed the writes since it stopped, but keeps its promotion score,
-    /// so Pacemaker would promote it if there is no primary.
-    func missingPrimaries(for node: UpgradePlan.Node) -> [Obstacle] {
-        guard let peer = nodesWithDC().first else { return [Self.noDC] }
-        // The CIB lists the resources of a lost node until that has been fenced.
-        let online = Set(peer.pacemaker.nodes.filter { $0.state == .online }.map(\.name))
-        guard !online.contains(node.name) else { return [] }
-        let primaries = peer.report.instances.filter { instance in
-            instance.isPromoted && instance.isRunning && (online.contains(instance.node) || instance.node == node.name)
-        }
-        return plan.switchable(on: node).compactMap { service in
-            let hasPrimary = primaries.contains { $0.resource == service.resource }
-            if hasPrimary || hasNewestCopy(node, of: service, online: online) { return nil }
-            let lost = lockedOut.map(\.name).filter(service.nodes.contains)
-            let recovery = lost.isEmpty ? "recover the primary" : "upgrade \(Phrase.commaList(lost)) by hand"
-            let text =
-                "\(service.resource) has no primary, and the copy on \(node.name) may lack its last writes: "
-                + "\(recovery), or give those writes up with --accept primary"
-            return Obstacle(Problem(.replica, text), node: node.name)
-        }
-    }
-
-    /// Whether `node` had the primary, and no replica has taken over. A node that is lost may have done so unnoticed.
-    private func hasNewestCopy(_ node: UpgradePlan.Node, of service: ServiceBaseline, online: Set<String>) -> Bool {
-        guard let visit = progress.visit, !visit.hasDone(.switchover), !visit.hasStarted(.stop) else { return false }
-        let wasPrimary = visit.departure?.instances.contains {
-            $0.resource == service.resource && $0.isPromoted && $0.node == node.name
-        }
-        return wasPrimary == true && service.nodes.allSatisfy { $0 == node.name || online.contains($0) }
-    }
-
     /// Why the primaries, or else the plain resources, are not where they were at `plan`.
     func strays(primaries: Bool) -> [Obstacle] {
         guard let peer = nodesWithDC().first else { return [Self.noDC] }

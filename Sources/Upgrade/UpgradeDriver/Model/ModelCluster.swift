@@ -50,6 +50,7 @@ package final class ModelCluster: UpgradeSite {
 
     /// Makes the service a promotable clone with a copy on each node.
     package var replication: ModelReplication?
+    package var update = ModelUpdate()
     package var hostSetup = HostSetup()
     /// The output of a hook for a node.
     package var hookOutput: (Hook, _ node: String) -> String = { _, _ in "" }
@@ -57,7 +58,14 @@ package final class ModelCluster: UpgradeSite {
     private var records: [String: any PlanRecord] = [:]
     /// The nodes on which the service has been, in order.
     package private(set) var hosts: [String] = []
-    private var service: String? { didSet { if let service, service != oldValue { hosts.append(service) } } }
+    private var service: String? {
+        didSet {
+            guard let service, service != oldValue else { return }
+            hosts.append(service)
+            serviceSince = now
+        }
+    }
+    private var serviceSince = 0.0
     private var results: [String: HookResult] = [:]
     /// A new Pacemaker has been the DC.
     private var isCIBNew = false
@@ -124,6 +132,8 @@ package final class ModelCluster: UpgradeSite {
         if fault == nil, output.reboots != false, hook == .upgradeSystem || hook == .restoreSystem {
             install(on: node.name, isNew: hook == .upgradeSystem)
         }
+        if hook == .upgradeSystem { update.nodes.insert(node.name) }
+        if hook == .restoreSystem { update.nodes.remove(node.name) }
         results[run] = fault ?? .succeeded(output)
         return fault ?? .succeeded(output)
     }
@@ -185,7 +195,7 @@ package final class ModelCluster: UpgradeSite {
     private func able(besides name: String? = nil) -> [Node] {
         managed.filter {
             isQuorate && settings[.standby(node: $0.name)] == nil && $0.name != name && !bans.contains($0.name)
-                && !scores(on: $0.name).contains("-INFINITY")
+                && !scores(on: $0.name).contains("-INFINITY") && !update.excludes($0.name)
         }
     }
 
@@ -199,9 +209,13 @@ package final class ModelCluster: UpgradeSite {
         let able = able().filter { isServicePortable || !$0.hasNewSystem }
         if !able.contains(where: { $0.name == service }) { service = able.first?.name }
         if let preferred = able.first(where: { scores(on: $0.name).contains("INFINITY") }) { service = preferred.name }
+        if let service {
+            update.strike(service, after: now - serviceSince, isPromotion: replication != nil)
+            if update.excludes(service) { return schedule() }
+        }
         if replication != nil {
             let copies = managed.map(\.name).filter {
-                settings[.standby(node: $0)] == nil && scores(on: $0, roles: [nil]).isEmpty
+                settings[.standby(node: $0)] == nil && scores(on: $0, roles: [nil]).isEmpty && !update.excludes($0)
             }
             harm += replication?.advance(to: now, copies: copies, primary: service) ?? []
         }
@@ -266,6 +280,7 @@ package final class ModelCluster: UpgradeSite {
             node.active = []
             node.enabled = []
             node.isMasked = true
+            update.failures[node.name] = nil
         case .install(_, _, let ports):
             node.isMasked = false
             node.hasRelay = node.hasRelay || ports != nil
@@ -334,7 +349,8 @@ package final class ModelCluster: UpgradeSite {
         guard node.runs(.pacemaker) else { return report }
         var pacemaker = PacemakerState()
         pacemaker.dc = dc?.name
-        pacemaker.isIdle = true
+        pacemaker.isIdle = service.flatMap { update.failures[$0] } == nil
+        pacemaker.failures = update.failures.map { "database_\($0.value) on \($0.key)" }.sorted()
         pacemaker.nodes = nodes.map {
             .init(
                 id: $0.id,
@@ -343,7 +359,8 @@ package final class ModelCluster: UpgradeSite {
             )
         }
         report.observed.pacemaker = .running(pacemaker)
-        report.operations = []
+        report.operations = update.failedPromotions
+        report.failCounts = update.failures.values.map { "fail-count-database#\($0)" }
         report.instances =
             replication?.instances(primary: service) ?? service.map { [ResourceInstance("database", on: $0)] } ?? []
         return report

@@ -94,6 +94,8 @@ package struct NodeReport: Codable, Sendable {
     package var pendingActions: [PendingAction] = []
     /// The latest actions of each resource on each node. Only the DC reports them.
     package var operations: [ResourceOperation]?
+    /// The names of the fail counts, as in `fail-count-db#promote_0`. Only the DC reports them, after a failure.
+    package var failCounts: [String]?
     /// The node's time, in seconds since 1970.
     package var clock: Double?
     /// The version of the Pacemaker that runs on the DC. `system` has the installed one.

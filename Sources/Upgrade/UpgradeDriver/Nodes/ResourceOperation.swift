@@ -15,6 +15,8 @@ public struct ResourceOperation: Codable, Sendable, Equatable {
     /// By the node's clock, rounded down to whole seconds since 1970.
     package var start: Double?
     package var seconds = 0.0
+    /// Nil until it has finished.
+    package var hasFailed: Bool?
 
     package init(_ task: Task, _ resource: String, on node: String) {
         self.task = task

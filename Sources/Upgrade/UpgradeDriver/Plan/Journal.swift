@@ -22,6 +22,8 @@ package struct JournalEntry: Codable, Sendable {
     var departure: Departure?
     /// With `remember`: a setting of the CIB before the driver changed it.
     var original: CIBChange?
+    /// With `remember`: the resources that another node has taken over as their primary.
+    var promoted: [String]?
     /// With `renumber`: the node's entry in the CIB.
     var definition: String?
     /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.
@@ -48,6 +50,8 @@ struct Departure: Codable, Sendable {
     var enabled: [ServiceUnit]
     /// The instances that ran anywhere in the cluster.
     var instances: [ResourceInstance]
+    /// The latest actions of the replicated services; nil if they are unknown.
+    var operations: [ResourceOperation]?
 
     init(_ report: NodeReport, instances: [ResourceInstance]) {
         system = report.system

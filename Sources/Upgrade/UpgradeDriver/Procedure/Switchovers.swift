@@ -19,6 +19,11 @@ extension UpgradePlan {
         }
     }
 
+    /// The bans that would stop the copies on `node`.
+    func cloneBans(from node: Node) -> [CIBSetting] {
+        switchable(on: node).map { ban($0, from: node.name, role: nil).setting }
+    }
+
     /// Keeps the primary off the nodes that are still `waiting`, from which it would have to move again.
     func steering(of service: ServiceBaseline, from node: String, waiting: [String]) -> [CIBChange] {
         let others = service.nodes.filter { $0 != node }

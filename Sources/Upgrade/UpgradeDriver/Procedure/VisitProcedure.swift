@@ -23,12 +23,14 @@ struct VisitProcedure {
     /// `gates` precede its return to service.
     func abandonment(of visit: Visit, gates: [GateDefinition] = []) -> [Step] {
         var restart: [Step] = []
-        // The bans go first: one could keep a replica from becoming the primary that the gate waits for.
-        var actions = progress.constraints.map(Action.restore)
-        if visit.hasStarted(.standby), !staleCopyChecks.isEmpty {
+        // The bans go first: one could keep a replica from becoming the primary that the gate waits for. But one that
+        // has stopped this node's copy is like its standby.
+        let stopping = plan.cloneBans(from: node).filter(progress.constraints.contains)
+        var actions = progress.constraints.filter { !stopping.contains($0) }.map(Action.restore)
+        if visit.hasStarted(.standby) || !stopping.isEmpty, !staleCopyChecks.isEmpty {
             actions.append(.wait(gate(.online, staleCopyChecks)))
         }
-        actions += (node.connectionSettings + [.standby(node: node.name)]).map(Action.restore)
+        actions += (stopping + node.connectionSettings + [.standby(node: node.name)]).map(Action.restore)
         if visit.hasStarted(.stop), let departure = visit.departure {
             let unchanged = VisitProcedure(plan: plan, progress: progress, hooks: hooks, node: node, purpose: .restart)
             restart = unchanged.starting(stopsFirst: false)

@@ -1,0 +1,84 @@
+import Applications
+import Reporting
+import UpgradeModel
+
+/// Keeps a copy that may lack writes from being promoted.
+extension ClusterSnapshot {
+    /// Why `node` must stay in standby. Its copy has missed the writes since it stopped, but keeps its promotion score,
+    /// so Pacemaker would promote it if there is no primary.
+    func missingPrimaries(for node: UpgradePlan.Node) -> [Obstacle] {
+        guard instances != nil else { return [Self.noDC] }
+        return plan.switchable(on: node).compactMap { service in
+            guard isHeldBack(node, from: service), primaries(of: service.resource, orOn: node).isEmpty,
+                !hasNewestCopy(node, of: service)
+            else { return nil }
+            let lost = lockedOut.map(\.name).filter(service.nodes.contains)
+            let recovery = lost.isEmpty ? "recover the primary" : "upgrade \(Phrase.commaList(lost)) by hand"
+            let text =
+                "\(service.resource) has no primary, and the copy on \(node.name) may lack its last writes: "
+                + "\(recovery), or give those writes up with --accept primary"
+            return Obstacle(Problem(.replica, text), node: node.name)
+        }
+    }
+
+    /// The services whose primary has left the visited node, and whose promotion the journal does not have yet.
+    var unrecordedPromotions: [String] {
+        guard let visit = progress.visit, progress.nodeInStandby != nil else { return [] }
+        let promoted = (instances ?? []).filter { $0.isPromoted && $0.isRunning && $0.node != visit.node }
+        return plan.replicated.map(\.resource).filter { resource in
+            visit.mayHaveNewestCopy(of: resource) && promoted.contains { $0.resource == resource }
+        }
+    }
+
+    /// The nodes that run the primary. The CIB lists the resources of a lost node until that has been fenced.
+    func primaries(of resource: String, orOn node: UpgradePlan.Node? = nil) -> [String] {
+        let online = onlineNodes
+        let promoted = (instances ?? []).filter { $0.resource == resource && $0.isPromoted && $0.isRunning }
+        return promoted.map(\.node).filter { online.contains($0) || $0 == node?.name }
+    }
+
+    var onlineNodes: Set<String> {
+        Set(nodesWithDC().first?.pacemaker.nodes.filter { $0.state == .online }.map(\.name) ?? [])
+    }
+
+    private func isHeldBack(_ node: UpgradePlan.Node, from service: ServiceBaseline) -> Bool {
+        guard onlineNodes.contains(node.name) else { return true }
+        let cloneBan = CIBSetting.location(resource: service.topLevel, node: node.name, role: nil)
+        return progress.constraints.contains(cloneBan) && progress.visit?.hasDone(.unban) == false
+    }
+
+    /// Whether `node` had the primary, and Pacemaker's history shows that no replica has taken over. The journal alone
+    /// would miss a promotion between two surveys. A node that is lost may have taken over unnoticed.
+    private func hasNewestCopy(_ node: UpgradePlan.Node, of service: ServiceBaseline) -> Bool {
+        guard let visit = progress.visit, visit.node == node.name, visit.mayHaveNewestCopy(of: service.resource),
+            let before = visit.departure?.operations, let report = reportWithHistory
+        else { return false }
+        return service.nodes.filter { $0 != node.name }.allSatisfy { peer in
+            func own(_ operations: [ResourceOperation]) -> [ResourceOperation] {
+                operations.filter { $0.resource == service.resource && $0.node == peer }
+            }
+            guard onlineNodes.contains(peer) else { return false }
+            let now = own(report.operations ?? [])
+            let runs = report.instances.contains { $0.resource == service.resource && $0.node == peer && $0.isRunning }
+            if runs, now == own(before) { return true }
+            // The recovery from a failed promotion stops the copy, so a demotion may be that of a real primary.
+            let roleChanges = now.filter { $0.task == .promote || $0.task == .demote }
+            return haveOnlyPromotionsFailed && !roleChanges.isEmpty && roleChanges.allSatisfy { $0.hasFailed == true }
+        }
+    }
+
+    /// The history keeps only the latest failure, but a primary that failed earlier has left its fail count.
+    var haveOnlyPromotionsFailed: Bool {
+        guard let counts = reportWithHistory?.failCounts, !counts.isEmpty else { return false }
+        return counts.allSatisfy { $0.hasSuffix("#promote_0") }
+    }
+}
+
+extension Visit {
+    /// Whether the node had the primary, and the journal knows of no successor.
+    func mayHaveNewestCopy(of resource: String) -> Bool {
+        guard !hasDone(.switchover), !hasStarted(.stop) else { return false }
+        let wasPrimary = departure?.instances.contains { $0.resource == resource && $0.isPromoted && $0.node == node }
+        return wasPrimary == true && !entries.contains { $0.promoted?.contains(resource) == true }
+    }
+}
