@@ -6,7 +6,7 @@ extension Driver {
         for step in steps where !progress.isComplete(step) {
             if let node = step.node, progress.skipped.contains(node.name) { return }
             try announce(step)
-            var isStopping = false
+            var isUndone = step.undoing != .never
             do {
                 if try resumeHook(of: step) { continue }
                 var snapshot: ClusterSnapshot?
@@ -16,10 +16,9 @@ extension Driver {
                 }
                 if step.condition != nil, snapshot == nil { snapshot = surveyCluster() }
                 if snapshot?.holds(step.condition, for: step.node) == false { continue }
-                // A stack that has failed to stop is in an unknown state, which is no reason to start it.
-                isStopping = step.id == .stop
+                isUndone = step.undoing == .always
                 try perform(step, on: snapshot)
-            } catch let outcome as DriverOutcome where step.isUndoneOnFailure && !isStopping {
+            } catch let outcome as DriverOutcome where isUndone {
                 throw try undo(after: outcome)
             }
         }
@@ -57,29 +56,37 @@ extension Driver {
         var entry = step.entry(.started, at: site.now)
         snapshot?.addObservations(to: &entry)
         if let node = step.node {
-            let isNewAbsence = step.id == .begin && step.purpose != .rollback
-            if isNewAbsence || step.id == .download { try checkDeadline(before: node) }
-            if step.id == .begin || step.id == .end {
-                let isOriginal = try recordPackages(of: [node.name])
-                if step.id == .begin, step.purpose == .rollback { entry.hasOriginalPackages = isOriginal }
+            for preliminary in step.preliminaries {
+                try perform(preliminary, for: node, in: &entry, observed: observed)
             }
-            if step.id == .end { entry.system = lastOpening?.snapshot.survey[node.name]?.system }
         }
-        if step.id == .renumber, plan.hasPacemaker, let node = step.node {
+        if !step.actions.isEmpty || step.node == nil { try record(entry, step.title) }
+        hookOutput = nil
+        for action in step.actions { try perform(action, of: step, observed: observed) }
+        entry.reboots = hookOutput?.reboots
+        if let warnings = hookOutput?.warnings, !warnings.isEmpty { entry.warnings = warnings }
+        entry.state = .done
+        try record(entry, step.title)
+    }
+
+    private func perform(
+        _ preliminary: Step.Preliminary,
+        for node: UpgradePlan.Node,
+        in entry: inout JournalEntry,
+        observed: () -> ClusterSnapshot
+    ) throws {
+        switch preliminary {
+        case .checkDeadline: try checkDeadline(before: node)
+        case .recordPackages: try recordPackages(of: [node.name])
+        case .comparePackages: entry.hasOriginalPackages = try recordPackages(of: [node.name])
+        case .recordSystem: entry.system = lastOpening?.snapshot.survey[node.name]?.system
+        case .recordDefinition:
             entry.definition =
                 try progress.visit?.definition
                 ?? require {
                     try site.ask(.readDefinition(node: node.name), on: observed().cibNode(besides: node), for: \.asText)
                 }
         }
-        if !step.actions.isEmpty || step.node == nil { try record(entry, step.title) }
-        hookOutput = nil
-        for action in step.actions { try perform(action, of: step, observed: observed) }
-        if step.id == .download, let node = step.node, hookOutput.map(plan.hasNothingToDo) == true { try skip(node) }
-        entry.reboots = hookOutput?.reboots
-        if let warnings = hookOutput?.warnings, !warnings.isEmpty { entry.warnings = warnings }
-        entry.state = .done
-        try record(entry, step.title)
     }
 
     private func perform(_ action: Action, of step: Step, observed: () -> ClusterSnapshot) throws {
@@ -112,6 +119,7 @@ extension Driver {
         case .saveCIB(let node):
             _ = try site.save(cib: require { try site.ask(.readCIB, on: node, for: \.asText) }, as: Self.lastCIB)
         case .hook(let hook): try call(hook, in: step)
+        case .skipIfIdle: if let node = step.node, hookOutput.map(plan.hasNothingToDo) == true { try skip(node) }
         case .manual(let hook): throw waitingOutcome(for: hook, node: step.node)
         case .wait(let gate): try waitForGate(gate)
         case .when(let condition, let action):
@@ -124,7 +132,7 @@ extension Driver {
     /// Completes a step whose hook an earlier run has started, or whose work the administrator has done. Its gate no
     /// longer applies, because the node may be rebooting. Returns false for any other step.
     private func resumeHook(of step: Step) throws -> Bool {
-        guard let hook = step.id.hook, let visit = progress.visit else { return false }
+        guard let hook = step.hook, let visit = progress.visit else { return false }
         var isConfirmed = false
         if hook == .upgradeSystem || hook == .restoreSystem {
             isConfirmed = options.isSystemDone && visit.hasStarted(step.id)

@@ -6,11 +6,28 @@ struct Step: Sendable {
         case done(UpgradeStep)
     }
 
+    /// What is checked or read after the gates, and before the step is journalled.
+    enum Preliminary: Sendable {
+        case checkDeadline
+        case recordPackages
+        /// Also journals whether they are the original ones.
+        case comparePackages
+        case recordSystem
+        /// The node's entry in the CIB.
+        case recordDefinition
+    }
+
+    /// Which failures return the node to service, through `VisitProcedure.abandonment`, and remove our constraints.
+    enum Undoing: Sendable {
+        case never, atGates, always
+    }
+
     var id: UpgradeStep
     var title: String
     /// The step is skipped unless this holds.
     var condition: Condition?
     var gates: [GateDefinition]
+    var preliminaries: [Preliminary]
     var actions: [Action]
     /// A resumed run repeats the step, with its gates, until the journal has one of these.
     var completedBy: [Milestone]
@@ -19,15 +36,14 @@ struct Step: Sendable {
     var purpose: VisitPurpose?
     /// The index of the reload stage that it belongs to.
     var stage: Int?
-    /// Whether a failure returns the node to service, through `VisitProcedure.abandonment`, and removes our
-    /// constraints.
-    var isUndoneOnFailure = false
+    var undoing = Undoing.never
 
     init(
         _ id: UpgradeStep,
         _ title: String? = nil,
         if condition: Condition? = nil,
         gates: [GateDefinition] = [],
+        first preliminaries: [Preliminary] = [],
         actions: [Action] = [],
         completedBy: [Milestone]? = nil
     ) {
@@ -35,8 +51,17 @@ struct Step: Sendable {
         self.title = title ?? id.title
         self.condition = condition
         self.gates = gates
+        self.preliminaries = preliminaries
         self.actions = actions
         self.completedBy = completedBy ?? [.done(id)]
+    }
+
+    /// The hook that it runs, or whose work it leaves to the administrator.
+    var hook: Hook? {
+        switch actions.first {
+        case .hook(let hook), .manual(let hook): hook
+        default: nil
+        }
     }
 
     func entry(_ state: JournalEntry.State, at time: Double) -> JournalEntry {
@@ -67,6 +92,8 @@ indirect enum Action: Sendable {
     case renumber(node: String, id: UInt32)
     case saveCIB(from: String)
     case hook(Hook)
+    /// Leaves the node in service if the step's hook has found nothing to install.
+    case skipIfIdle
     /// Ends the run, so that the administrator can do the work of a hook that the site does not have.
     case manual(Hook)
     case wait(GateDefinition)

@@ -162,7 +162,7 @@ extension Procedure {
         release.completedBy = [.done(.failback)]
         return ((bans.isEmpty ? [] : [primaries, release]) + [others]).map { step in
             var step = step
-            step.isUndoneOnFailure = true
+            step.undoing = .always
             return step
         }
     }

@@ -12,10 +12,13 @@ struct VisitProcedure {
     let purpose: VisitPurpose
 
     var steps: [Step] {
-        let begin = Step(.begin, "\(purpose.rawValue) begins", gates: [firstGate])
-        let end = Step(.end, "\(purpose.rawValue) is complete")
+        let preliminaries: [Step.Preliminary] =
+            purpose == .rollback ? [.comparePackages] : [.checkDeadline, .recordPackages]
+        let begin = Step(.begin, "\(purpose.rawValue) begins", gates: [firstGate], first: preliminaries)
+        let end = Step(.end, "\(purpose.rawValue) is complete", first: [.recordPackages, .recordSystem])
         let downloads = purpose == .upgrade && plan.system != nil && hooks.contains(.prepare)
-        let download = downloads ? [Step(.download, actions: [.hook(.prepare)])] : []
+        let download =
+            downloads ? [Step(.download, first: [.checkDeadline], actions: [.hook(.prepare), .skipIfIdle])] : []
         return assigned(download + [begin] + leaving + changing + starting(stopsFirst: true) + resuming + [end])
     }
 
@@ -76,7 +79,8 @@ struct VisitProcedure {
         for index in steps.indices {
             steps[index].completedBy =
                 [.done(.stop)] + (steps[index].id == .beforeStandby ? [.done(.beforeStandby)] : [])
-            steps[index].isUndoneOnFailure = true
+            // A stack that has failed to stop is in an unknown state, which is no reason to start it.
+            steps[index].undoing = steps[index].id == .stop ? .atGates : .always
         }
         return steps
     }
@@ -129,7 +133,8 @@ struct VisitProcedure {
             .send(.reload, to: .nodes(others.suffix(1))),
         ]
         if plan.hasPacemaker { actions.append(.renumber(node: node.name, id: id)) }
-        return [Step(.renumber, "change the node id to \(id)", actions: actions)]
+        let preliminaries: [Step.Preliminary] = plan.hasPacemaker ? [.recordDefinition] : []
+        return [Step(.renumber, "change the node id to \(id)", first: preliminaries, actions: actions)]
     }
 
     private func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {

@@ -93,7 +93,7 @@ package struct StepListing: Encodable, Sendable {
             return [
                 Command(place: .workstation, command: Shell.line(hook.command(in: plan.directory(of: hook), for: node)))
             ]
-        case .saveCIB, .manual, .wait: return []
+        case .saveCIB, .skipIfIdle, .manual, .wait: return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in
                 var command = command
