@@ -1,6 +1,7 @@
 """What a release did from each stored point on, against the model, and whether another build does the same.
 
-Wording is not compared. A later build may add keys, steps, variables and calls of the hook `healthy`.
+Wording is not compared. A later build may add keys, steps, variables and calls of the hook `healthy`, which answers
+as its release's manual asked.
 """
 
 import json

@@ -26,6 +26,8 @@ HOOKS = {
     ),
 }
 """The hooks of each release, in the order of their first calls."""
+LATER_HOOKS = (*HOOKS["c602605"], "serving")
+"""Under a release that did not know one of these names, a site may have used it for any other script."""
 HOOK_FAILURE = 7
 LONGEST = 120
 """After so many seconds a command counts as hung."""
@@ -46,6 +48,7 @@ class Workstation:
         self.plan = home / "plan"
         self.failing_hook: str | None = None
         self._home = home
+        self._release = point.release.name
         self._calls: list[str] = []
         self._errors: list[Exception] = []
         self._lock = threading.Lock()
@@ -74,13 +77,17 @@ class Workstation:
             (home / "bin/sleep").symlink_to("/bin/true")
         else:
             (home / "hooks").mkdir(mode=0o700)
-            for name in HOOKS[point.release.name]:
+            for name in LATER_HOOKS:
                 shutil.copy(stand_in, home / "hooks" / name)
                 (home / "hooks" / name).chmod(0o700)
 
     def run(self, program: Path, arguments: list[str]) -> tuple[int, list[dict[str, Any]], list[str]]:
         """Returns the exit status, the JSON objects that were printed, and the calls of hooks."""
         self._calls = []
+        if arguments[0] == "plan":
+            # A new plan lists the hooks that it has found, so its administrator would remove these.
+            for name in set(LATER_HOOKS).difference(HOOKS[self._release]):
+                (self._home / "hooks" / name).unlink(missing_ok=True)
         environment = {"PATH": f"{self._home}/bin:/usr/bin:/bin", "STAND_IN_SOCKET": str(self._home / "socket")}
         done = subprocess.run(
             [program, "upgrade", *arguments],
@@ -116,12 +123,19 @@ class Workstation:
     def _hook(self, words: list[str], variables: list[str]) -> int:
         name = Path(words[0]).name
         self._note([name, *words[1:]], variables)
-        if name == self.failing_hook:
+        if name not in HOOKS[self._release]:
+            self.model.harm.append(f"the script {name} was run as a hook")
+        if name == self.failing_hook or (name == "healthy" and not self._is_healthy(variables)):
             return HOOK_FAILURE
         if name in ("upgrade-system", "restore-system"):
             with self._lock:
                 self.model.boot(words[1], is_upgraded=name == "upgrade-system")
         return 0
+
+    def _is_healthy(self, variables: list[str]) -> bool:
+        """The strictest answer that the release's manual allowed: no node can be spared while one is in standby."""
+        is_told = any(variable.startswith("RINGBRIDGE_STANDBY=") for variable in variables)
+        return (is_told and self._release != "159edb5") or not any(map(self.model.is_in_standby, self.model.nodes))
 
     def _ssh(self, words: list[str], variables: list[str], reader: io.BufferedReader, connection: socket.socket) -> int:
         name = words[words.index("--") + 1].rpartition("@")[2]

@@ -115,3 +115,7 @@ class ShippedHookTests(unittest.TestCase):
         ubuntu = "ID=ubuntu VERSION_CODENAME=jammy"
         self.assertEqual(call("check_release", ubuntu, "apt", RINGBRIDGE_CODENAME="jammy")[0], 0)
         self.assertEqual(call("check_release", ubuntu, "apt", RINGBRIDGE_CODENAME="noble")[0], 1)
+
+    def test_a_failed_check_does_not_show_its_arguments(self):
+        script = "systemctl() { :; }; check_system false --password=secret"
+        self.assertEqual(call(script, "ID=rhel"), (1, "Error: the health check 'false' exited with status 1\n"))

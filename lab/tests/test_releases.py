@@ -13,7 +13,7 @@ from lab.harness import BUILD
 from lab.releases import transcripts
 from lab.releases.points import Point, all_points
 from lab.releases.transcripts import Course
-from lab.releases.workstation import build_stand_in
+from lab.releases.workstation import build_stand_in, workstation
 
 PROGRAM = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
 LANES = 32
@@ -72,6 +72,17 @@ class ReleasedUpgrades(unittest.TestCase):
                 path.write_text(path.read_text().replace(f'"{key}"', '"renamed"'))
             with self.subTest(key=key):
                 self.assertTrue(self.differences(damaged, course))
+
+    def test_another_contract_of_the_hooks_is_noticed(self):
+        # With this key, the plan passes for one of c602605.
+        damaged = self.copy("rolling/04-held-point-of-no-return")
+        path = damaged.siblings[0].path / "plan/plan.json"
+        path.write_text(json.dumps(json.loads(path.read_text()) | {"hookNames": []}))
+        with workstation(damaged, self.stand_in) as station:
+            words = ["apply", "plan", "--json", "--no-way-back", "--settle", "0", "--timeout", "3"]
+            result = station.run(PROGRAM, words)[1][-1]
+        self.assertEqual([obstacle["check"] for obstacle in result["seen"]], ["healthy-in-standby"])
+        self.assertIn("the script prepare was run as a hook", station.model.harm)
 
     def test_a_hook_that_runs_again_is_noticed(self):
         damaged = self.copy("relay/04-apply-killed-in-upgrade-system")

@@ -55,7 +55,8 @@ import Testing
         let packaged = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(
             path: "../../../packaging/hooks/patch"
         ).path
-        let names = try FileManager.default.contentsOfDirectory(atPath: packaged)
+        // Without a site's settings, `serving` would only repeat `healthy`.
+        let names = try FileManager.default.contentsOfDirectory(atPath: packaged).filter { $0 != Hook.serving.rawValue }
         #expect(try Set(FileManager.default.contentsOfDirectory(atPath: directory.shippedHooksPath)) == Set(names))
         for name in names {
             #expect(

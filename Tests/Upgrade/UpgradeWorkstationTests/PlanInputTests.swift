@@ -71,4 +71,19 @@ import UpgradeDriver
         #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o755)
         #expect(try FileManager.default.contentsOfDirectory(atPath: path).count == names.count)
     }
+
+    @Test mutating func aPlanRunsOnlyTheHooksOfItsRelease() throws {
+        for name in ["prepare", "serving"] { try folder.writeScript("hooks/\(name)", "true") }
+        #expect(Hooks.expected(by: plan) == [.healthy])
+        plan.hookNames = []
+        #expect(Hooks.expected(by: plan) == [.healthy, .prepare])
+        plan.healthyKnowsStandby = false
+        #expect(Hooks.expected(by: plan) == [.healthy, .prepare, .serving])
+    }
+
+    @Test func aHookThatReadsTheVariableKnowsTheStandby() throws {
+        #expect(!Planner.knowsStandby(plan.hooks))
+        try folder.writeScript("other/healthy", #"[ -n "$RINGBRIDGE_STANDBY" ] || check-replication"#)
+        #expect(Planner.knowsStandby("\(folder.path)/other"))
+    }
 }

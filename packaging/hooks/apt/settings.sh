@@ -13,6 +13,9 @@ snapshot_size=10G
 # A command that `healthy` runs on the node as root, such as (/usr/local/sbin/check-replication --max-lag 5).
 health_command=()
 
+# The same for `serving`. Another node is in standby then, so test only that the application works.
+serving_command=()
+
 # Units that may have failed on a healthy node, such as (nightly-backup.service).
 ignored_units=()
 

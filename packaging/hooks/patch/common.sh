@@ -86,6 +86,23 @@ manager() {
     "${name}_$1"
 }
 
+# Fails if a package is half installed or a unit has failed. The arguments, if any, are the site's own check.
+# shellcheck disable=SC2154  # settings.sh sets ignored_units
+check_system() {
+    local found unit failed=()
+    if [ "$(package_manager 2> /dev/null)" = apt ]; then
+        found=$(dpkg --audit | awk '/^ [^ ]/ { printf " %s", $1 }')
+        [ -z "$found" ] || fail "packages are not fully installed on $node:$found; run dpkg --configure --pending"
+    fi
+    found=$(systemctl list-units --state=failed --no-legend --plain)
+    while read -r unit _; do
+        [[ -z $unit || " ${ignored_units[*]} " == *" $unit "* ]] || failed+=("$unit")
+    done <<< "$found"
+    [ ${#failed[@]} = 0 ] || fail "units have failed on $node: ${failed[*]}; fix them, or run systemctl reset-failed"
+    # Its arguments may include a password.
+    [ $# = 0 ] || "$@" || fail "the health check '$1' exited with status $?"
+}
+
 # Updates can lead to a later minor release of RHEL, but never to another major release or service pack.
 check_release() {
     local planned=${planned_release##*-} installed

@@ -1,7 +1,7 @@
 /// One requirement of a gate. The raw values appear in JSON and in `--accept`.
 package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
     case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
-    case replication, replicas, firewall, certificates, packages
+    case replication, replicas, firewall, certificates, packages, serving
     case primaryRuns = "primary"
     case switchedOver = "switched-over"
     case replicaCanStart = "replica-can-start"
@@ -43,7 +43,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     /// The checks that the administrator may override.
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
-        .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages,
+        .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving,
     ]
 
     var phase: Phase {
@@ -57,7 +57,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .dependent
         case .storage, .takeover, .application, .applicationInStandby, .scheduler, .agents, .resources, .schema,
             .pacemakerVersion, .standbyEnded, .wire, .replication, .replicas, .replicaCanStart, .firewall,
-            .certificates, .packages:
+            .certificates, .packages, .serving:
             .probe
         }
     }
@@ -87,6 +87,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .certificates: "the quorum device's certificates can be read"
         case .application: "the hook healthy succeeds"
         case .applicationInStandby: "the hook healthy succeeds on the new system"
+        case .serving: "the hook serving succeeds on the new system"
         case .scheduler: "the new scheduler would stop and move nothing"
         case .agents: "the new system has the resource and fence agents that may run there"
         case .resources: "the new Pacemaker supports every resource"

@@ -77,6 +77,7 @@ final class GateEvaluation {
         case .packages: try packages(of: node)
         case .certificates: try certificates(of: node)
         case .applicationInStandby: try applicationInStandby()
+        case .serving: try askInStandby(.serving)
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)
         case .standbyEnded: try leftoverStandby(of: node)
         case .wire: wire(in: try stage)

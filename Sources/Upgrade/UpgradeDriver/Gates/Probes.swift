@@ -5,7 +5,7 @@ import UpgradeModel
 extension GateEvaluation {
     /// Room for the CIB, its backups and the scheduler's inputs. Pacemaker stops writing the CIB after one failure.
     private static let requiredMiB: UInt64 = 32
-    /// For how many seconds `healthy` may fail while a node waits in standby, and could take the service back.
+    /// For how many seconds a hook may fail while a node waits in standby, and could take the service back.
     private static let standbyHealthTimeout = 60.0
 
     func storage() -> [Obstacle] {
@@ -42,25 +42,31 @@ extension GateEvaluation {
     }
 
     func application(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
-        guard snapshot.progress.nodeInStandby != nil else { return askHook(about: [node]) }
-        return options.accepted.contains(.applicationInStandby) ? [] : try applicationInStandby()
+        guard snapshot.progress.nodeInStandby != nil else { return ask(.healthy, about: [node]) }
+        let isAsked = snapshot.plan.asksHealthyInStandby && !options.accepted.contains(.applicationInStandby)
+        return isAsked ? try applicationInStandby() : []
     }
 
-    /// Asks `healthy` about the nodes that have taken over from the one in standby.
     func applicationInStandby() throws(Obstacle) -> [Obstacle] {
-        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
-        let peers = snapshot.plan.peers(of: gate.node)
-        let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
-        return askHook(about: hosts.isEmpty ? peers : hosts).map { failure in
-            var failure = failure.lasting(max(Self.standbyHealthTimeout, options.settle))
+        try askInStandby(.healthy).map { failure in
+            var failure = failure
             failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
             return failure
         }
     }
 
-    private func askHook(about nodes: [UpgradePlan.Node]) -> [Obstacle] {
+    /// Asks `hook` about the nodes that have taken over from the one in standby.
+    func askInStandby(_ hook: Hook) throws(Obstacle) -> [Obstacle] {
+        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
+        let peers = snapshot.plan.peers(of: gate.node)
+        let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
+        let timeout = max(Self.standbyHealthTimeout, options.settle)
+        return ask(hook, about: hosts.isEmpty ? peers : hosts).map { $0.lasting(timeout) }
+    }
+
+    private func ask(_ hook: Hook, about nodes: [UpgradePlan.Node]) -> [Obstacle] {
         let results = site.consult(
-            .healthy,
+            hook,
             about: nodes,
             standby: snapshot.progress.nodeInStandby,
             timeout: options.timeout

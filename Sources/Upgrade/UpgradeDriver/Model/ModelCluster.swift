@@ -85,6 +85,7 @@ package final class ModelCluster: UpgradeSite {
         plan.arrange(by: report(of: nodes[0]).observed) { $0 }
         for index in plan.nodes.indices { plan.nodes[index].files = [file("old")] }
         plan.system = UpgradePlan.SystemChange(release: "linux-2", needsReboot: true)
+        plan.healthyKnowsStandby = true
         if replication != nil {
             schedule()
             plan.services = services.map(ServiceBaseline.init)

@@ -7,6 +7,7 @@ package enum Hook: String, Codable, Sendable, CaseIterable {
     case check, prepare
     case beforeStandby = "before-standby"
     case beforeOnline = "before-online"
+    case serving
 
     /// Nil for the hooks that only answer a question.
     var step: UpgradeStep? { self == .prepare ? .download : UpgradeStep(rawValue: rawValue) }
@@ -14,6 +15,18 @@ package enum Hook: String, Codable, Sendable, CaseIterable {
     package func command(in directory: String?, for node: UpgradePlan.Node) -> [String] {
         ["\(directory ?? "")/\(rawValue)", node.name, node.destination]
     }
+}
+
+extension UpgradePlan {
+    /// The hooks of the release that made the plan. A file with a later hook's name was not meant as one.
+    package var knownHooks: [Hook] {
+        guard hookNames != nil else { return [.snapshot, .healthy, .upgradeSystem, .restoreSystem, .afterNode] }
+        return Hook.allCases.filter { $0 != .serving || healthyKnowsStandby != nil }
+    }
+
+    /// Release 159edb5 asked `healthy` only whether the application could spare a node, which it may not while one is
+    /// in standby. Release c602605 asked then too.
+    var asksHealthyInStandby: Bool { healthyKnowsStandby ?? (hookNames != nil) }
 }
 
 extension UpgradeStep {

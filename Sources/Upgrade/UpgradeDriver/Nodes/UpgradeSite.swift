@@ -16,8 +16,8 @@ package protocol UpgradeSite {
     /// Starts the run called `run` unless it has been started, and waits for it.
     func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult
     func state(ofRun run: String) -> HookRunState
-    /// Runs `healthy` or `check` for all of `nodes` at once, and kills it at `timeout`. `standby` is the node that the
-    /// driver has in standby.
+    /// Runs a hook that only answers a question for all of `nodes` at once, and kills it at `timeout`. `standby` is the
+    /// node that the driver has in standby.
     func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult]
     /// An empty record if none has been stored.
     func load<Record: PlanRecord>() -> Record

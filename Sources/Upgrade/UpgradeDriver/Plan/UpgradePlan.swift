@@ -162,6 +162,11 @@ package struct UpgradePlan: Codable, Sendable {
     package var expendable: [String]?
     package var accepted: [Check]?
 
+    // A plan of release c602605 has none of the rest.
+
+    /// Whether the hook `healthy` is written to be asked while a node is in standby.
+    package var healthyKnowsStandby: Bool?
+
     package init(id: String, method: Method) {
         self.id = id
         self.method = method

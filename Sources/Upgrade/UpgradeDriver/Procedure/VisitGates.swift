@@ -28,7 +28,9 @@ extension VisitProcedure {
 
     /// The services have to prove themselves on the new system while the last old node can still take them back.
     var trialGate: GateDefinition {
-        let checks = [.servicesSurvive] + stopChecks + [.consent] + healthyHook(.applicationInStandby)
+        var checks: [Check] = [.servicesSurvive] + stopChecks + [.consent]
+        if plan.asksHealthyInStandby { checks += healthyHook(.applicationInStandby) }
+        checks += servingHook
         return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
     }
 
@@ -79,6 +81,8 @@ extension VisitProcedure {
         let moved: [Check] = plan.hasPacemaker ? [.resourcesMoved] : []
         return [.nodeAnswers, .othersHealthy] + moved + [.lockspacesReleased] + quorum + replicas
     }
+
+    private var servingHook: [Check] { hooks.contains(.serving) ? [.serving] : [] }
 
     private func healthyHook(_ check: Check) -> [Check] { hooks.contains(.healthy) ? [check] : [] }
 }

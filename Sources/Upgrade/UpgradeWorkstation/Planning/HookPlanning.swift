@@ -10,8 +10,16 @@ extension Planner {
         plan.hookNames = found
         if let directory = plan.hooks { findings += try Self.findings(ofHooks: found, in: directory) }
         if plan.isPatchRun { try shipHooks(besides: found) }
+        plan.healthyKnowsStandby = plan.shippedHooks?.contains(.healthy) == true || Self.knowsStandby(plan.hooks)
         site.learn(plan)
         guard let system = plan.system else { return }
+        if plan.hasPacemaker, found.contains(.healthy), !found.contains(.serving), plan.healthyKnowsStandby == false {
+            let summary =
+                "no hook will test the application while a node is in standby: "
+                + "unlike 0.2.0, this version asks healthy then only if it mentions \(Self.standbyVariable)"
+            let remedy = "add a hook serving; if healthy can succeed without a node, `ln -s healthy serving` will do"
+            findings.append(.warn(summary, remedy: remedy, about: "hooks"))
+        }
         if !site.hooks.contains(.upgradeSystem) {
             note("hooks", "without an upgrade-system hook, `apply` waits for you to upgrade each node")
         }
@@ -19,6 +27,16 @@ extension Planner {
             let remedy = "pass --release, so that a failed upgrade is noticed"
             note("release", "any release is accepted after the reboot", remedy: remedy)
         }
+    }
+
+    private static let standbyVariable = "RINGBRIDGE_STANDBY"
+
+    /// Whether the hook `healthy` in `directory` expects to be asked while a node is in standby.
+    static func knowsStandby(_ directory: String?) -> Bool {
+        guard let directory, let bytes = try? SmallFile.read("\(directory)/\(Hook.healthy.rawValue)") else {
+            return false
+        }
+        return bytes.firstRange(of: standbyVariable.utf8) != nil
     }
 
     private func shipHooks(besides own: [Hook]) throws {
@@ -96,7 +114,7 @@ extension Planner {
         for name in try FileManager.default.contentsOfDirectory(atPath: directory).sorted() {
             // Many a script has "check" or "prepare" somewhere in its name.
             let hook = absent.first { hook in
-                let isCommonWord = hook == .check || hook == .prepare
+                let isCommonWord = [.check, .prepare, .serving].contains(hook)
                 return isCommonWord
                     ? letters(name).hasPrefix(hook.rawValue) : letters(name).contains(letters(hook.rawValue))
             }

@@ -25,7 +25,9 @@ struct Hooks {
 
     /// The hooks that `plan` recorded, and those that were added since.
     static func expected(by plan: UpgradePlan) -> [Hook] {
-        let all = present(in: plan.hooks) + (plan.hookNames ?? []) + (plan.shippedHooks ?? [])
+        let all =
+            present(in: plan.hooks).filter(plan.knownHooks.contains) + (plan.hookNames ?? [])
+            + (plan.shippedHooks ?? [])
         return Hook.allCases.filter(all.contains)
     }
 
