@@ -77,6 +77,10 @@ class Agent:
                 return {"services": [self._database()] if model.state.primary else []}
             case "askApplication":
                 return {"answer": {"states": {name: {"inSync": {}} for name in model.copies()}}}
+            case "readMembers":
+                return {"text": f"runtime.members.{self._node.id}.ip (str) = r(0) ip({self._node.addresses[0]})"}
+            case "readDRBD":
+                return {"drbd": {}}
             case "readPackages":
                 return {"packages": {"versions": {"base": model.system(self._name).release}, "sources": ""}}
             case "readHostSetup":

@@ -30,6 +30,8 @@ package protocol Application: Sendable {
     func manualStep(for service: ReplicatedService, on host: ApplicationHost) throws -> ManualStep?
     /// Warnings for the administrator before the upgrade.
     func findings(for service: ReplicatedService) -> [Finding]
+    /// Asks the primary on `host` why a replica that is away for `seconds` might never catch up.
+    func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws -> [Finding]
 }
 
 extension Application {
@@ -44,6 +46,12 @@ extension Application {
     package func commitPause(of service: ReplicatedService) -> CommitPause? { nil }
     package func manualStep(for service: ReplicatedService, on host: ApplicationHost) -> ManualStep? { nil }
     package func findings(for service: ReplicatedService) -> [Finding] { [] }
+
+    package func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws
+        -> [Finding]
+    {
+        []
+    }
 
     package func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
         throw QueryFailure("Ringbridge has no query for this application")

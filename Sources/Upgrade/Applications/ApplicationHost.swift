@@ -4,6 +4,8 @@ package struct ApplicationHost {
 
     let node: String
     let run: Runner
+    /// Sleeps for so many seconds. Nil if the answer must come at once, as for `ringbridge status`.
+    package var sleep: ((Double) -> Void)?
 
     /// The output of `run` includes the command's errors.
     package init(node: String, run: @escaping Runner) {
@@ -90,13 +92,16 @@ package struct ManualStep: Codable, Sendable, Equatable {
 public enum ApplicationOutput {
     /// Gives `output` to every application as that of its tool, and returns how many have found a replica in sync.
     public static func acceptances(of output: String) -> Int {
-        ApplicationKind.allCases.count { kind in
+        _ = try? DRBDResource.all(on: ApplicationHost(node: "node1") { _ in (0, output) })
+        return ApplicationKind.allCases.count { kind in
             var service = ReplicatedService(kind, resource: "data", topLevel: "data-clone")
             service.copies = [Copy(on: "node1", isPrimary: true), Copy(on: "node2", isPrimary: false)]
             service.parameters = ["SID": "PRD", "InstanceName": "PRD_ASCS00_sap", "instance": "db2"]
             service.parameters["drbd_resource"] = "r0"
             let node = kind.application.respondents == .primary ? "node1" : "node2"
-            let host = ApplicationHost(node: node) { _ in (0, output) }
+            var host = ApplicationHost(node: node) { _ in (0, output) }
+            host.sleep = { _ in }
+            _ = try? kind.application.risks(to: service, ofAbsence: 1800, on: host)
             _ = try? kind.application.manualStep(for: service, on: host)
             return (try? kind.application.ask(about: service, on: host))?.states["node2"] == .inSync
         }

@@ -52,17 +52,17 @@ extension ReplicatedService {
         return [ReplicaFault(summary: summary, remedy: "add a standby, or relax synchronous_standby_names")]
     }
 
-    private func fault(of copy: Copy, _ state: SyncState) -> ReplicaFault? {
-        switch state {
+    private func fault(of copy: Copy, _ state: SyncState) -> ReplicaFault? { state.fault(of: resource, on: copy.node) }
+}
+
+extension SyncState {
+    func fault(of resource: String, on node: String) -> ReplicaFault? {
+        switch self {
         case .inSync: nil
         case .notInSync(let evidence):
-            ReplicaFault(node: copy.node, summary: "\(resource) on \(copy.node) is not in sync (\(evidence))")
+            ReplicaFault(node: node, summary: "\(resource) on \(node) is not in sync (\(evidence))")
         case .catchingUp(let evidence):
-            ReplicaFault(
-                node: copy.node,
-                summary: "\(resource) on \(copy.node) is catching up (\(evidence))",
-                isCatchingUp: true
-            )
+            ReplicaFault(node: node, summary: "\(resource) on \(node) is catching up (\(evidence))", isCatchingUp: true)
         }
     }
 }

@@ -102,6 +102,14 @@ package final class Agent {
             return .services(try PacemakerCIB(text: CIBTools.query(), file: "live CIB").replicatedServices)
         case .askApplication(let service):
             return .answer(try service.application.ask(about: service, on: Self.host(named: envelope.node)))
+        case .readRisks(let service, let absence):
+            let host = Self.host(named: envelope.node)
+            let risks = try service.application.risks(to: service, ofAbsence: absence, on: host)
+            return .findings(risks.map(CodableFinding.init))
+        case .readDRBD(let isExpected):
+            // drbdsetup may load the module.
+            let isAsked = access("/proc/drbd", F_OK) == 0 || isExpected && ClusterTool.path(of: "drbdsetup") != nil
+            return .drbd(isAsked ? try DRBDResource.all(on: Self.host(named: envelope.node)) : [:])
         case .readManualStep(let service):
             return .manualStep(try service.application.manualStep(for: service, on: Self.host(named: envelope.node)))
         case .readPackages:
@@ -119,10 +127,12 @@ package final class Agent {
 
     private static func host(named name: String) -> ApplicationHost {
         let deadline = MonotonicClock.now() + applicationTimeout
-        return ApplicationHost(node: name) { command in
+        var host = ApplicationHost(node: name) { command in
             let answer = try ClusterTool.run(command[0], Array(command.dropFirst()), withErrors: true, until: deadline)
             return (answer.status, answer.output)
         }
+        host.sleep = { usleep(UInt32($0 * 1e6)) }
+        return host
     }
 
     private func make(_ change: NodeChange, _ envelope: AgentProtocol.Envelope, log: CommandLog) throws {

@@ -52,6 +52,28 @@ import Testing
         }
     }
 
+    /// The primary is at 5000, and the standby replays `step` bytes between two queries.
+    @Test(arguments: [(400, "in sync"), (1, "catching up"), (0, "not in sync")])
+    func aStandbyMustReplayThePresentPosition(step: Int, expected: String) throws {
+        var outputs = ["row|150008|f|on|", "row|streaming|async|1000|9|node2", "row|5000"][...]
+        var replayed = 4000
+        var host = ApplicationHost(node: "node1") { _ in (0, outputs.popFirst() ?? "row|\(replayed)|node2") }
+        host.sleep = { _ in replayed += step }
+        #expect(verdict(try PAF().ask(about: service(.pgsqlms), on: host).states["node2"]) == expected)
+    }
+
+    /// Bytes kept, the limit of a slot, slots, an archive, and bytes per second.
+    @Test(arguments: [
+        ("0|-1|0|0|0", 1), ("1073741824|-1|0|0|1000", 0), ("1073741824|-1|0|0|1000000", 1),
+        ("0|-1|1|0|1000000", 0), ("0|1048576|1|0|1000000", 1), ("0|-1|0|1|1000000", 0),
+    ])
+    func theWALMustOutlastAnAbsence(row: String, warnings: Int) throws {
+        let host = ApplicationHost(node: "node1") { _ in (0, "row|\(row)") }
+        for kind in [ApplicationKind.pgsqlms, .pgsql] {
+            #expect(try kind.application.risks(to: service(kind), ofAbsence: 1800, on: host).count == warnings)
+        }
+    }
+
     @Test func aStandbyThatCommitsWaitForMayNotLeave() throws {
         let database = service(.pgsqlms, scores: [1001, 1000, 990])
         let rows = "row|streaming|quorum|0|9|node2\nrow|streaming|quorum|0|9|node3"

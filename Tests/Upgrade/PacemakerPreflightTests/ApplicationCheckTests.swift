@@ -129,4 +129,14 @@ import Testing
             )
         }
     }
+
+    @Test func twoEnqueueServersOfOneSystemArePairedByTheirColocations() throws {
+        var cluster = Cluster()
+        cluster.resources = ["ASCS00", "ERS10", "SCS01", "ERS11"].map {
+            primitive($0, "ocf:heartbeat:SAPInstance", parameters(["InstanceName": "PRD_\($0)_host"]))
+        }.joined()
+        cluster.constraints = "<rsc_colocation id='c' rsc='ERS11' with-rsc='SCS01' score='-5000'/>"
+        #expect(try cluster.cib.replicatedServices.map(\.replicaResource) == [nil, "ERS11"])
+        #expect(try cluster.findings().text("applications").contains("unknown which ERS belongs to ASCS00"))
+    }
 }

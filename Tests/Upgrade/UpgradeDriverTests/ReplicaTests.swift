@@ -193,4 +193,23 @@ import UpgradeModel
         #expect(admin.plan.reorder(in: survey, chosen: ["node2", "node3", "node1"]).map(\.severity) == [.passed])
         #expect(try admin.complete().outcome == .finished && admin.cluster.hosts == ["node2"])
     }
+
+    @Test(arguments: [
+        ("UpToDate", "Connected", true), ("Inconsistent", "Connected", false), ("UpToDate", "Off", false),
+    ])
+    func drbdIsAskedWithoutAClone(disk: String, connection: String, mayLeave: Bool) throws {
+        var admin = Administrator(.rolling, size: 2)
+        admin.plan.drbd = ["r0": ["node1", "node2"]]
+        let events = [
+            "node1":
+                "exists device name:r0 disk:\(disk)\nexists connection name:r0 connection:\(connection) role:Primary",
+            "node2": "exists resource name:r0 role:Primary\nexists device name:r0 disk:UpToDate",
+        ]
+        let answers = try events.mapValues { text in
+            try DRBDResource.all(on: ApplicationHost(node: "") { _ in (0, text) })
+        }
+        admin.cluster.interceptor = { node, _, reply in reply.asDRBD == nil ? reply : answers[node].map { .drbd($0) } }
+        let outcome = try admin.apply()
+        #expect(mayLeave ? outcome.reason == .firstNode : outcome.gate == .leave, "\(outcome.text)")
+    }
 }

@@ -7,6 +7,7 @@ import WireFormat
 
 @testable import UpgradeAgent
 @testable import UpgradeDriver
+@testable import UpgradeWorkstation
 
 /// What the agent makes of firewalld, the package database and Pacemaker's history.
 @Suite struct HostTests {
@@ -139,5 +140,15 @@ import WireFormat
         let changes = SchedulerSimulation.reaction(of: &service, to: [ResourceOperation(.promote, "db", on: "b")])
         #expect(changes.map { "\($0.node) \($0.name) \($0.value)" } == ["a master-db 1000", "b master-db 1001"])
         #expect(service.primaries == ["b"])
+    }
+
+    @Test(arguments: ["runtime", "runtime.totem.pg.mrp.srp"]) func corosyncResolvesTheRingAddresses(prefix: String) {
+        let cmap = """
+            nodelist.node.0.ring0_addr (str) = node1
+            \(prefix).members.11.ip (str) = r(0) ip(192.0.2.11)
+            \(prefix).members.1.ip (str) = r(0) ip(192.0.2.1) r(1) ip(2001:db8::1)
+            """
+        #expect(Planner.addresses(of: 1, inCmap: cmap).map(\.description) == ["192.0.2.1", "2001:db8::1"])
+        #expect(Planner.addresses(of: 2, inCmap: cmap).isEmpty)
     }
 }

@@ -60,7 +60,7 @@ struct DRBD: Application {
     }
 
     /// From lines such as `exists device name:r0 volume:0 disk:UpToDate`.
-    private static func state(events: [Substring], followsPeer: Bool) throws -> SyncState {
+    static func state(events: [Substring], followsPeer: Bool) throws -> SyncState {
         func objects(_ kind: String) -> [[Substring: Substring]] {
             events.filter { $0.hasPrefix("exists \(kind) ") }.map { line in
                 let pairs = line.split(separator: " ").map { $0.split(separator: ":", maxSplits: 1) }

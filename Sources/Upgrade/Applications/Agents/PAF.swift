@@ -1,3 +1,5 @@
+import Reporting
+
 /// PostgreSQL under `pgsqlms`. Lines refer to script/pgsqlms of PAF 2.3.0.
 struct PAF: Application {
     /// The agent verifies that the successor has the shutdown checkpoint only if the old primary does not stop in the
@@ -18,6 +20,16 @@ struct PAF: Application {
     }
 
     func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
+        try withServer(of: service) { try $0.ask(about: service, on: host) }
+    }
+
+    func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws -> [Finding] {
+        try withServer(of: service) { try $0.retentionRisks(to: service, ofAbsence: seconds, on: host) }
+    }
+
+    private func withServer<Answer>(of service: ReplicatedService, _ ask: (PostgreSQL) throws -> Answer) throws
+        -> Answer
+    {
         var server = PostgreSQL(
             user: service.parameters["system_user"] ?? "postgres",
             psql: "\(service.parameters["bindir"] ?? "/usr/bin")/psql",
@@ -26,11 +38,11 @@ struct PAF: Application {
             database: "template1"
         )
         do {
-            return try server.ask(about: service, on: host)
+            return try ask(server)
         } catch let error where server.socketDirectory == nil {
             // The agent's default is /tmp, which Debian patches to the default of psql.
             server.socketDirectory = "/tmp"
-            guard let answer = try? server.ask(about: service, on: host) else { throw error }
+            guard let answer = try? ask(server) else { throw error }
             return answer
         }
     }

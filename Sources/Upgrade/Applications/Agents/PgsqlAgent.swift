@@ -19,15 +19,22 @@ struct PgsqlAgent: Application {
         return isStreaming ? .inSync : .notInSync(evidence)
     }
 
-    func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
-        let server = PostgreSQL(
+    private func server(of service: ReplicatedService) -> PostgreSQL {
+        PostgreSQL(
             user: service.parameters["pgdba"] ?? "postgres",
             psql: service.parameters["psql"] ?? "/usr/bin/psql",
             socketDirectory: service.parameters["pghost"] ?? service.parameters["socketdir"],
             port: service.parameters["pgport"] ?? "5432",
             database: service.parameters["pgdb"] ?? "template1"
         )
-        var answer = try server.ask(about: service, on: host)
+    }
+
+    func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws -> [Finding] {
+        try server(of: service).retentionRisks(to: service, ofAbsence: seconds, on: host)
+    }
+
+    func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
+        var answer = try server(of: service).ask(about: service, on: host)
         // The agent turns synchronous commits off when the standby stops.
         answer.commitQuorum = nil
         return answer

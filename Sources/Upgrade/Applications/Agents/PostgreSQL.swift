@@ -2,6 +2,10 @@
 struct PostgreSQL {
     /// One WAL segment. A busy primary is always a little ahead, and sends the rest when it shuts down.
     private static let lagLimit: Int64 = 16 << 20
+    /// For how many seconds a standby may need to replay a position, and for how many it may make no progress.
+    private static let replayLimit = 20.0
+    private static let stallLimit = 3.0
+    private static let pollInterval = 0.25
     /// Version 10 renamed the functions and columns.
     private static let firstVersionWithLSN = 100_000
     /// Distinguishes our rows from warnings.
@@ -21,20 +25,21 @@ struct PostgreSQL {
             throw QueryFailure.unreadable("psql")
         }
         guard server[1] == "f" else { throw QueryFailure("the primary is in recovery") }
-        let lag =
-            version >= Self.firstVersionWithLSN
-            ? "pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn)"
-            : "pg_xlog_location_diff(pg_current_xlog_location(), replay_location)"
+        let names = WALNames(hasLSN: version >= Self.firstVersionWithLSN)
+        let lag = "\(names.difference)(\(names.current), \(names.replayed))"
         let columns = "state, sync_state, \(lag), extract(epoch FROM now() - backend_start), lower(application_name)"
         let rows = try select("\(columns) FROM pg_stat_replication", columns: 5, on: host)
         var answer = ApplicationAnswer([host.node: .inSync])
+        var trailing: [String] = []
         for copy in service.copies where copy.node != host.node {
             // The sender of a standby that has crashed can linger beside the new one.
             let own = rows.filter { $0[4] == copy.node.lowercased() }
             let newest = own.min { Double($0[3]) ?? 0 < Double($1[3]) ?? 0 }
             answer.states[copy.node] =
                 newest.map { Self.state($0[0], lag: Int64($0[2])) } ?? .notInSync("it is not in pg_stat_replication")
+            if answer.states[copy.node] == .inSync, newest?[2] != "0" { trailing.append(copy.node) }
         }
+        answer.states.merge(try awaitReplay(on: trailing, names, host)) { $1 }
         if !server[3].isEmpty, !["off", "local"].contains(server[2]) {
             let candidates = rows.filter { $0[0] == "streaming" && $0[1] != "async" }
             let ages = candidates.map { (String($0[4]), Double($0[3]).flatMap { $0.isFinite ? $0 : nil } ?? 0) }
@@ -44,6 +49,33 @@ struct PostgreSQL {
             )
         }
         return answer
+    }
+
+    /// The states of those `nodes` that do not replay the primary's present position. A standby whose receiver hangs
+    /// is listed as streaming until `wal_sender_timeout`, and may be only a little behind.
+    private func awaitReplay(on nodes: [String], _ names: WALNames, _ host: ApplicationHost) throws -> [String:
+        SyncState]
+    {
+        guard let sleep = host.sleep, !nodes.isEmpty else { return [:] }
+        let position = try select("\(names.difference)(\(names.current), '0/0')", columns: 1, on: host)
+        guard let goal = position.first.flatMap({ UInt64($0[0]) }) else { throw QueryFailure.unreadable("psql") }
+        let query = "\(names.difference)(\(names.replayed), '0/0'), lower(application_name) FROM pg_stat_replication"
+        var behind: [String: UInt64] = [:]
+        var lastProgress = 0.0
+        for waited in stride(from: 0, to: Self.replayLimit, by: Self.pollInterval) {
+            let rows = try select(query, columns: 2, on: host)
+            let earlier = behind
+            for node in nodes {
+                let replayed = rows.filter { $0[1] == node.lowercased() }.compactMap { UInt64($0[0]) }.max() ?? 0
+                behind[node] = replayed < goal ? goal - replayed : nil
+            }
+            if behind != earlier { lastProgress = waited }
+            guard !behind.isEmpty, waited - lastProgress < Self.stallLimit else {
+                return behind.mapValues { .notInSync("it has stopped replaying, \($0) bytes behind") }
+            }
+            sleep(Self.pollInterval)
+        }
+        return behind.mapValues { _ in .catchingUp("its replay is more than \(Int(Self.replayLimit)) s behind") }
     }
 
     private static func state(_ state: Substring, lag: Int64?) -> SyncState {
@@ -58,7 +90,7 @@ struct PostgreSQL {
     }
 
     /// Only the last column may contain the separator.
-    private func select(_ query: String, columns: Int, on host: ApplicationHost) throws -> [[Substring]] {
+    func select(_ query: String, columns: Int, on host: ApplicationHost) throws -> [[Substring]] {
         var command = ["runuser", "-u", user, "--", psql, "-XAtw", "--port=\(port)", "--dbname=\(database)"]
         if let socketDirectory { command.append("--host=\(socketDirectory)") }
         command.append("--command=SELECT '\(Self.marker)', \(query)")
@@ -68,4 +100,12 @@ struct PostgreSQL {
             return Array(fields.dropFirst())
         }
     }
+}
+
+private struct WALNames {
+    let hasLSN: Bool
+
+    var difference: String { hasLSN ? "pg_wal_lsn_diff" : "pg_xlog_location_diff" }
+    var current: String { hasLSN ? "pg_current_wal_lsn()" : "pg_current_xlog_location()" }
+    var replayed: String { hasLSN ? "replay_lsn" : "replay_location" }
 }

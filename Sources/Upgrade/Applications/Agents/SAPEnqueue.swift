@@ -1,3 +1,5 @@
+import Reporting
+
 /// SAP's ASCS and ERS: two plain `SAPInstance` resources, of which ERS holds the copy of the lock table.
 package struct SAPEnqueue: Application {
     package static let agentType = "SAPInstance"
@@ -7,13 +9,20 @@ package struct SAPEnqueue: Application {
     package let parameterNames = ["InstanceName", "IS_ERS"]
 
     /// Joins each central instance with its ERS. An ERS on the same node is no copy.
-    package static func pairs(among instances: [ReplicatedService]) -> [ReplicatedService] {
+    ///
+    /// ABAP and Java can share a SID, and then a colocation decides. If none does, the result has no `replicaResource`.
+    package static func pairs(
+        among instances: [ReplicatedService],
+        areColocated: (ReplicatedService, ReplicatedService) -> Bool = { _, _ in false }
+    ) -> [ReplicatedService] {
         let replicas = instances.filter { $0.isTrue("IS_ERS") || Name($0)?.instance.hasPrefix("ERS") == true }
         let replicasBySID = Dictionary(grouping: replicas) { Name($0)?.sid }
         return instances.compactMap { central in
             guard let name = Name(central), name.instance.hasPrefix("ASCS") || name.instance.hasPrefix("SCS"),
-                let candidates = replicasBySID[name.sid], candidates.count == 1
+                var candidates = replicasBySID[name.sid]
             else { return nil }
+            if candidates.count > 1 { candidates.removeAll { !areColocated(central, $0) } }
+            guard candidates.count == 1 else { return central }
             var service = central
             service.replicaResource = candidates[0].resource
             service.copies = central.copies.map { Copy(on: $0.node, isPrimary: true) }
@@ -29,6 +38,13 @@ package struct SAPEnqueue: Application {
     }
 
     package func manages(agentType: String) -> Bool { false }
+
+    package func findings(for service: ReplicatedService) -> [Finding] {
+        guard service.replicaResource == nil else { return [] }
+        let summary =
+            "it is unknown which ERS belongs to \(service.resource), so its enqueue replication is not checked"
+        return [.warn(nil, summary, remedy: "add the colocation that keeps them apart, or check it in a healthy hook")]
+    }
 
     /// The CIB shows only that both run.
     package func state(of copy: Copy, in service: ReplicatedService, baseline: ServiceBaseline?) -> SyncState {

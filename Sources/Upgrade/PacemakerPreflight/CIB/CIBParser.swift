@@ -167,6 +167,9 @@ final class CIBParser: XMLElementHandler {
             cib.resources[index].isPromotable = attributes["promoted-max"] ?? attributes["masters"] ?? "0" != "0"
         case (.resource(let index), _): return beginResource(element, attributes, place, parent: index)
         case (.constraints, "rsc_location"): return beginLocation(attributes, place)
+        case (.constraints, "rsc_colocation"):
+            cib.colocations.insert(Set([attributes["rsc"], attributes["with-rsc"]].compactMap(\.self)))
+            return .other
         case (.constraints, "rsc_ticket"):
             if let ticket = attributes["ticket"], cib.tickets[ticket] == nil { cib.tickets[ticket] = place }
         case (.topology, "fencing-level"): addFencingLevel(attributes)

@@ -58,6 +58,8 @@ public struct PacemakerCIB: Sendable {
     var resources: [Resource] = []
     var locations: [Location] = []
     var mandatoryOrders: [Order] = []
+    /// The two resources of each colocation without sets, whatever its score.
+    var colocations: Set<Set<String>> = []
     var replication = ReplicationStatus()
     /// The ids that each tag stands for.
     var tags: [String: [String]] = [:]

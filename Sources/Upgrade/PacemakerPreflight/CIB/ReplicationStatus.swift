@@ -88,7 +88,12 @@ extension PacemakerCIB {
             services.append(service)
         }
         let instances = services.filter { $0.kind == .sapEnqueue }
-        return services.filter { $0.kind != .sapEnqueue } + SAPEnqueue.pairs(among: instances)
+        let pairs = SAPEnqueue.pairs(among: instances) { central, replica in
+            [central.resource, central.topLevel].contains { own in
+                [replica.resource, replica.topLevel].contains { colocations.contains([own, $0]) }
+            }
+        }
+        return services.filter { $0.kind != .sapEnqueue } + pairs
     }
 
     /// The name of the promoted role in constraints. The schema has had the new one since version 3.7.

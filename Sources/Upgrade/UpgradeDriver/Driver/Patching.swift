@@ -2,9 +2,6 @@ import UpgradeModel
 
 /// Packages and the change window.
 extension Driver {
-    /// How many seconds a node is expected to need before one has been timed.
-    private static let assumedPatchTime = 1800.0
-    private static let assumedUpgradeTime = 7200.0
     /// The primary's node comes last, and also needs the switchover.
     private static let timeMargin = 1.25
 
@@ -15,12 +12,16 @@ extension Driver {
         guard !nodes.isEmpty else { return }
         let results = site.consult(.check, about: nodes, standby: nil, timeout: options.timeout)
         for (node, result) in zip(nodes, results) {
-            if case .succeeded(let output) = result, plan.hasNothingToDo(output) { try skip(node) }
+            if case .succeeded(let output) = result, plan.hasNothingToDo(output) {
+                try skip(node, warnings: output.warnings)
+            }
         }
     }
 
-    func skip(_ node: UpgradePlan.Node) throws {
-        try record(JournalEntry(time: site.now, step: .skip, state: .done, node: node.name), UpgradeStep.skip.title)
+    func skip(_ node: UpgradePlan.Node, warnings: [String] = []) throws {
+        var entry = JournalEntry(time: site.now, step: .skip, state: .done, node: node.name)
+        if !warnings.isEmpty { entry.warnings = warnings }
+        try record(entry, UpgradeStep.skip.title)
     }
 
     /// Returns whether the nodes have the packages and sources that they began with; nil if that was never known.
@@ -45,8 +46,7 @@ extension Driver {
         let longest = progress.completed.filter { $0.purpose == .upgrade }.map(\.period).map {
             $0.upperBound - $0.lowerBound
         }.max()
-        let assumed = plan.isPatchRun || plan.system == nil ? Self.assumedPatchTime : Self.assumedUpgradeTime
-        let perNode = options.nodeTime ?? longest.map { $0 * Self.timeMargin } ?? assumed
+        let perNode = options.nodeTime ?? longest.map { $0 * Self.timeMargin } ?? plan.assumedNodeTime
         // The run cannot hold half way, so the next node must fit too.
         let needed = perNode * (isHalfWay(after: 1) ? 2 : 1)
         guard site.now + needed > deadline else { return }

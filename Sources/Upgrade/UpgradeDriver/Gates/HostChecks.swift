@@ -20,8 +20,13 @@ extension GateEvaluation {
         )
         guard faults.isEmpty else { return faults.map { incomplete(node, $0, .firewall) } }
         guard usesDLM, let peer = peers.last(where: { snapshot.survey[$0.name] != nil }) else { return [] }
+        guard let address = node.addresses.first else {
+            let text =
+                "the plan lacks its ring address, so the DLM's TCP port \(Self.dlmPort) cannot be probed: test it"
+            return [incomplete(node, text, .firewall)]
+        }
         // With several rings the DLM uses SCTP, which a probe over TCP says nothing about.
-        guard node.addresses.count == 1, let address = node.addresses.first else { return [] }
+        guard node.addresses.count == 1 else { return [] }
         let isOpen = try site.ask(.probePort(address: address, port: Self.dlmPort), on: peer.name, for: \.asFlag)
         let text = "\(peer.name) cannot reach the DLM's TCP port \(Self.dlmPort) on \(address): open it in the firewall"
         return isOpen ? [] : [incomplete(node, text, .firewall)]

@@ -42,7 +42,19 @@ extension GateEvaluation {
                 }
             }
         }
-        return obstacles
+        return obstacles + unmanagedDRBD()
+    }
+
+    private func unmanagedDRBD() -> [Obstacle] {
+        guard let planned = snapshot.plan.drbd, !planned.isEmpty else { return [] }
+        let answers = site.ask(.readDRBD(isExpected: true), on: Set(planned.values.joined()).sorted(), for: \.asDRBD)
+        let silent = answers.filter { $0.node != leavingNode }.obstacles { _ in [] }
+        guard silent.isEmpty else { return silent.map(limited) }
+        return planned.sorted { $0.key < $1.key }.flatMap { name, nodes -> [Obstacle] in
+            var copies: [String: DRBDResource] = [:]
+            for answer in answers { copies[answer.node] = (try? answer.result.get())?[name] }
+            return DRBDResource.faults(of: name, on: nodes.filter { $0 != leavingNode }, copies: copies).map(obstacle)
+        }
     }
 
     /// A start that is bound to fail would also need a cleanup, so the copy stays stopped until it is prepared.

@@ -250,6 +250,8 @@ package final class ModelCluster: UpgradeSite {
             return .simulation([[[ResourceOperation(.stop, "database", on: name)] + takeover]])
         case .readServices: return .services(services)
         case .askApplication: return .answer(ApplicationAnswer(replication?.states(at: now) ?? [:]))
+        case .readRisks: return .findings([])
+        case .readDRBD: return .drbd([:])
         case .readManualStep: return .manualStep(replication?.manualStep(on: node.name))
         case .readPackages:
             return .packages(PackageInventory(versions: ["linux": node.hasNewSystem ? "2" : "1"], sources: ""))

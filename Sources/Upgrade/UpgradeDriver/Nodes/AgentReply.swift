@@ -23,6 +23,8 @@ package enum AgentReply: Codable, Sendable {
     case simulation([[[ResourceOperation]]])
     case services([ReplicatedService])
     case answer(ApplicationAnswer)
+    /// By name.
+    case drbd([String: DRBDResource])
     case manualStep(ManualStep?)
     case packages(PackageInventory)
     case hostSetup(HostSetup)
@@ -43,6 +45,8 @@ package enum AgentReply: Codable, Sendable {
     package var asServices: [ReplicatedService]? { if case .services(let value) = self { value } else { nil } }
     var asAnswer: ApplicationAnswer? { if case .answer(let value) = self { value } else { nil } }
     var asManualStep: ManualStep?? { if case .manualStep(let value) = self { .some(value) } else { nil } }
+    package var asDRBD: [String: DRBDResource]? { if case .drbd(let value) = self { value } else { nil } }
+    package var asRisks: [Finding]? { if case .findings(let value) = self { value.map(\.finding) } else { nil } }
     var asPackages: PackageInventory? { if case .packages(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asFlag: Bool? { if case .flag(let value) = self { value } else { nil } }

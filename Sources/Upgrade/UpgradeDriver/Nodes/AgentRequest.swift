@@ -26,7 +26,7 @@ package enum NodeQuery: Codable, Sendable {
     case readSetting(CIBSetting)
     /// The node's entry in the CIB, as XML.
     case readDefinition(node: String)
-    /// The output of `corosync-cmapctl` and `corosync-quorumtool -l`, for a ring without a nodelist.
+    /// The output of `corosync-cmapctl` and `corosync-quorumtool -l`.
     case readMembers
     /// `ringbridge check --network`, with `key` in place of a key file that does not exist yet.
     case check(
@@ -42,6 +42,10 @@ package enum NodeQuery: Codable, Sendable {
     case simulate([[PlannedChange]])
     case readServices
     case askApplication(ReplicatedService)
+    /// Why a replica that is away for `absence` seconds might never catch up.
+    case readRisks(ReplicatedService, absence: Double)
+    /// Unless DRBD `isExpected`, only a node that has loaded its module is asked.
+    case readDRBD(isExpected: Bool)
     case readManualStep(ReplicatedService)
     case readPackages
     case readHostSetup(ring: [String])

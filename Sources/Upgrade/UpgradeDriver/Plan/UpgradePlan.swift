@@ -115,6 +115,8 @@ package struct UpgradePlan: Codable, Sendable {
     package static let configurationPath = "/etc/corosync/corosync.conf"
     package static let oldConfigurationPath = "/etc/corosync/corosync-old.conf"
     package static let currentVersion = 1
+    private static let assumedPatchTime = 1800.0
+    private static let assumedUpgradeTime = 7200.0
 
     package var version = currentVersion
     /// Identifies this plan in the nodes' locks.
@@ -166,6 +168,8 @@ package struct UpgradePlan: Codable, Sendable {
 
     /// Whether the hook `healthy` is written to be asked while a node is in standby.
     package var healthyKnowsStandby: Bool?
+    /// The nodes of each DRBD resource that no promotable clone manages.
+    package var drbd: [String: [String]]?
 
     package init(id: String, method: Method) {
         self.id = id
@@ -177,6 +181,11 @@ package struct UpgradePlan: Codable, Sendable {
     package var isPatchRun: Bool { system?.patchReboot != nil }
     package var skipsIdleNodes: Bool { isPatchRun && system?.reboot != .always }
     var promotedRole: String { promotedRoleName ?? "Promoted" }
+
+    /// How many seconds a node is expected to need before one has been timed.
+    package var assumedNodeTime: Double {
+        isPatchRun || system == nil ? Self.assumedPatchTime : Self.assumedUpgradeTime
+    }
 
     package func directory(of hook: Hook) -> String? {
         shippedHooks?.contains(hook) == true ? shippedHookDirectory : hooks

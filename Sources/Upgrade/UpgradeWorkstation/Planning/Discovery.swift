@@ -56,6 +56,7 @@ extension Planner {
         let text = try ask(.readCIB, on: request.ssh, for: \.asText)
         let cib = try PacemakerCIB(text: text, file: try site.save(cib: text, as: "cib.xml"))
         self.cib = cib
+        mentionsDRBD = text.contains("/dev/drbd")
         plan.services = cib.replicatedServices.filter(\.isRedundant).map(ServiceBaseline.init)
         plan.promotedRoleName = cib.promotedRole
         plan.servesNFS = cib.servesNFS
@@ -94,6 +95,28 @@ extension Planner {
         }
     }
 
+    /// `named` are the addresses or host names of the nodelist. Only corosync knows how it has resolved a name.
+    private func ringAddresses(of node: UpgradePlan.Node, named: [String]) throws -> [String] {
+        var addresses = named.compactMap { IPAddress($0) }
+        if addresses.isEmpty || addresses.count < named.count {
+            addresses += Self.addresses(of: node.id, inCmap: try ask(.readMembers, on: node.name, for: \.asText))
+        }
+        let own = survey[node.name]?.addresses.filter(Set(addresses.map(\.description)).contains) ?? []
+        if own.isEmpty {
+            let summary =
+                "the ring address of \(node.name) is unknown, so its network and firewall zone are not checked"
+            let remedy = "compare `corosync-cfgtool -s` with `ip address` there"
+            findings.append(.warn(summary, remedy: remedy, about: "nodes"))
+        }
+        return own
+    }
+
+    /// From `runtime.members.1.ip (str) = r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)`. corosync 2 has a longer prefix.
+    static func addresses(of id: UInt32, inCmap text: String) -> [IPAddress] {
+        let line = text.split(separator: "\n").first { $0.hasPrefix("runtime.") && $0.contains(".members.\(id).ip ") }
+        return (line ?? "").split { "() ".contains($0) }.compactMap { IPAddress(String($0)) }
+    }
+
     /// Keeps each node's corosync.conf and key, for a rollback and for a node that is reinstalled.
     private func saveFiles() throws {
         let contents = try askAll(.readFile(path: UpgradePlan.configurationPath), for: \.asOptionalFile).compactMap(
@@ -120,8 +143,7 @@ extension Planner {
             let named =
                 (conf.nodes.first { $0.id == node.id }?.addresses ?? [])
                 + listed.filter { $0.id == node.id }.map(\.address)
-            let own = Set(named.compactMap { IPAddress($0)?.description })
-            plan.nodes[index].addresses = survey[node.name]?.addresses.filter(own.contains) ?? []
+            plan.nodes[index].addresses = try ringAddresses(of: node, named: named)
         }
         if try askAll(.readFile(path: "/etc/pve/.version"), for: \.asOptionalFile).contains(where: { $0 != nil }) {
             fail(

@@ -74,6 +74,8 @@ package final class Planner {
     var survey = ClusterSurvey()
     var findings: [Finding] = []
     var cib: PacemakerCIB?
+    /// Whether the CIB names a DRBD device.
+    var mentionsDRBD = false
     /// The updates that each node would install, as far as the hook `check` has listed them.
     var updates: [String: [PackageChange]] = [:]
     var forecast: Forecast?

@@ -25,22 +25,69 @@ extension Planner {
 
     /// Refuses the replicas that `apply` would refuse before the first node.
     func checkReplicas() {
-        guard !plan.replicated.isEmpty else { return }
+        recordDRBD()
+        refuseUnpairedEnqueueServers()
+        let names = plan.replicated.map(\.resource) + (plan.drbd?.keys.sorted() ?? [])
+        guard !names.isEmpty else { return }
         progress("asking the applications")
         let obstacles = driver.replicaObstacles()
         // This replaces what `check` has found in the CIB alone.
         findings.removeAll { $0.subject == PacemakerUpgrade.Subject.replicas.rawValue }
         findings += obstacles.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
         if obstacles.isEmpty, !request.accepted.contains(.replicas) {
-            let names = Phrase.commaList(plan.replicated.map(\.resource))
-            findings.append(.ok("no replica of \(names) is known to be behind", about: "replicas"))
+            findings.append(.ok("no replica of \(Phrase.commaList(names)) is known to be behind", about: "replicas"))
         }
+        checkAbsence()
         let hasOwnHook = plan.hookNames?.contains(.healthy) == true
         for service in plan.replicated {
             guard let blindSpot = service.kind.application.blindSpot else { continue }
             let summary = "for \(service.resource), Ringbridge cannot verify \(blindSpot)"
             let remedy = hasOwnHook ? "make sure that your healthy hook does" : "write a healthy hook that does"
             findings.append(Finding(hasOwnHook ? .notice : .warning, about: "replicas", summary, remedy: remedy))
+        }
+    }
+
+    private func refuseUnpairedEnqueueServers() {
+        let unpaired = (cib?.replicatedServices ?? []).filter { $0.kind == .sapEnqueue && $0.replicaResource == nil }
+        guard !unpaired.isEmpty, !request.accepted.contains(.replication) else { return }
+        let summary = "the enqueue replication of \(Phrase.commaList(unpaired.map(\.resource))) is unknown"
+        fail(
+            "applications",
+            summary,
+            remedy: "tie each ERS to its server by a colocation, or pass --accept replication"
+        )
+    }
+
+    /// A resource that is up on only one node has no copy in this cluster.
+    private func recordDRBD() {
+        guard let cib, !request.accepted.contains(.replication) else { return }
+        let managed = Set(cib.replicatedServices.compactMap { $0.parameters["drbd_resource"] })
+        var holders: [String: [String]] = [:]
+        for answer in site.ask(.readDRBD(isExpected: mentionsDRBD), on: plan.order, for: \.asDRBD) {
+            switch answer.result {
+            case .success(let resources):
+                for name in resources.keys where !managed.contains(name) {
+                    holders[name, default: []].append(answer.node)
+                }
+            case .failure(let obstacle):
+                let summary = "DRBD resources without a promotable clone are not checked (\(obstacle.sentence))"
+                findings.append(.warn(summary, remedy: "check any in a healthy hook", about: "applications"))
+            }
+        }
+        plan.drbd = holders.filter { $0.value.count > 1 }
+    }
+
+    private func checkAbsence() {
+        for service in cib?.replicatedServices ?? [] where service.isRedundant {
+            let query = NodeQuery.readRisks(service, absence: plan.assumedNodeTime)
+            for answer in site.ask(query, on: service.respondents.filter(plan.order.contains), for: \.asRisks) {
+                switch answer.result {
+                case .success(let risks): findings += risks.map { $0.about("replicas") }
+                case .failure(let obstacle):
+                    let question = "whether a replica of \(service.resource) can catch up after its absence"
+                    note("replicas", "not checked: \(question) (\(obstacle.sentence))")
+                }
+            }
         }
     }
 
