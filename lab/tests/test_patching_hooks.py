@@ -119,3 +119,23 @@ class ShippedHookTests(unittest.TestCase):
     def test_a_failed_check_does_not_show_its_arguments(self):
         script = "systemctl() { :; }; check_system false --password=secret"
         self.assertEqual(call(script, "ID=rhel"), (1, "Error: the health check 'false' exited with status 1\n"))
+
+    def test_debian_skips_no_release(self):
+        for version, code in ((11, 1), (12, 0), (14, 1)):
+            system = f"ID=debian VERSION_ID={version}"
+            self.assertEqual(call("check_release", system, "apt", RINGBRIDGE_CODENAME="trixie")[0], code)
+
+    def test_updates_that_are_left_out_are_named(self):
+        tools = 'apt-mark() { echo tool; }; apt_get() { echo "$TEXT"; }; zypper() { echo "$TEXT"; }'
+        script = f'{tools}; dnf() {{ echo "$TEXT"; return 100; }}; echo "bash 1 2" > updates; report_omissions'
+        apt = (
+            "The following packages have been kept back:\n  ssl tool\nThe following packages will be upgraded:\n  bash"
+        )
+        for system, text, names in (
+            ("debian", apt, "ssl, tool (held)"),
+            ("rhel", "\nbash.x86_64  2-1  base\nssl3.0.noarch\n    2-1  base", "ssl3.0"),
+            ("sles", '<update-list><update kind="package" name="ssl"/><update name="bash"/>', "ssl"),
+        ):
+            warning = f"ringbridge-warning node1 leaves out updates that are held or cannot be resolved: {names}\n"
+            self.assertEqual(call(script, f"ID={system}", TEXT=text), (0, warning))
+        self.assertIn("it is unknown", call("dnf() { return 1; }; touch updates; report_omissions", "ID=rhel")[1])

@@ -16,8 +16,23 @@ shared+=(codename)
 is_upgraded() { [ "$(os_release VERSION_CODENAME)" = "$codename" ]; }
 
 check_release() {
-    is_upgraded || [ "$(os_release ID)" = debian ] ||
+    local installed planned=${planned_release##*-}
+    ! is_upgraded || return 0
+    [ "$(os_release ID)" = debian ] ||
         fail "these hooks upgrade the release of Debian only, but $node runs $(os_release ID); use its own tool"
+    installed=$(os_release VERSION_ID)
+    planned=${planned%%.*}
+    case $codename in
+        bullseye) planned=11 ;;
+        bookworm) planned=12 ;;
+        trixie) planned=13 ;;
+        forky) planned=14 ;;
+    esac
+    if [[ ! $installed.$planned =~ ^[0-9]+\.[0-9]+$ ]]; then
+        warn "it is unknown whether $codename directly follows the release of $node; Debian supports no other upgrade"
+    elif [ "$planned" != $((installed + 1)) ]; then
+        fail "$node runs Debian $installed, which can only be upgraded to $((installed + 1)), not to $planned"
+    fi
 }
 
 # Prints the files of the sources, relative to /etc/apt.

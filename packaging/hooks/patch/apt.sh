@@ -30,6 +30,7 @@ apt_update() {
     if ! apt_get update 2>&1 | tee "$cache/output" || grep -q '^W: Failed to fetch' "$cache/output"; then
         fail "apt cannot read all sources of $node; fix or disable the source that it names"
     fi
+    [ -n "$(apt_get indextargets)" ] || warn "apt has no list of packages on $node; check its sources"
 }
 
 apt_refresh() {
@@ -54,6 +55,12 @@ apt_simulate() {
     apt_transaction --print-uris > "$cache/output"
     growth=$(sed -n 's/^After this operation, \([0-9.]*\) \([kMG]\)B of additional.*/\1\U\2/p' "$cache/output")
     echo "$(apt_missing_bytes < "$cache/output") $(numfmt --from=si "${growth:-0}")" > "$cache/sizes"
+}
+
+apt_offered() {
+    apt_transaction --simulate | awk -v held=" $(apt-mark showhold | tr '\n' ' ')" '
+        /^[^ ]/ { listing = /kept back|deferred due to phasing/; next }
+        listing { for (i = 1; i <= NF; i++) print $i (index(held, " " $i " ") ? " (held)" : "") }'
 }
 
 # Reads the output of --print-uris. apt installs the packages of a file: source from where they are.

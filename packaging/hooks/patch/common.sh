@@ -6,6 +6,7 @@
 #
 #   refresh       fetches the metadata into the directory $cache
 #   simulate      prints "NAME FROM TO" for each change, and writes "DOWNLOAD GROWTH" in bytes to $cache/sizes
+#   offered       prints the names of the packages that have an update; it may omit those that `simulate` has listed
 #   download      fetches the packages into $cache
 #   install       installs them from $cache
 #   needs_reboot  succeeds if the running system is older than the installed one
@@ -182,6 +183,16 @@ require_space() {
     done
 }
 
+# A package manager exits with 0 if it leaves out an update that is held or cannot be resolved.
+report_omissions() {
+    local names
+    names=$(manager offered | sort --unique | comm -23 - <(cut -d ' ' -f 1 "$cache/updates" | sort --unique)) || {
+        warn "it is unknown whether $node leaves out any update"
+        return
+    }
+    [ -z "$names" ] || warn "$node leaves out updates that are held or cannot be resolved: ${names//$'\n'/, }"
+}
+
 # Refreshes the metadata in $cache, and leaves the simulated transaction in $cache/updates.
 find_updates() {
     local download growth boot=()
@@ -189,6 +200,7 @@ find_updates() {
     check_release
     manager refresh
     manager simulate | sort --unique > "$cache/updates"
+    report_omissions
     read -r download growth < "$cache/sizes"
     if [ -d /boot ] && grep -Eq '^(linux-image-[0-9][^ ]*|kernel(-core|-default|-uek)?) - ' "$cache/updates"; then
         boot=(/boot "$(kernel_size)")

@@ -55,6 +55,12 @@ dnf_simulate() {
     echo "$size $size" > "$cache/sizes"
 }
 
+# A row begins with NAME.ARCHITECTURE, and the exit status is 100 if there is one.
+dnf_offered() {
+    { dnf_run --quiet --disableexcludes=all --disableplugin=versionlock check-update || [ $? = 100 ]; } |
+        awk '/^Obsoleting/ { done = 1 } !done && /^[^ ]/ && sub(/\.[a-z][a-z0-9_]*$/, "", $1) { print $1 }'
+}
+
 dnf_download() {
     dnf_run --assumeyes --downloadonly upgrade
     # rpm's own test finds bad signatures, file conflicts and a lack of space.

@@ -34,6 +34,11 @@ zypper_simulate() {
         END { printf "%.0f %.0f\n", download, growth > sizes }' "$cache/output"
 }
 
+zypper_offered() {
+    zypper_run --no-refresh --xmlout list-updates --all |
+        awk -v RS='<' '/^update / && match($0, / name="[^"]*/) { print substr($0, RSTART + 7, RLENGTH - 7) }'
+}
+
 zypper_download() { zypper_update --download-only || [[ $? == 10[23] ]]; }
 
 zypper_install() {
