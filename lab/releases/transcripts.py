@@ -7,7 +7,7 @@ as its release's manual asked.
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import Any
@@ -209,7 +209,10 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
     now = Transcript()
     with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
         for number, old in enumerate(released.exchanges, 1):
-            if found := list(compare(old, _run(station, program, now, old.command, old.failing_hook))):
+            has_ban = any(key.startswith("rsc_location ") for key in station.model.state.settings)
+            # c602605 overlooked the ban of a killed driver.
+            wanted = replace(old, status=1) if has_ban and old.command.startswith("status ") else old
+            if found := list(compare(wanted, _run(station, program, now, old.command, old.failing_hook))):
                 return [f"command {number}, `{old.command}`: {text}" for text in found]
     # On a busy machine, a gate with a timeout of one second can fail before it has said that it waits.
     has_waited = course is not Course.FAILING_HOOKS or any(key.startswith("waiting.") for key in now.keys)

@@ -81,7 +81,7 @@ extension PendingAction {
 }
 
 extension CIBElement {
-    fileprivate func descendants(_ names: String...) -> [CIBElement] {
+    func descendants(_ names: String...) -> [CIBElement] {
         var found: [CIBElement] = []
         func visit(_ element: CIBElement) {
             if names.contains(element.name) { found.append(element) }

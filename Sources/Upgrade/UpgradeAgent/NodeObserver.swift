@@ -41,6 +41,7 @@ final class NodeObserver {
             report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "")
             let status = try CIBElement(printed["crm_mon"] ?? "")
             report.pendingActions = PendingAction.list(in: status)
+            report.enabledResources = Self.enabledResources(in: status)
             report.dcVersion = Self.dcVersion(in: status)
             let isDC =
                 status.first { $0.name == "current_dc" }?["id"] == report.observed.corosync.value?.node.map(String.init)
@@ -81,6 +82,12 @@ final class NodeObserver {
     static func dcVersion(in status: CIBElement) -> String? {
         let version = status.first { $0.name == "current_dc" }?["version"]
         return version.map { String($0.prefix { $0.isNumber || $0 == "." }) }
+    }
+
+    /// From the XML of crm_mon.
+    static func enabledResources(in status: CIBElement) -> Set<String> {
+        let enabled = status.descendants("resource").filter { $0["target_role"]?.lowercased() != "stopped" }
+        return Set(enabled.compactMap { $0["id"].map { String($0.prefix { $0 != ":" }) } })
     }
 
     static var hostName: String {

@@ -12,7 +12,8 @@ import UpgradeDriver
         let outcome = try admin.complete()
         #expect(outcome.outcome == .finished && outcome.report.count == 10)
         #expect(
-            outcome.report[0].hooks == 300 && outcome.report[0].interruption > 0 && outcome.report[1].interruption == 0
+            Int(outcome.report[0].hooks) == 300 && outcome.report[0].interruption > 0
+                && outcome.report[1].interruption == 0
         )
         admin.expectRestored(isUpgraded: true)
     }

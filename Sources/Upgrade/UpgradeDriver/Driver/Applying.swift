@@ -114,7 +114,8 @@ extension Driver {
             let isNew = progress.mayHaveChanged(\.release) || progress.mayHaveChanged(\.featureSet)
             let test = isNew ? "Move your services to \(first) and test them" : "Check \(first)"
             let snapshot = surveyCluster()
-            let advice = snapshot.isPastPointOfNoReturn ? "\(test). " : "\(test), while a rollback is easy. "
+            let isEasy = !snapshot.isPastPointOfNoReturn && (plan.system == nil || site.hooks.contains(.restoreSystem))
+            let advice = isEasy ? "\(test), while a rollback is easy. " : "\(test). "
             if !snapshot.isLockedOut(node) { return held(.firstNode, advice) }
         }
         if let chosen = options.node, progress.isDone(chosen) { return held(.limit) }

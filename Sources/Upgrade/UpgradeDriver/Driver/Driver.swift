@@ -59,6 +59,10 @@ package final class Driver {
     /// The output of the current step's hook.
     var hookOutput: HookOutput?
     var availability: Availability
+    var outageRecord: OutageRecord
+    var announcedOutages: Set<String> = []
+    /// False for `plan`, `status` and the dry run, which write nothing.
+    private(set) var isDriving = false
     private(set) var progress: UpgradeProgress
     private var latest: (survey: ClusterSurvey, arrival: Double)?
 
@@ -73,6 +77,7 @@ package final class Driver {
         self.options.accepted += plan.accepted ?? []
         self.options.expendable += plan.expendable ?? []
         availability = site.load()
+        outageRecord = site.load()
         if progress.visit == nil, progress.constraints.isEmpty { availability.forgetPlacement() }
     }
 
@@ -81,12 +86,14 @@ package final class Driver {
     /// Runs `body` with the nodes' locks, and turns whatever stops it into an outcome. Throws only if the plan's
     /// directory cannot be written.
     func drive(_ body: () throws -> DriverOutcome) throws -> DriverOutcome {
+        isDriving = true
         let wasOpen = !progress.hasEnded
         var outcome = try progress.ending.map(finalOutcome) ?? attempt(body, reconnections: Self.reconnections)
         if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }
         if wasOpen {
             availability.measure(until: site.now)
             try site.store(availability)
+            try site.store(outageRecord)
         }
         addSummary(to: &outcome)
         return outcome
@@ -148,8 +155,20 @@ package final class Driver {
         if hasFreshSurvey, let latest { return ClusterSnapshot(plan: plan, progress: progress, survey: latest.survey) }
         let survey = site.survey(plan)
         latest = (survey, site.now)
+        return observe(survey)
+    }
+
+    /// Looks after the services while a hook runs. A node that is out may be rebooting, and is not asked.
+    func watchCluster(during step: Step) {
+        guard plan.hasPacemaker else { return }
+        observe(site.survey(plan, besides: progress.visit?.absentSince == nil ? nil : step.node?.name))
+    }
+
+    @discardableResult
+    private func observe(_ survey: ClusterSurvey) -> ClusterSnapshot {
         let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
         availability.observe(snapshot, at: site.now)
+        noteOutages(in: snapshot)
         return snapshot
     }
 
@@ -179,6 +198,7 @@ package final class Driver {
         }
         try site.record(entry)
         try site.store(availability)
+        try site.store(outageRecord)
         progress.add(entry)
         site.report(
             DriverEvent(

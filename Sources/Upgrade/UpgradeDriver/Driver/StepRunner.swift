@@ -149,7 +149,9 @@ extension Driver {
 
     private func call(_ hook: Hook, in step: Step) throws {
         guard let node = step.node else { preconditionFailure("hooks run only for a node") }
-        switch site.call(hook, for: node, run: progress.run(of: hook, for: node), timeout: options.hookTimeout) {
+        let run = progress.run(of: hook, for: node)
+        let result = site.call(hook, for: node, run: run, timeout: options.hookTimeout) { watchCluster(during: step) }
+        switch result {
         case .succeeded(let output): hookOutput = output
         case .running(let text): throw failure(at: nil, node, [Obstacle(.hookRunning, node: node.name, text)])
         case .failed(let text):

@@ -127,17 +127,8 @@ extension ClusterSnapshot {
 }
 
 extension UpgradePlan.Node {
-    /// The resources that ran `before`, and `now` do not run in their role on any other node. A fence device need not
-    /// run to work.
+    /// The resources that ran `before`, and `now` do not run in their role on any other node.
     func stranded(_ before: [ResourceInstance], now: [ResourceInstance]) -> [String] {
-        let running = now.filter { $0.node != name && $0.isRunning }
-        let active = Set(running.map(\.resource))
-        let promoted = Set(running.filter(\.isPromoted).map(\.resource))
-        return Set(
-            before.filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }.map(
-                \.resource
-            )
-        )
-        .sorted()
+        before.missing(from: now.filter { $0.node != name }).resources
     }
 }

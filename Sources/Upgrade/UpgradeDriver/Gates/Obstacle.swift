@@ -4,7 +4,7 @@ import UpgradeModel
 package struct Obstacle: Error, Codable, Sendable, Hashable {
     /// The kinds that `ringbridge status` does not have.
     package enum DriverKind: String, Codable, Sendable {
-        case unreachable, locked, busy, preflight, link, wire, storage
+        case unreachable, locked, busy, preflight, link, wire, storage, outage, ban
         case manualStep = "manual-step"
         case hostKey = "host-key"
         case stepFailed = "step-failed"

@@ -104,6 +104,8 @@ package final class ModelCluster: UpgradeSite {
         return plan
     }
 
+    package func clock(_ time: Double) -> String { "second \(Int(time))" }
+
     package func sleep(_ seconds: Double) { now += seconds }
 
     package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double)
@@ -125,7 +127,9 @@ package final class ModelCluster: UpgradeSite {
         }
     }
 
-    package func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult {
+    package func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double, watch: () -> Void)
+        -> HookResult
+    {
         if let known = results[run] { return known }
         hookRuns[hook, default: 0] += 1
         let fault = hookFault(hook)
@@ -135,6 +139,7 @@ package final class ModelCluster: UpgradeSite {
         }
         if hook == .upgradeSystem { update.nodes.insert(node.name) }
         if hook == .restoreSystem { update.nodes.remove(node.name) }
+        watch()
         results[run] = fault ?? .succeeded(output)
         return fault ?? .succeeded(output)
     }

@@ -91,6 +91,8 @@ package struct NodeReport: Codable, Sendable {
     package var observed = ClusterObservation(corosync: .absent)
     package var ringID: String?
     package var instances: [ResourceInstance] = []
+    /// The resources that exist and are not disabled; nil if that is unknown.
+    package var enabledResources: Set<String>?
     package var pendingActions: [PendingAction] = []
     /// The latest actions of each resource on each node. Only the DC reports them.
     package var operations: [ResourceOperation]?

@@ -10,11 +10,13 @@ package protocol UpgradeSite {
     /// It does not change during a run: a hook that goes missing fails.
     var hooks: Set<Hook> { get }
 
+    /// Seconds since 1970 as the administrator's time.
+    func clock(_ time: Double) -> String
     func sleep(_ seconds: Double)
     /// Sends the request to all of the nodes at once, and waits for every reply.
     func exchange(_ request: AgentRequest, with nodes: [String]) -> [String: AgentReply]
-    /// Starts the run called `run` unless it has been started, and waits for it.
-    func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult
+    /// Starts the run called `run` unless it has been started, and waits for it. `watch` runs every few seconds.
+    func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double, watch: () -> Void) -> HookResult
     func state(ofRun run: String) -> HookRunState
     /// Runs a hook that only answers a question for all of `nodes` at once, and kills it at `timeout`. `standby` is the
     /// node that the driver has in standby.
@@ -79,7 +81,7 @@ extension UpgradeSite {
     }
 
     /// Asks every node of `plan` for its report.
-    package func survey(_ plan: UpgradePlan) -> ClusterSurvey {
+    package func survey(_ plan: UpgradePlan, besides absent: String? = nil) -> ClusterSurvey {
         let query = NodeQuery.observe(paths: Set(plan.files.map(\.path)).sorted(), links: plan.method == .reload)
         var survey = ClusterSurvey()
         func collect(from names: [String]) {
@@ -97,7 +99,7 @@ extension UpgradeSite {
                 }
             }
         }
-        collect(from: plan.order)
+        collect(from: plan.order.filter { $0 != absent })
         if !survey.failures.isEmpty, now - survey.time > Self.surveyDelayLimit {
             collect(from: Array(survey.reports.keys))
         }

@@ -1,3 +1,5 @@
+import UpgradeModel
+
 /// The state of an upgrade, derived from its journal.
 package struct UpgradeProgress: Sendable {
     /// The node that is away, or about to be.
@@ -16,6 +18,8 @@ package struct UpgradeProgress: Sendable {
     private(set) var newSystems: [String: NodeReport.System] = [:]
     /// Each node before the first visit.
     private(set) var originals: [String: Departure] = [:]
+    /// What ran when the latest visit began. That of a rollback may begin with a service down, and does not count.
+    private(set) var baseline: [ResourceInstance] = []
     private(set) var upgraded: Set<String> = []
     private(set) var renumbered: Set<String> = []
     private(set) var restarted: Set<String> = []
@@ -97,6 +101,7 @@ package struct UpgradeProgress: Sendable {
             if let visit { abandoned.append(visit) }
             downloads[node] = nil
             visits += 1
+            if purpose != .rollback, let departure = entry.departure { baseline = departure.instances }
             // A rollback replaces an unfinished upgrade, and restores what that has changed in the CIB.
             let remembered = visit?.entries.filter { $0.step == .remember } ?? []
             visit = Visit(

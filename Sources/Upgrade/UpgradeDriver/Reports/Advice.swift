@@ -15,7 +15,9 @@ extension Driver {
             return outcome
         }
         let known = snapshot ?? ClusterSnapshot(plan: plan, progress: progress, survey: ClusterSurvey())
-        if !known.isPastPointOfNoReturn, !known.isLastOldNode(node) {
+        // Without the hook, a rollback stops the node and then waits for a system that nobody may have saved.
+        let canRestore = site.hooks.contains(.restoreSystem) || !progress.changedSystems.contains(node.name)
+        if canRestore, !known.isPastPointOfNoReturn, !known.isLastOldNode(node) {
             outcome.remedy?.append(" To roll the node back, run `ringbridge upgrade rollback` with its name.")
         }
         return outcome

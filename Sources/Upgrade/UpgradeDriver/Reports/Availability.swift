@@ -36,10 +36,19 @@ package struct Availability: PlanRecord, Equatable {
     private struct Run: Codable, Equatable {
         var node: String
         var operation: ResourceOperation?
+        var bootID: String?
 
         /// A probe replaces the history of a resource that keeps running.
         func continues(_ earlier: Run) -> Bool {
+            // After a reboot, the same actions get the same call ids.
+            if node == earlier.node, let bootID, let former = earlier.bootID, bootID != former { return false }
             guard let operation, operation.task != .migrateFrom else { return node == earlier.node || operation != nil }
+            // So do those after a restart of Pacemaker.
+            if let start = operation.start, let former = earlier.operation?.start,
+                start > former + operation.seconds + Availability.resolution
+            {
+                return false
+            }
             return node == earlier.node && operation.call == earlier.operation?.call
         }
     }
@@ -63,11 +72,20 @@ package struct Availability: PlanRecord, Equatable {
     /// The primaries that have been promoted, and whose commits may still have waited for a standby.
     private var unconfirmed: Set<String> = []
 
+    /// The interruptions since Pacemaker was last idle. One that keeps retrying never is.
+    private var unsettled: [Interruption]?
+    /// Since when no survey has shown whether the resources run.
+    private(set) var unobservedSince: Double?
+
     package init() {}
+
+    var allInterruptions: [Interruption] { interruptions + (unsettled ?? []) }
 
     /// Moves that the administrator makes between two runs do not count as interruptions.
     mutating func forgetPlacement() {
-        let down = Set(interruptions.filter { $0.end == nil }.map(\.resource))
+        // The next survey has yet to show what happened while there was none.
+        guard unobservedSince == nil else { return }
+        let down = Set((interruptions.filter { $0.end == nil } + (unsettled ?? [])).map(\.resource))
         runs = runs.filter { down.contains($0.key) }
         partners = [:]
         unconfirmed = []
@@ -78,12 +96,22 @@ package struct Availability: PlanRecord, Equatable {
         since = since ?? snapshot.survey.time
         defer { measure(until: now) }
         // Only the DC reads the history.
-        guard let peer = snapshot.nodesWithDC().first(where: { $0.report.operations != nil }) else { return }
+        guard let peer = snapshot.nodesWithDC().first(where: { $0.report.operations != nil }) else {
+            unobservedSince = unobservedSince ?? idleAt ?? snapshot.survey.time
+            return
+        }
+        unobservedSince = nil
         let operations = Self.operations(in: peer.report, of: snapshot.survey, arrival: now)
         promotable.formUnion(peer.report.instances.filter(\.isPromoted).map(\.resource))
         noteStops(among: operations, until: now)
-        guard peer.pacemaker.isIdle == true, peer.report.pendingActions.isEmpty else { return }
-        let current = runs(of: peer.report.instances, operations)
+        let unclean = snapshot.uncleanNodes
+        let current = runs(of: peer.report.instances.filter { !unclean.contains($0.node) }, operations, snapshot.survey)
+        guard peer.pacemaker.isIdle == true, peer.report.pendingActions.isEmpty else {
+            let resources = runs.keys.sorted().filter { snapshot.plan[$0] == nil }
+            unsettled = resources.compactMap { unsettledInterruption(of: $0, current[$0] ?? [], at: now) }
+            return
+        }
+        unsettled = nil
         for service in snapshot.plan.replicated {
             notePause(of: service, among: peer.report.instances, at: now)
         }
@@ -119,7 +147,7 @@ package struct Availability: PlanRecord, Equatable {
     func downtime(during period: ClosedRange<Double>) -> Double {
         var total = 0.0
         var covered = -Double.infinity
-        for interruption in interruptions.sorted(by: { $0.start < $1.start }) {
+        for interruption in allInterruptions.sorted(by: { $0.start < $1.start }) {
             let end = interruption.start + interruption.seconds
             guard end > period.lowerBound, interruption.start + Self.resolution < period.upperBound else { continue }
             total += max(0, end - max(covered, interruption.start))
@@ -131,6 +159,9 @@ package struct Availability: PlanRecord, Equatable {
     mutating func measure(until now: Double) {
         for (index, item) in interruptions.enumerated() {
             interruptions[index].seconds = max(0, (item.end ?? now) - item.start)
+        }
+        for (index, item) in (unsettled ?? []).enumerated() {
+            unsettled?[index].seconds = max(0, (item.end ?? now) - item.start)
         }
         for (index, gap) in gaps.enumerated() { gaps[index].seconds = max(0, (gap.end ?? now) - gap.start) }
     }
@@ -172,7 +203,9 @@ package struct Availability: PlanRecord, Equatable {
         interruptions.append(Interruption(resource: resource, kind: .pause, start: idleAt, end: now))
     }
 
-    private func runs(of instances: [ResourceInstance], _ operations: [ResourceOperation]) -> [String: [Run]] {
+    private func runs(of instances: [ResourceInstance], _ operations: [ResourceOperation], _ survey: ClusterSurvey)
+        -> [String: [Run]]
+    {
         let starts = Dictionary(grouping: operations.filter { $0.task != .stop && $0.task != .demote }, by: \.resource)
         let serving = instances.filter {
             $0.isRunning && !$0.isFenceDevice && ($0.isPromoted || !promotable.contains($0.resource))
@@ -180,9 +213,23 @@ package struct Availability: PlanRecord, Equatable {
         return Dictionary(grouping: serving, by: \.resource).mapValues { instances in
             instances.map { instance in
                 let own = starts[instance.resource]?.filter { $0.node == instance.node }
-                return Run(node: instance.node, operation: own?.max { $0.call ?? 0 < $1.call ?? 0 })
+                let latest = own?.max { $0.call ?? 0 < $1.call ?? 0 }
+                return Run(node: instance.node, operation: latest, bootID: survey[instance.node]?.system.bootID)
             }
         }
+    }
+
+    private func unsettledInterruption(of resource: String, _ current: [Run], at now: Double) -> Interruption? {
+        guard let earlier = runs[resource], !current.contains(where: { earlier.contains(where: $0.continues) }),
+            !interruptions.contains(where: { $0.resource == resource && $0.end == nil })
+        else { return nil }
+        return Interruption(
+            resource: resource,
+            start: stoppedAt[resource] ?? idleAt ?? now,
+            end: current.isEmpty ? nil : now,
+            from: earlier.first?.node,
+            to: current.first?.node
+        )
     }
 
     private mutating func update(_ resource: String, to current: [Run], at now: Double) {

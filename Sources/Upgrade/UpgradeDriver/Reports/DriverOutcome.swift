@@ -35,11 +35,15 @@ package struct DriverOutcome: Error, Encodable, Sendable {
         package var hooks: Double
         /// For how long any resource was down, at most.
         package var interruption: Double
+        /// False if the services were not seen for a part of the time, so that `interruption` may be too low.
+        package var isObserved: Bool
         package var abandoned: Bool
 
         package var cells: [String] {
-            [node, purpose.rawValue + (abandoned ? " (abandoned)" : "")] + [total, outOfRing, hooks].map(elapsedTime)
-                + [interruption > 0 ? "at most \(elapsedTime(interruption))" : "none"]
+            let observed = interruption > 0 ? "at most \(elapsedTime(interruption))" : "none"
+            let times: [String] = [total, outOfRing, hooks].map(elapsedTime)
+            let step = purpose.rawValue + (abandoned ? " (abandoned)" : "")
+            return [node, step] + times + [isObserved ? observed : "unknown"]
         }
     }
 
@@ -63,6 +67,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var remedy: String?
     package var report: [Row] = []
     package var commands: [Command]?
+    package var outages: [Outage] = []
     package var interruptions: [Interruption] = []
     package var withoutRedundancy: [RedundancyGap] = []
     /// The nodes that had nothing to install.
@@ -102,8 +107,9 @@ package struct DriverOutcome: Error, Encodable, Sendable {
         }
         let ending =
             [summary] + seen.map { "  \($0.sentence)" } + (remedy?.split(separator: "\n").map(String.init) ?? [])
-        let blocks =
-            tables.filter { $0.count > 1 }.map { TextTable.lines($0) } + [remarks, ending].map { $0.map(\.visible) }
+        var blocks = [outages.map { "\($0.text).".visible }]
+        blocks += tables.filter { $0.count > 1 }.map { TextTable.lines($0) }
+        blocks += [remarks, ending].map { $0.map(\.visible) }
         return blocks.filter { !$0.isEmpty }.map { "\n\($0.joined(separator: "\n"))\n" }.joined()
     }
 }
@@ -151,6 +157,7 @@ extension DriverOutcome.Row {
             outOfRing: visit.time(of: .stop, .started).map { max(0, joined - $0) } ?? 0,
             hooks: Hook.allCases.compactMap(\.step).reduce(0) { $0 + span($1, $1) },
             interruption: isRecorded ? availability.downtime(during: start...end) : estimate,
+            isObserved: isRecorded && availability.unobservedSince.map { $0 >= end } != false,
             abandoned: !visit.hasDone(.end)
         )
     }
@@ -164,6 +171,8 @@ package struct DriverEvent: Encodable, Sendable {
         case gate
         /// A hook has printed a line.
         case output
+        /// A service has gone down, or runs again.
+        case outage
     }
 
     package var event: Kind

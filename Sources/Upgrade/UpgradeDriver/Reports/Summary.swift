@@ -7,7 +7,13 @@ extension Driver {
     func addSummary(to outcome: inout DriverOutcome) {
         let visits = (progress.completed + progress.abandoned).sorted { $0.number < $1.number }
         outcome.report = visits.map { DriverOutcome.Row($0, availability) }
-        outcome.interruptions = availability.interruptions.sorted { ($0.start, $0.resource) < ($1.start, $1.resource) }
+        outcome.interruptions = availability.allInterruptions.sorted {
+            ($0.start, $0.resource) < ($1.start, $1.resource)
+        }
+        outcome.outages = outageRecord.outages
+        if plan.hasPacemaker, let since = availability.unobservedSince {
+            outcome.notes.append("Interruptions since \(site.clock(since)) are unknown: the DC has not answered.")
+        }
         outcome.withoutRedundancy = availability.gaps
         outcome.skipped = plan.order.filter(progress.skipped.contains)
         if !outcome.interruptions.isEmpty {

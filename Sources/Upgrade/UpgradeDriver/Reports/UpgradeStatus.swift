@@ -22,6 +22,8 @@ package struct UpgradeStatus: Encodable, Sendable {
     var hasEnded: Bool
     var nodes: [Node]
     package var steps: [StepStatus]
+    /// They are among the problems too.
+    var outages: [Outage]
     package var problems: [Obstacle]
     var next: String
 
@@ -36,7 +38,8 @@ package struct UpgradeStatus: Encodable, Sendable {
             let state = node.state + (node.step.map { " (\($0.rawValue))" } ?? "")
             return [node.name, state] + [node.release, node.corosync, node.pacemaker].map { $0 ?? "-" }
         }
-        var lines = ["Cluster \(cluster.visible), method \(method.rawValue)", ""]
+        var lines = outages.isEmpty ? [] : outages.map { "\($0.text.visible)." } + [""]
+        lines += ["Cluster \(cluster.visible), method \(method.rawValue)", ""]
         lines += TextTable.lines([["node", "step", "state", "details"]] + stepRows) + [""]
         lines += TextTable.lines([["node", "state", "release", "corosync", "Pacemaker"]] + nodeRows) + [""]
         for node in nodes {
@@ -56,7 +59,8 @@ extension Driver {
         let steps = try stepStatuses(on: snapshot, stored: current, isRunning: isRunning)
         let away = procedure.currentVisit?.node
         let lockedOut = procedure.nextVisit.flatMap { snapshot?.isLockedOut($0.node) == true ? $0.node : nil }
-        var problems = snapshot?.health(excusing: away ?? lockedOut) ?? []
+        let isBack = progress.visit?.hasDone(.online) == true
+        var problems = snapshot?.health(excusing: isBack ? nil : away ?? lockedOut) ?? []
         if let snapshot, problems.isEmpty, plan.hasPacemaker, plan.method != .reload {
             let checks = [Check.replication, .replicas].filter { !options.accepted.contains($0) }
             let gate =
@@ -70,6 +74,9 @@ extension Driver {
                 Obstacle(.stepFailed, node: failed.node, "the step \(failed.step.rawValue) failed\(reason)")
             )
         }
+        let outages = snapshot == nil ? [] : outageRecord.outages
+        problems.insert(contentsOf: outages.map { Obstacle(.outage, $0.text) }, at: 0)
+        if let snapshot, !isRunning { problems += leftoverBans(on: snapshot) }
         let lead = problems.isEmpty ? "Next:" : "Next: fix these problems, then run"
         var advice = nextCommand(
             on: snapshot,
@@ -88,9 +95,23 @@ extension Driver {
             hasEnded: progress.hasEnded,
             nodes: plan.nodes.map { status(of: $0, system: snapshot?.survey[$0.name]?.system) },
             steps: steps,
+            outages: outages,
             problems: problems,
             next: progress.ending.map(finalOutcome)?.summary ?? advice
         )
+    }
+
+    /// The constraints of the journal, unless the CIB shows that they are gone.
+    private func leftoverBans(on snapshot: ClusterSnapshot) -> [Obstacle] {
+        progress.constraints.compactMap { setting in
+            let found = try? site.ask(.readSetting(setting), on: snapshot.cibNode(besides: nil), for: \.asSetting)
+            guard found == nil || found?.value != nil, let id = setting.constraintID else { return nil }
+            let state = found == nil ? "may still be" : "is still"
+            return Obstacle(
+                .ban,
+                "the constraint \(id) \(state) in the CIB, and can prevent a failover: resume the run"
+            )
+        }
     }
 
     private func status(of node: UpgradePlan.Node, system: NodeReport.System?) -> UpgradeStatus.Node {

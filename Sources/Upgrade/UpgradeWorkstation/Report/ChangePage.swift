@@ -44,13 +44,15 @@ enum ChangePage {
         let gaps = result.withoutRedundancy.map { [clock($0.start)] + $0.cells }
         let differences = (result.packageDifferences ?? []).map { [$0.text] }
         let timeline = run.timeline.map { [clock($0.time), $0.node ?? "cluster", $0.step.rawValue] }
+        let isObserved = result.outages.isEmpty && result.report.allSatisfy(\.isObserved)
+        let noInterruption = isObserved ? "None was recorded." : "Unknown: the services were not always observed."
         let skipped = result.skipped.map { "\($0) had nothing to install, and stayed in service." }
         return page(
             "Report on the \(subject(of: run.plan))",
             run.plan,
             at: run.time,
             [
-                box(lines, isBad: result.exitStatus != 0),
+                box(result.outages.map(\.text) + lines, isBad: result.exitStatus != 0),
                 .section(
                     "Timeline",
                     [
@@ -62,7 +64,7 @@ enum ChangePage {
                     "Interruptions",
                     [
                         interruptions.isEmpty
-                            ? Markup("p", text: "None was recorded.")
+                            ? Markup("p", text: noInterruption)
                             : .table(["since"] + Interruption.heading, interruptions)
                     ]
                 ),

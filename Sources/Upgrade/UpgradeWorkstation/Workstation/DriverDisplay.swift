@@ -70,6 +70,7 @@ package final class DriverDisplay: Sendable {
         state.withLock { state in
             if json { return put((try? JSON.line(event)) ?? "", &state) }
             if event.event == .output { return showOutput(event, &state) }
+            if event.event == .outage { return put("\(Self.clock(event.time))  \(event.line)\n", &state) }
             if event.event == .waiting {
                 guard event.line != state.wait?.text else { return }
                 // The progress of a resynchronisation changes every few seconds, which would flood a log.

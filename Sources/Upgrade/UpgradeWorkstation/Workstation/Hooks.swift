@@ -111,7 +111,8 @@ struct Hooks {
         for node: UpgradePlan.Node,
         named name: String,
         timeout: Interval,
-        progress: (_ line: String, _ log: String) -> Void = { _, _ in }
+        progress: (_ line: String, _ log: String) -> Void = { _, _ in },
+        meanwhile: () -> Void = {}
     ) -> HookResult {
         let base = "\(planDirectory)/hooks/\(name)"
         let log = HookLog(path: "\(base).log")
@@ -142,6 +143,7 @@ struct Hooks {
                 let line = log.latestLine ?? ""
                 if line != shown { progress(line, log.path) }
                 shown = line
+                meanwhile()
                 nextLook = MonotonicClock.now() + .seconds(1)
             }
             _ = starter?.exitStatus()

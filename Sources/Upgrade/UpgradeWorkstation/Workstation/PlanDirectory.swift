@@ -15,7 +15,7 @@ package final class PlanDirectory {
     private static let plannedNames = [
         "lock", "pause*", "plan.json*", "cib.xml*", "original-*", "corosync-*.conf*", "authkey*", "conversion.txt*",
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
-        "plan-report.*", ShippedHooks.directoryName,
+        "plan-report.*", "availability.json*", "outages.json*", "report.*", ShippedHooks.directoryName,
     ]
 
     /// Absolute, and without links.

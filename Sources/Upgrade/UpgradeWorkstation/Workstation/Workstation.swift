@@ -13,6 +13,9 @@ package final class Workstation: UpgradeSite {
         let byIndex = Mutex<[Int: Value]>([:])
     }
 
+    /// The seconds between two surveys during a hook.
+    private static let watchInterval = 5.0
+
     private let directory: PlanDirectory
     private let settings: SSHSession.Settings
     private let owner: AgentProtocol.Owner
@@ -49,6 +52,11 @@ package final class Workstation: UpgradeSite {
     package var now: Double { Double(WallClock.now()) / 1e9 }
 
     package var isPauseRequested: Bool { directory.isPauseRequested }
+
+    package func clock(_ time: Double) -> String {
+        let isToday = DriverDisplay.clock(time, format: "%F") == DriverDisplay.clock(now, format: "%F")
+        return DriverDisplay.clock(time, format: isToday ? "%T" : "%F %T")
+    }
 
     package func sleep(_ seconds: Double) { usleep(UInt32(seconds * 1e6)) }
 
@@ -101,12 +109,19 @@ package final class Workstation: UpgradeSite {
         }
     }
 
-    package func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult {
+    package func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double, watch: () -> Void)
+        -> HookResult
+    {
         // The hook may reboot the node, and a dead connection takes long to notice.
         if hook != .prepare { sessions[node.name] = nil }
         let start = now
+        var watched = start
         return hookRunner.run(hook, for: node, named: run, timeout: .seconds(Int64(timeout))) { line, log in
             listener(.output(line, of: hook, on: node.name, log: log, since: start, at: now))
+        } meanwhile: {
+            guard now - watched >= Self.watchInterval else { return }
+            watch()
+            watched = now
         }
     }
 

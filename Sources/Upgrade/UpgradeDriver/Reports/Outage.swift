@@ -1,0 +1,78 @@
+import UpgradeModel
+
+/// A service that is not known to run. Times are seconds since 1970.
+package struct Outage: Codable, Sendable, Equatable {
+    enum State: String, Codable, Sendable {
+        case down, unknown
+        case noPrimary = "no-primary"
+    }
+
+    var resource: String
+    var state: State
+    /// When the driver first saw that.
+    var since: Double
+    /// The survey before that one.
+    var lastSeen: Double?
+    package var text = ""
+
+    /// Surveys that are further apart, in seconds, do not show when an outage began.
+    private static let longestGap = 15.0
+
+    fileprivate func sentence(clock: (Double) -> String) -> String {
+        let lead =
+            switch state {
+            case .down: "\(resource) has been down"
+            case .noPrimary: "\(resource) has had no primary"
+            case .unknown: "\(resource) may be down: no quorate Pacemaker has answered"
+            }
+        guard let lastSeen else { return "\(lead) since \(clock(since)) or earlier" }
+        let doubt = since - lastSeen > Self.longestGap ? " or earlier; it was last seen at \(clock(lastSeen))" : ""
+        return "\(lead) since \(clock(since))\(doubt)"
+    }
+}
+
+/// The outages at the latest survey.
+struct OutageRecord: PlanRecord {
+    static let fileName = "outages.json"
+
+    var time: Double?
+    var outages: [Outage] = []
+}
+
+extension Driver {
+    /// For how many seconds a move or an election may interrupt a service before that is called an outage.
+    private static let ordinaryInterruption = 15.0
+
+    func noteOutages(in snapshot: ClusterSnapshot) {
+        let missing = snapshot.missingInstances(expendable: options.expendable)
+        let primaries = Set(missing.filter(\.isPromoted).map(\.resource))
+        let earlier = Dictionary(grouping: outageRecord.outages, by: \.resource)
+        let fault: Outage.State? = snapshot.instances == nil ? .unknown : nil
+        let outages = missing.resources.map { resource in
+            let state = fault ?? (primaries.contains(resource) ? .noPrimary : .down)
+            let new = Outage(resource: resource, state: state, since: site.now, lastSeen: outageRecord.time)
+            var outage = earlier[resource]?.first ?? new
+            outage.state = state
+            outage.text = outage.sentence(clock: site.clock)
+            return outage
+        }
+        outageRecord = OutageRecord(time: site.now, outages: outages)
+        if isDriving { announceOutages(in: snapshot) }
+    }
+
+    private func announceOutages(in snapshot: ClusterSnapshot) {
+        let views = snapshot.survey.reports.values.compactMap(\.observed.pacemaker.value)
+        let hasCause = views.isEmpty || views.contains { !$0.failures.isEmpty } || !snapshot.uncleanNodes.isEmpty
+        let current = outageRecord.outages
+        let ended = announcedOutages.subtracting(current.map(\.resource))
+        let begun = current.filter {
+            !announcedOutages.contains($0.resource) && (hasCause || site.now - $0.since >= Self.ordinaryInterruption)
+        }
+        guard !begun.isEmpty || !ended.isEmpty else { return }
+        announcedOutages = announcedOutages.subtracting(ended).union(begun.map(\.resource))
+        let texts = begun.map(\.text) + ended.sorted().map { "the outage of \($0) is over" }
+        for text in texts { site.report(DriverEvent(event: .outage, time: site.now, text: text)) }
+        // For `status`. A full disk fails the next entry of the journal.
+        try? site.store(outageRecord)
+    }
+}

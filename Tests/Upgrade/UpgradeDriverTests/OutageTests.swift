@@ -1,0 +1,81 @@
+import Applications
+import Testing
+import UpgradeModel
+
+@testable import UpgradeDriver
+
+/// What `apply` and `status` say while a service is down. node1 goes first, and node2 has the primary.
+@Suite struct OutageTests {
+    private let admin = Administrator(.rolling, size: 2, replicating: .pgsqlms)
+
+    private func losePrimaryDuringHook() {
+        admin.cluster.hookOutput = { [cluster = admin.cluster] _, _ in
+            cluster.nodes[1].isOn = false
+            return ""
+        }
+    }
+
+    @Test func aMissingPrimaryComesFirst() throws {
+        try admin.apply()
+        admin.cluster.update.defect = .dies(after: 10)
+        var events: [DriverEvent] = []
+        admin.cluster.listener = { if $0.event == .outage { events.append($0) } }
+        let outcome = try admin.apply(noWayBack: true)
+        let line = "database has had no primary since second \(Int(try #require(events.first).time))"
+        #expect(events.map(\.text) == [line] && outcome.text.hasPrefix("\n\(line)."), "\(outcome.text)")
+        #expect(try admin.statusText().hasPrefix(line))
+    }
+
+    @Test func aLossDuringAHookIsReportedBeforeItEnds() throws {
+        losePrimaryDuringHook()
+        var entry: JournalEntry?
+        admin.cluster.listener = { if $0.event == .outage { entry = admin.cluster.journal.last } }
+        #expect(try admin.apply().outages.map(\.state) == [.unknown])
+        #expect(entry?.step == .upgradeSystem && entry?.state == .started)
+        // It returns to the same node, with the same history.
+        admin.cluster.nodes[1].isOn = true
+        admin.cluster.nodes[1].boots += 1
+        let outcome = try admin.apply()
+        #expect(outcome.outages.isEmpty && outcome.report.first?.interruption ?? 0 > 300, "\(outcome.text)")
+    }
+
+    @Test func whatWasNotObservedIsUnknown() throws {
+        admin.editReports { $0.operations = nil }
+        #expect(try admin.apply().report.map(\.cells.last) == ["unknown"])
+    }
+
+    @Test func aPacemakerThatIsNeverIdleHidesNothing() throws {
+        admin.editReports { report in
+            guard admin.cluster.journal.contains(where: { $0.step == .online }) else { return }
+            report.instances = []
+            report.editPacemaker { $0.isIdle = false }
+        }
+        #expect(try admin.apply().interruptions.map { $0.end == nil && $0.seconds > 60 } == [true])
+    }
+
+    @Test func anOrdinarySwitchoverAndADisabledResourceAreNoOutage() throws {
+        admin.cluster.listener = { #expect($0.event != .outage) }
+        try admin.apply()
+        admin.editReports { report in
+            report.instances = []
+            report.enabledResources = []
+        }
+        #expect(try admin.driver().status(isRunning: false).outages.isEmpty)
+        admin.editReports { _ in }
+        #expect(try admin.complete().outcome == .finished)
+    }
+
+    @Test func statusNamesTheBanOfAKilledDriver() throws {
+        try admin.apply()
+        admin.kill(after: .switchover)
+        _ = try? admin.apply(noWayBack: true)
+        #expect(try admin.statusText().contains("Problem: the constraint ringbridge-database-promoted-on-node2 is"))
+    }
+
+    @Test func statusMissesNoNodeThatDiesAfterItsReturn() throws {
+        admin.kill(after: .online)
+        _ = try? admin.apply()
+        admin.cluster.nodes[0].isOn = false
+        #expect(try admin.driver().status(isRunning: false).problems.contains { $0.node == "node1" })
+    }
+}
