@@ -18,6 +18,16 @@ struct Administrator {
         if kind != nil { _ = plan.reorder(in: cluster.survey(plan), chosen: []) }
     }
 
+    /// A patch run that keeps Pacemaker and reboots nothing. The node with the service comes last.
+    static func patching(size: UInt32 = 2, replicating kind: ApplicationKind? = nil) -> Administrator {
+        var admin = Administrator(.rolling, size: size, replicating: kind)
+        _ = admin.plan.reorder(in: admin.cluster.survey(admin.plan), chosen: [])
+        admin.plan.system = UpgradePlan.SystemChange(release: nil, needsReboot: false)
+        admin.plan.system?.patchReboot = .never
+        admin.cluster.hookOutput = { _, _ in "ringbridge-reboot no" }
+        return admin
+    }
+
     mutating func planFailback() throws {
         plan.recordHomes(
             in: cluster.survey(plan),

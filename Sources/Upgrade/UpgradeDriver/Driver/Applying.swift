@@ -7,6 +7,8 @@ extension Driver {
             if progress.isBeingAbandoned { return try conclude(.rollback) }
             if plan.method == .reload { return try reload(to: plan.stages.count - 1) }
             try refuseDuringRollback()
+            if let outcome = try resumeRetreat() { return outcome }
+            try run(procedure.readmission)
             try skipIdleNodes()
             while let visit = procedure.nextVisit {
                 if visit.purpose == .upgrade {

@@ -182,9 +182,11 @@ package final class Driver {
     }
 
     @discardableResult
-    func waitForGate(_ gate: GateDefinition, while condition: Condition? = nil) throws -> ClusterSnapshot {
+    func waitForGate(_ gate: GateDefinition, of step: Step? = nil, while condition: Condition? = nil) throws
+        -> ClusterSnapshot
+    {
         var wait = GateWait(for: gate, driver: self)
-        return try wait.run(while: condition)
+        return try wait.run(while: condition, retreats: step?.retreats == true)
     }
 
     // MARK: Changing
@@ -196,6 +198,8 @@ package final class Driver {
         if [.switchover, .standby, .stop].contains(entry.step), let node = entry.node {
             availability.beginGap(of: node, at: entry.time)
         }
+        if entry.step == .withdraw, let node = entry.suspects?.first { availability.beginGap(of: node, at: entry.time) }
+        if entry.step == .recover, let node = progress.nodeInStandby { availability.endGaps(of: node, at: entry.time) }
         try site.record(entry)
         try site.store(availability)
         try site.store(outageRecord)

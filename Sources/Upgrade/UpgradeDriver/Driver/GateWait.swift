@@ -36,10 +36,12 @@ struct GateWait {
     }
 
     /// Returns the snapshot on which the gate opened, or on which its own or the step's condition no longer held.
-    mutating func run(while condition: Condition?) throws -> ClusterSnapshot {
+    mutating func run(while condition: Condition?, retreats: Bool = false) throws -> ClusterSnapshot {
         while true {
             let snapshot = driver.surveyCluster()
             try driver.recordPromotions(in: snapshot)
+            let harm = retreats ? snapshot.harm : []
+            guard harm.isEmpty else { throw driver.failure(at: gate.name, gate.node, harm, on: snapshot) }
             guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {
                 return snapshot
             }
@@ -70,7 +72,7 @@ struct GateWait {
         let snapshot = evaluation.snapshot
         let obstacles = evaluation.obstacles(to: checks.filter { $0.phase != .probe })
         guard obstacles.isEmpty else { return obstacles }
-        if checks.contains(.servicesSurvive) {
+        if gate.duration == .trial, !driver.options.accepted.contains(.servicesSurvive) {
             do { try setTrialDuration(on: snapshot) } catch { return [error] }
         }
         guard site.now - snapshot.survey.time > Self.lifetime else { return [] }
@@ -90,9 +92,9 @@ struct GateWait {
     private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(Obstacle) {
         guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
         if catalog == nil { catalog = try driver.readCatalog(on: snapshot) }
-        let intervals = instances.filter { !$0.isFenceDevice }.compactMap {
-            catalog?.primitives[$0.resource]?.monitorInterval
-        }
+        var tried = Set(instances.filter { !$0.isFenceDevice }.map(\.resource))
+        if gate.name != .pointOfNoReturn { tried.formIntersection(snapshot.servicesOnTrial(without: gate.node)) }
+        let intervals = tried.compactMap { catalog?.primitives[$0]?.monitorInterval }
         if let longest = intervals.max() { timer.duration = max(driver.options.settle, longest + Self.monitorMargin) }
     }
 
@@ -151,7 +153,7 @@ struct GateWait {
     private func text(for obstacles: [Obstacle], on snapshot: ClusterSnapshot) -> String {
         guard let first = obstacles.first(where: { !$0.isPartOfTransition }) ?? obstacles.last else {
             let subject =
-                gate.duration == .trial ? "the services have run on the new system" : "the cluster has been healthy"
+                gate.duration == .trial ? "the services have run without a failure" : "the cluster has been healthy"
             return "waiting until \(subject) for \(Int(timer.duration)) s"
         }
         if let progress = first.progress { return progress }

@@ -7,6 +7,7 @@ extension Driver {
         }
         return try drive {
             if plan.method == .reload { return try reload(to: 0) }
+            try completeRetreat()
             if let visit = progress.visit, let node = plan[visit.node] {
                 guard name == nil || name == node.name else {
                     let remedy = "Roll it back first, or complete its upgrade."
@@ -21,13 +22,18 @@ extension Driver {
             if name == nil, progress.upgraded.count > plan.clusterNodes.count {
                 try refuseIfIrreversible(plan.nodes[0])
             }
-            let chosen = plan.nodes.reversed().filter { name == nil || name == $0.name }
+            // A node that a retreat has left in standby goes first, so that it can take over from the others.
+            let named = plan.nodes.reversed().filter { name == nil || name == $0.name }
+            let withdrawn = progress.withdrawn
+            let chosen = named.filter { withdrawn.contains($0.name) } + named.filter { !withdrawn.contains($0.name) }
             for node in chosen where progress.upgraded.contains(node.name) {
                 try refuseIfIrreversible(node)
                 try run(procedure.visit(node, .rollback))
             }
             // An abandoned visit has no gate at its end.
-            if !progress.abandoned.isEmpty, !plan.replicated.isEmpty, !progress.isBeingAbandoned {
+            if !progress.abandoned.isEmpty, progress.withdrawn.isEmpty, !plan.replicated.isEmpty,
+                !progress.isBeingAbandoned
+            {
                 try waitForGate(GateDefinition(name: .next, checks: [.replication, .replicas], subject: .cluster))
             }
             guard let name else { return try conclude(.rollback) }

@@ -11,13 +11,16 @@ extension Driver {
                 if try resumeHook(of: step) { continue }
                 var snapshot: ClusterSnapshot?
                 for gate in step.gates {
-                    snapshot = try waitForGate(gate, while: step.condition)
+                    snapshot = try waitForGate(gate, of: step, while: step.condition)
                     if snapshot?.holds(step.condition, for: step.node) == false { break }
                 }
                 if step.condition != nil, snapshot == nil { snapshot = surveyCluster() }
                 if snapshot?.holds(step.condition, for: step.node) == false { continue }
                 isUndone = step.undoing == .always
                 try perform(step, on: snapshot)
+            } catch let outcome as DriverOutcome where step.retreats && outcome.seen.contains(where: \.callsForRetreat)
+            {
+                throw try retreat(after: outcome)
             } catch let outcome as DriverOutcome where isUndone {
                 throw try undo(after: outcome)
             }
@@ -121,7 +124,7 @@ extension Driver {
         case .hook(let hook): try call(hook, in: step)
         case .skipIfIdle: if let node = step.node, hookOutput.map(plan.hasNothingToDo) == true { try skip(node) }
         case .manual(let hook): throw waitingOutcome(for: hook, node: step.node)
-        case .wait(let gate): try waitForGate(gate)
+        case .wait(let gate): try waitForGate(gate, of: step)
         case .when(let condition, let action):
             if observed().holds(condition, for: step.node) { try perform(action, of: step, observed: observed) }
         }

@@ -29,6 +29,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case relaysReopened = "relays-reopened"
     case remainingLinks = "remaining-links"
     case dcKnown = "dc-known"
+    case caughtUp = "caught-up"
+    case servicesRun = "services-run"
 
     /// When a gate evaluates a check.
     enum Phase {
@@ -43,21 +45,21 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     /// The checks that the administrator may override.
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
-        .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving,
+        .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
     ]
 
     var phase: Phase {
         switch self {
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
-            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome:
+            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun:
             .always
         case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks,
             .primaryRuns:
             .dependent
         case .storage, .takeover, .application, .applicationInStandby, .scheduler, .agents, .resources, .schema,
             .pacemakerVersion, .standbyEnded, .wire, .replication, .replicas, .replicaCanStart, .firewall,
-            .certificates, .packages, .serving:
+            .certificates, .packages, .serving, .caughtUp:
             .probe
         }
     }
@@ -108,6 +110,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .remainingLinks: "the links that stay connect all nodes"
         case .links: "every link connects all nodes"
         case .wire: "the packets have the planned key and addresses"
+        case .caughtUp: "the returning copy is known to have caught up"
+        case .servicesRun: "every service runs again"
         case .dcKnown: "the DC's version is known"
         }
     }

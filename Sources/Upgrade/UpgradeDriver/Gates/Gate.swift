@@ -1,6 +1,6 @@
 /// A point at which the driver asks the daemons before it goes on.
 package enum Gate: String, Codable, Sendable {
-    case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire, failback
+    case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire, failback, trial, retreat, recover
     case pointOfNoReturn = "point-of-no-return"
 
     var purpose: String {
@@ -14,6 +14,9 @@ package enum Gate: String, Codable, Sendable {
         case .bypass: "before the relays are removed"
         case .reopen: "before an old node returns"
         case .failback: "while the services return to their nodes"
+        case .trial: "while the services prove themselves on the new system"
+        case .retreat: "before the services leave the node on which they have failed"
+        case .recover: "while the services recover"
         case .links, .wire: "after the reload"
         case .pointOfNoReturn: "before the point of no return"
         }

@@ -56,6 +56,8 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     var progress: String?
     /// The command that the administrator has to run on the node.
     var command: String?
+    /// Whether it shows that the update of its node harms a service.
+    var callsForRetreat = false
 
     package init(_ kind: DriverKind, node: String? = nil, _ text: String) {
         self.kind = .driver(kind)

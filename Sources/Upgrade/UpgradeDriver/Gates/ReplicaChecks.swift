@@ -76,7 +76,12 @@ extension GateEvaluation {
     private var leavingNode: String? { gate.name == .next ? snapshot.lockedOut.first?.name : gate.node?.name }
 
     private func baseline(of service: ReplicatedService) -> ServiceBaseline? {
-        snapshot.plan.replicated.first { $0.resource == service.resource }
+        var baseline = snapshot.plan.replicated.first { $0.resource == service.resource }
+        if gate.name == .retreat || gate.isForRollback {
+            let givenUp = snapshot.progress.withdrawn.union(snapshot.progress.retreatingFrom)
+            baseline?.copies.removeAll { givenUp.contains($0.node) && $0.node != gate.node?.name }
+        }
+        return baseline
     }
 
     private func protectedServices() throws(Obstacle) -> [ReplicatedService] {
@@ -99,7 +104,7 @@ extension GateEvaluation {
     private func obstacle(_ fault: ReplicaFault) -> Obstacle {
         var obstacle = Obstacle(Problem(.replica, fault.text), node: fault.node)
         obstacle.progress = fault.isCatchingUp ? fault.summary : nil
-        return limited(obstacle)
+        return gate.name == .retreat && fault.isCatchingUp ? obstacle : limited(obstacle)
     }
 
     private func limited(_ obstacle: Obstacle) -> Obstacle {
@@ -121,8 +126,8 @@ extension ClusterSnapshot {
         let text =
             "no replica has taken over \(Phrase.commaList(pending)): read the agent's log, and repair the replica"
         let obstacle = Obstacle(.notMoved, node: node.name, text)
-        let isRollback = progress.visit?.purpose == .rollback
-        return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: isRollback)]
+        let goesBack = progress.visit?.purpose == .rollback || progress.isRetreating
+        return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: goesBack)]
     }
 
     /// Why the primaries, or else the plain resources, are not where they were at `plan`.

@@ -17,7 +17,8 @@ extension ClusterSnapshot {
             let text =
                 "\(service.resource) has no primary, and the copy on \(node.name) may lack its last writes: "
                 + "\(recovery), or give those writes up with --accept primary"
-            return Obstacle(Problem(.replica, text), node: node.name)
+            let obstacle = Obstacle(Problem(.replica, text), node: node.name)
+            return progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle
         }
     }
 
@@ -43,8 +44,10 @@ extension ClusterSnapshot {
 
     private func isHeldBack(_ node: UpgradePlan.Node, from service: ServiceBaseline) -> Bool {
         guard onlineNodes.contains(node.name) else { return true }
+        guard let visit = progress.visit, !visit.hasDone(.resync) else { return false }
+        if visit.hasStarted(.recall), visit.hasStarted(.standby) { return true }
         let cloneBan = CIBSetting.location(resource: service.topLevel, node: node.name, role: nil)
-        return progress.constraints.contains(cloneBan) && progress.visit?.hasDone(.unban) == false
+        return progress.constraints.contains(cloneBan) && !visit.hasDone(.unban)
     }
 
     /// Whether `node` had the primary, and Pacemaker's history shows that no replica has taken over. The journal alone

@@ -24,6 +24,8 @@ package struct JournalEntry: Codable, Sendable {
     var original: CIBChange?
     /// With `remember`: the resources that another node has taken over as their primary.
     var promoted: [String]?
+    /// With `retreat`, `withdraw` and `readmit`: the updated nodes on which a service has failed.
+    var suspects: [String]?
     /// With `renumber`: the node's entry in the CIB.
     var definition: String?
     /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.

@@ -25,6 +25,9 @@ package struct UpgradeProgress: Sendable {
     private(set) var restarted: Set<String> = []
     /// The nodes whose operating system may differ from the original one.
     private(set) var changedSystems: Set<String> = []
+    /// The nodes from which a retreat is under way, and those that one has left in standby.
+    private(set) var retreatingFrom: [String] = []
+    private(set) var withdrawn: Set<String> = []
     private(set) var settings: [CIBChange] = []
     private(set) var csyncNodes: [String]?
     /// The stage of a reload that was last written, and the one that was last verified.
@@ -49,6 +52,11 @@ package struct UpgradeProgress: Sendable {
     func hasDone(_ step: UpgradeStep) -> Bool { done.contains(step) }
 
     func isDone(_ node: String) -> Bool { upgraded.contains(node) || skipped.contains(node) }
+
+    /// The nodes that may have the update. One that had nothing to install has got it earlier.
+    var updated: Set<String> { changedSystems.union(skipped) }
+
+    var isRetreating: Bool { !retreatingFrom.isEmpty }
 
     /// Our location constraints that may be in the CIB.
     var constraints: [CIBSetting] { settings.map(\.setting).filter { $0.constraintID != nil } }
@@ -145,6 +153,7 @@ package struct UpgradeProgress: Sendable {
         started.insert(entry.step)
         if entry.state == .done { done.insert(entry.step) }
         if entry.step == .failback, entry.state == .done { settings.removeAll { $0.setting.constraintID != nil } }
+        if let suspects = entry.suspects { addToRetreat(entry, from: suspects) }
         csyncNodes = csyncNodes ?? entry.names
         if originals.isEmpty { originals = entry.originals ?? [:] }
         if let stage = entry.stage, entry.step == .write {
@@ -159,7 +168,25 @@ package struct UpgradeProgress: Sendable {
         if entry.step == .release, entry.state == .done { ending = entry.purpose }
     }
 
+    private mutating func addToRetreat(_ entry: JournalEntry, from suspects: [String]) {
+        switch (entry.step, entry.state) {
+        case (.retreat, .started): retreatingFrom += suspects
+        case (.retreat, .done):
+            retreatingFrom = []
+            settings.removeAll { $0.setting.constraintID != nil }
+        case (.withdraw, .started): withdrawn.formUnion(suspects)
+        case (.readmit, .done): for name in suspects { readmit(name) }
+        default: break
+        }
+    }
+
+    private mutating func readmit(_ node: String) {
+        guard withdrawn.remove(node) != nil, visit?.node != node else { return }
+        settings.removeAll { $0.setting == .standby(node: node) }
+    }
+
     private mutating func complete(_ visit: Visit) {
+        readmit(visit.node)
         var visit = visit
         visit.leftSystemUnrestored =
             visit.purpose == .rollback && changedSystems.contains(visit.node) && !visit.hasDone(.restoreSystem)

@@ -23,6 +23,12 @@ enum Condition: Sendable, Equatable {
     case hasBans
     case primaryIsAway
     case isAway(resource: String, from: String)
+    case hasServicesOnTrial
+    case promotionKeepsFailing(String)
+    case hasPrimary(String, besides: String)
+    case lacksPrimary(String, besides: String)
+    case isInService(String)
+    case noFurtherHarm
 
     /// Completes "if".
     var text: String {
@@ -42,6 +48,12 @@ enum Condition: Sendable, Equatable {
         case .hasBans: "there was a switchover"
         case .primaryIsAway: "a primary has moved"
         case .isAway(let resource, _): "\(resource) has moved"
+        case .hasServicesOnTrial: "a service runs only on upgraded nodes, and this is not the point of no return"
+        case .promotionKeepsFailing(let resource): "the promotion of \(resource) has failed"
+        case .hasPrimary(let resource, _): "another node has the primary of \(resource)"
+        case .lacksPrimary(let resource, _): "no other node has the primary of \(resource)"
+        case .isInService(let name): "\(name) is not in standby"
+        case .noFurtherHarm: "nothing fails on another upgraded node"
         }
     }
 }
@@ -56,6 +68,12 @@ extension ClusterSnapshot {
         case .primaryIsAway: return !strays(primaries: true).isEmpty
         case .isAway(let resource, let name):
             return instances?.contains { $0.resource == resource && $0.node == name } != true
+        case .promotionKeepsFailing(let resource): return promotionKeepsFailing(of: resource)
+        case .hasPrimary(let resource, let name):
+            return instances == nil || primaries(of: resource).contains { $0 != name }
+        case .lacksPrimary(let resource, let name): return !holds(.hasPrimary(resource, besides: name), for: node)
+        case .isInService(let name): return plan[name].flatMap(state) != .standby
+        case .noFurtherHarm: return harm.isEmpty
         default: return holdsForVisit(condition, of: node)
         }
     }
@@ -89,7 +107,11 @@ extension ClusterSnapshot {
         case .relayIsBypassed(let name): return survey[name]?.relay?.isCommitted != false
         case .systemDiffers: return visit?.hasStarted(.restoreSystem) == true || !hasRevertedItself(node)
         case .notStarted(let step): return visit?.hasStarted(step) != true
-        case .isPrimary, .hasBans, .primaryIsAway, .isAway: return holds(condition, for: node)
+        case .hasServicesOnTrial:
+            return !hasLeft(node) && !isLastOldNode(node) && !servicesOnTrial(without: node).isEmpty
+        case .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary, .lacksPrimary,
+            .isInService, .noFurtherHarm:
+            return holds(condition, for: node)
         }
     }
 

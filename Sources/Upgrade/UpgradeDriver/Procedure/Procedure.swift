@@ -101,7 +101,8 @@ struct Procedure {
 
     /// Undoes `preparation`, and leaves the nodes.
     func conclusion(_ purpose: VisitPurpose) -> [Step] {
-        var restoring = progress.settings.map { Action.restore($0.setting) }
+        let kept = progress.withdrawn.map { CIBSetting.standby(node: $0) }
+        var restoring = progress.settings.map(\.setting).filter { !kept.contains($0) }.map(Action.restore)
         if let names = progress.csyncNodes, !names.isEmpty {
             restoring.append(.send(.suspendCopying(false), to: .nodes(names)))
         }

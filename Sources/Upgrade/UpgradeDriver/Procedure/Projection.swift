@@ -20,6 +20,9 @@ struct Projection {
         if procedure.progress.isBeingAbandoned { return try add(procedure.conclusion(.rollback)) }
         // Whether more nodes follow a rollback depends on the administrator's next command.
         if let visit = procedure.currentVisit, visit.purpose == .rollback { return try add(visit.steps) }
+        // `apply` ends after a retreat.
+        if procedure.progress.isRetreating { return try add(procedure.recall + procedure.withdrawal) }
+        try add(procedure.readmission)
         let plan = procedure.plan
         while plan.method == .reload, let index = procedure.nextStage(towards: plan.stages.count - 1) {
             try prepare(gate: procedure.reloadGate(stage: index))

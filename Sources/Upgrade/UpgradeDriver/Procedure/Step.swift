@@ -37,6 +37,10 @@ struct Step: Sendable {
     /// The index of the reload stage that it belongs to.
     var stage: Int?
     var undoing = Undoing.never
+    /// Whether a service that fails on an updated node ends the step at once, and begins a retreat.
+    var retreats = false
+    /// The updated nodes that a step of a retreat is about.
+    var suspects: [String]?
 
     init(
         _ id: UpgradeStep,
@@ -67,6 +71,7 @@ struct Step: Sendable {
     func entry(_ state: JournalEntry.State, at time: Double) -> JournalEntry {
         var entry = JournalEntry(time: time, step: id, state: state, node: node?.name)
         entry.stage = stage
+        entry.suspects = suspects
         if id == .begin || node == nil { entry.purpose = purpose }
         return entry
     }

@@ -54,7 +54,7 @@ extension UpgradePlan {
         }
     }
 
-    private func ban(_ service: ServiceBaseline, from node: String, role: String?) -> CIBChange {
+    func ban(_ service: ServiceBaseline, from node: String, role: String?) -> CIBChange {
         CIBChange(.location(resource: service.topLevel, node: node, role: role), "-INFINITY")
     }
 }
@@ -85,12 +85,14 @@ package struct PlannedChange: Codable, Sendable {
 }
 
 extension VisitProcedure {
-    var bans: [PlannedChange] {
-        let waiting = purpose == .upgrade ? plan.order.filter { !progress.isDone($0) } : []
-        return plan.switchable(on: node).flatMap { service in
+    var bans: [PlannedChange] { bans(avoiding: purpose == .upgrade ? plan.order.filter { !progress.isDone($0) } : []) }
+
+    /// Moves the primaries away, if possible to other nodes than `avoided`.
+    func bans(avoiding avoided: [String]) -> [PlannedChange] {
+        plan.switchable(on: node).flatMap { service in
             // The steering comes first, because the eviction starts the switchover.
             let changes =
-                plan.steering(of: service, from: node.name, waiting: waiting)
+                plan.steering(of: service, from: node.name, waiting: avoided)
                 + [plan.eviction(of: service, from: node.name)].compactMap(\.self)
             return changes.map { PlannedChange($0, ifPrimaryOf: service.resource, isOn: node.name) }
         }
@@ -113,7 +115,7 @@ extension VisitProcedure {
 extension Procedure {
     /// The steps after the last node: the failback, and a final check of the replicas.
     var verification: [Step] {
-        guard !progress.upgraded.isEmpty, !progress.hasStarted(.detach) else { return [] }
+        guard !progress.upgraded.isEmpty, progress.withdrawn.isEmpty, !progress.hasStarted(.detach) else { return [] }
         let gate = clusterGate(.next, [.clusterRecovered, .replication, .replicas])
         let needsGate = plan.homes != nil || !plan.replicated.isEmpty
         let settle = Step(.settle, "verify the replicas", gates: [gate], completedBy: [.started(.release)])
@@ -167,7 +169,7 @@ extension Procedure {
         }
     }
 
-    private func clusterGate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
+    func clusterGate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
         GateDefinition(name: name, checks: checks, subject: .cluster)
     }
 }

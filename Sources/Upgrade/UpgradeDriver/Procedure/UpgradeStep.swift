@@ -14,6 +14,8 @@ package enum UpgradeStep: String, Codable, Sendable {
     case startCorosync = "start-corosync"
     case startPacemaker = "start-pacemaker"
     case afterNode = "after-node"
+    // A retreat's steps.
+    case retreat, steer, recall, resync, withdraw, recover, readmit
     // A reload's steps.
     case write, reload, verify
     // The end.
@@ -49,6 +51,13 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .settle: "wait for the cluster to settle"
         case .end: "end"
         case .abandon: "return to service"
+        case .retreat: "retreat"
+        case .steer: "stop any promotion that keeps failing"
+        case .recall: "leave standby, without promoting a stale copy"
+        case .resync: "let the copies be promoted again"
+        case .withdraw: "put the failed node into standby"
+        case .recover: "verify that the services run"
+        case .readmit: "end the standby of the failed node"
         case .write: "write the configuration"
         case .reload: "reload corosync.conf"
         case .verify: "verify it on the wire"

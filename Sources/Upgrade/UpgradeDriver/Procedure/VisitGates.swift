@@ -5,6 +5,9 @@ extension VisitProcedure {
     /// Whether it does is decided from the nodes' versions, when its turn comes.
     var mayPassPointOfNoReturn: Bool { runsPacemaker && purpose == .upgrade && plan.system != nil }
 
+    /// Whether the visit installs something that might harm a service.
+    var mayHarmServices: Bool { plan.hasPacemaker && purpose == .upgrade && plan.system != nil }
+
     var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
 
     func leaveGate(if condition: Condition? = nil) -> GateDefinition {
@@ -26,8 +29,13 @@ extension VisitProcedure {
 
     func stopGate(if condition: Condition) -> GateDefinition { gate(.stop, stopChecks, if: condition) }
 
-    /// The services have to prove themselves on the new system while the last old node can still take them back.
+    /// The services have to prove themselves on the new system while this node can still take them back.
     var trialGate: GateDefinition {
+        gate(.trial, [.servicesSurvive] + stopChecks + servingHook, if: .hasServicesOnTrial, duration: .trial)
+    }
+
+    /// The same for the last node with the old Pacemaker.
+    var finalTrialGate: GateDefinition {
         var checks: [Check] = [.servicesSurvive] + stopChecks + [.consent]
         if plan.asksHealthyInStandby { checks += healthyHook(.applicationInStandby) }
         checks += servingHook

@@ -33,7 +33,8 @@ struct VisitProcedure {
         if visit.hasStarted(.standby) || !stopping.isEmpty, !staleCopyChecks.isEmpty {
             actions.append(.wait(gate(.online, staleCopyChecks)))
         }
-        actions += (stopping + node.connectionSettings + [.standby(node: node.name)]).map(Action.restore)
+        actions += (stopping + node.connectionSettings).map(Action.restore)
+        if !progress.withdrawn.contains(node.name) { actions.append(.restore(.standby(node: node.name))) }
         if visit.hasStarted(.stop), let departure = visit.departure {
             let unchanged = VisitProcedure(plan: plan, progress: progress, hooks: hooks, node: node, purpose: .restart)
             restart = unchanged.starting(stopsFirst: false)
@@ -72,7 +73,8 @@ struct VisitProcedure {
         // Without Pacemaker there is no standby, so the stop is what a resumed run has to check in full.
         var gates = plan.hasPacemaker ? [] : [leaveGate(if: .isMember)]
         gates.append(stopGate(if: .stackRuns))
-        if mayPassPointOfNoReturn { gates.append(trialGate) }
+        if mayHarmServices { gates.append(trialGate) }
+        if mayPassPointOfNoReturn { gates.append(finalTrialGate) }
         // Only the hook can roll back a node that is out of the ring and cannot be reached.
         let stop = purpose == .rollback ? .when(.answeredAtBegin, send(.stop)) : send(.stop)
         steps.append(Step(.stop, gates: gates, actions: [stop]))
@@ -81,6 +83,7 @@ struct VisitProcedure {
                 [.done(.stop)] + (steps[index].id == .beforeStandby ? [.done(.beforeStandby)] : [])
             // A stack that has failed to stop is in an unknown state, which is no reason to start it.
             steps[index].undoing = steps[index].id == .stop ? .atGates : .always
+            steps[index].retreats = mayHarmServices
         }
         return steps
     }
@@ -221,7 +224,9 @@ struct VisitProcedure {
         // Until the relays are removed, a node that reboots must not start Pacemaker unless an old node has the CIB.
         let staysDisabled = relay != nil && purpose == .upgrade
         if !staysDisabled, !enabledUnits.isEmpty { steps.append(Step(.enable, actions: [send(.enable(enabledUnits))])) }
-        steps.append(Step(.settle, gates: [nextGate]))
+        var settle = Step(.settle, gates: [nextGate])
+        settle.retreats = mayHarmServices
+        steps.append(settle)
         if purpose == .upgrade, hooks.contains(.afterNode) {
             steps.append(Step(.afterNode, actions: [.hook(.afterNode)]))
         }
@@ -244,7 +249,7 @@ struct VisitProcedure {
         return step
     }
 
-    private func assigned(_ steps: [Step]) -> [Step] {
+    func assigned(_ steps: [Step]) -> [Step] {
         steps.map { step in
             var step = step
             step.node = node

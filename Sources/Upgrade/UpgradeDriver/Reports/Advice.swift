@@ -56,7 +56,7 @@ extension Driver {
     }
 
     private var remainingTasks: [String] {
-        var lines: [String] = []
+        var lines = progress.withdrawn.sorted().map { "\($0) stays in standby, because a service has failed there." }
         if plan.method == .relay, !progress.upgraded.isEmpty, progress.restarted.count < plan.clusterNodes.count {
             lines.append(
                 "Each node keeps the relay's smaller netmtu until corosync restarts there, "
@@ -120,6 +120,7 @@ extension UpgradeProgress {
     /// The state in which an interrupted driver leaves the cluster, and how to go on.
     package func interruptionNotice(hooks: Set<Hook>) -> String {
         let resume = "Repeat the command to continue"
+        guard !isRetreating else { return "The retreat is not complete, and a service may be down. \(resume)." }
         guard let visit else {
             guard constraints.isEmpty else { return "The constraints of the failback stay in the CIB. \(resume)." }
             guard !isStageSettled else { return "The driver has no node in standby or stopped. \(resume)." }

@@ -138,8 +138,10 @@ package struct Availability: PlanRecord, Equatable {
         }
     }
 
-    mutating func endGaps(at time: Double) {
-        for index in gaps.indices where gaps[index].end == nil { gaps[index].end = max(time, gaps[index].start) }
+    mutating func endGaps(of node: String? = nil, at time: Double) {
+        for index in gaps.indices where gaps[index].end == nil && (node == nil || gaps[index].node == node) {
+            gaps[index].end = max(time, gaps[index].start)
+        }
         measure(until: time)
     }
 

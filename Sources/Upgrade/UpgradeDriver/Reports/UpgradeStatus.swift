@@ -74,6 +74,9 @@ extension Driver {
                 Obstacle(.stepFailed, node: failed.node, "the step \(failed.step.rawValue) failed\(reason)")
             )
         }
+        for name in progress.withdrawn.sorted() where snapshot != nil {
+            problems.append(Obstacle(.stepFailed, node: name, "is in standby, because a service has failed there"))
+        }
         let outages = snapshot == nil ? [] : outageRecord.outages
         problems.insert(contentsOf: outages.map { Obstacle(.outage, $0.text) }, at: 0)
         if let snapshot, !isRunning { problems += leftoverBans(on: snapshot) }

@@ -1,0 +1,100 @@
+import Reporting
+
+/// Runs the steps of a retreat, and says how it has ended.
+extension Driver {
+    func retreat(after failure: DriverOutcome) throws -> DriverOutcome {
+        let failedStep = currentStep
+        var outcome = failure
+        do {
+            try beginRetreat(from: failure.seen)
+            try completeRetreat()
+            currentStep = failedStep
+            outcome.remedy = "Every service runs again. \(adviceAfterRetreat)"
+        } catch let second as DriverOutcome {
+            outcome = second
+            outcome.seen = (failure.seen + second.seen).distinct
+        }
+        return outcome
+    }
+
+    /// Nil unless an earlier run has left a retreat unfinished.
+    func resumeRetreat() throws -> DriverOutcome? {
+        guard progress.isRetreating else { return nil }
+        let summary = "A service has failed on \(Phrase.commaList(progress.retreatingFrom)) after the update."
+        return try retreat(after: DriverOutcome(.failed, summary, node: progress.retreatingFrom.first))
+    }
+
+    func completeRetreat() throws {
+        guard progress.isRetreating else { return }
+        do { try run(procedure.recall) } catch let outcome as DriverOutcome {
+            let failedStep = currentStep
+            try run(procedure.recallSuspension)
+            currentStep = failedStep
+            throw advising(outcome, "The retreat is not complete. Repeat the command to continue it.")
+        }
+        do {
+            repeat { try run(procedure.withdrawal) } while try beginRetreat(from: surveyCluster().harm)
+        } catch let outcome as DriverOutcome {
+            let failedStep = currentStep
+            try endRetreat()
+            currentStep = failedStep
+            throw advising(outcome, adviceAfterRetreat)
+        }
+        try endRetreat()
+    }
+
+    var adviceAfterRetreat: String {
+        guard !progress.withdrawn.isEmpty else { return "Fix the cause, then repeat the command." }
+        let names = Phrase.commaList(progress.withdrawn.sorted())
+        var lines = [
+            "The standby keeps the services off \(names).",
+            "To try again, repair the system there, run `crm_resource --cleanup`, and then `ringbridge upgrade apply`.",
+        ]
+        if site.hooks.contains(.restoreSystem), !surveyCluster().isPastPointOfNoReturn {
+            lines.append("To undo the update, run `ringbridge upgrade rollback`.")
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    /// Returns whether any of `obstacles` calls for one.
+    @discardableResult
+    private func beginRetreat(from obstacles: [Obstacle]) throws -> Bool {
+        let causes = obstacles.filter(\.callsForRetreat)
+        guard let first = causes.first else { return false }
+        var entry = JournalEntry(time: site.now, step: .retreat, state: .started)
+        entry.suspects = Set(causes.compactMap(\.node)).sorted()
+        try record(entry, "retreat from \(first.sentence)")
+        return true
+    }
+
+    private func endRetreat() throws {
+        if progress.nodeInStandby != nil, let visit = progress.visit, let current = procedure.currentVisit {
+            try run(current.abandonment(of: visit))
+        } else {
+            try run([procedure.constraintRemoval()])
+        }
+        var entry = JournalEntry(time: site.now, step: .retreat, state: .done)
+        entry.suspects = progress.retreatingFrom
+        try record(entry, UpgradeStep.retreat.title)
+    }
+
+    /// Some failures keep a resource off every node. Clearing them is left to the administrator, because that starts
+    /// the agent on the failed node again.
+    private func advising(_ failure: DriverOutcome, _ advice: String) -> DriverOutcome {
+        guard failure.outcome == .failed else { return failure }
+        var outcome = failure
+        outcome.remedy = advice
+        let snapshot = surveyCluster()
+        guard !outageRecord.outages.isEmpty, let dc = snapshot.dc, !snapshot.failedActions.isEmpty else {
+            return outcome
+        }
+        let cleanups = snapshot.failedActions.map {
+            Shell.line(["crm_resource", "--cleanup", "--resource=\($0.resource)", "--node=\($0.node)"])
+        }
+        let commands = Set(cleanups).sorted()
+        outcome.commands = commands.map { DriverOutcome.Command(node: dc.name, command: $0) }
+        let lead = "To let Pacemaker start what is down, run as root on \(dc.name):"
+        outcome.remedy = ([lead] + commands.map { "    \($0)" } + [advice]).joined(separator: "\n")
+        return outcome
+    }
+}

@@ -1,0 +1,103 @@
+import Applications
+
+/// The steps after a service has failed on an updated node. Data comes first: the node that was in standby has missed
+/// writes, so its copies return as replicas, and the failed node leaves only once they have caught up.
+extension Procedure {
+    private var suspects: [UpgradePlan.Node] { progress.retreatingFrom.compactMap { plan[$0] } }
+
+    /// Returns the unchanged node from standby.
+    var recall: [Step] {
+        guard progress.nodeInStandby != nil, let visit = currentVisit, let suspect = suspects.first else { return [] }
+        let name = visit.node.name
+        let services = plan.switchable(on: visit.node)
+        let online = Action.restore(.standby(node: name))
+        guard !services.isEmpty else { return visit.assigned([Step(.recall, "leave standby", actions: [online])]) }
+        var steering = bansOfOtherNodes.map(Action.restore)
+        var guarding: [Action] = []
+        var releasing: [Action] = []
+        for service in services {
+            // A promotion that is still being tried might succeed just as the old copy returns.
+            steering += service.nodes.filter(progress.updated.contains).map {
+                .when(
+                    .promotionKeepsFailing(service.resource),
+                    .set(plan.ban(service, from: $0, role: plan.promotedRole))
+                )
+            }
+            let ban = plan.ban(service, from: name, role: plan.promotedRole)
+            guarding.append(.when(.hasPrimary(service.resource, besides: name), .set(ban)))
+            guarding.append(.when(.lacksPrimary(service.resource, besides: name), .restore(ban.setting)))
+            releasing.append(.restore(ban.setting))
+        }
+        let starting = plan.cloneBans(from: visit.node).map(Action.restore) + [online]
+        let end: [Step.Milestone] = [.done(.resync)]
+        return visit.assigned([
+            Step(.steer, actions: steering, completedBy: end),
+            Step(.recall, gates: [visit.onlineGate], actions: guarding + starting, completedBy: end),
+            Step(.resync, gates: [gate(sparing: suspect, and: [.caughtUp])], actions: releasing),
+        ])
+    }
+
+    /// For a recall that has to hold. Any copy but the stale one may then become the primary.
+    var recallSuspension: [Step] {
+        bansOfOtherNodes.isEmpty ? [] : [Step(.unban, actions: bansOfOtherNodes.map(Action.restore), completedBy: [])]
+    }
+
+    /// Takes the services from the failed nodes, and verifies that they run.
+    var withdrawal: [Step] {
+        var recovery = clusterGate(.recover, [.servicesRun])
+        recovery.duration = .trial
+        return suspects.flatMap(withdrawing) + [Step(.recover, if: .noFurtherHarm, gates: [recovery], completedBy: [])]
+    }
+
+    /// Lets the failed nodes try again, once the administrator has cleared their failures.
+    var readmission: [Step] {
+        plan.nodes.filter { progress.withdrawn.contains($0.name) }.map { node in
+            var gate = visit(node, .upgrade).onlineGate
+            gate.checks.insert(.clusterRecovered, at: 0)
+            let online = Action.restore(.standby(node: node.name))
+            var step = Step(
+                .readmit,
+                "end the standby of \(node.name)",
+                gates: [gate],
+                actions: [online],
+                completedBy: []
+            )
+            step.suspects = [node.name]
+            return step
+        }
+    }
+
+    private func withdrawing(_ node: UpgradePlan.Node) -> [Step] {
+        let failed = visit(node, .upgrade)
+        let bans = failed.bans(avoiding: Array(progress.updated))
+        let gates = [gate(sparing: node)]
+        let switchover = Step(
+            .switchover,
+            "switch back from \(node.name)",
+            if: .isPrimary(Set(bans.compactMap(\.condition?.resource)).sorted(), on: node.name),
+            gates: gates,
+            actions: bans.map(\.action) + [.wait(failed.gate(.retreat, [.switchedOver]))],
+            completedBy: []
+        )
+        var standby = Step(
+            .withdraw,
+            "put \(node.name) into standby",
+            if: .isInService(node.name),
+            gates: gates,
+            actions: [.set(CIBChange(.standby(node: node.name), "on"))],
+            completedBy: []
+        )
+        standby.suspects = [node.name]
+        return bans.isEmpty ? [standby] : [switchover, standby]
+    }
+
+    private func gate(sparing node: UpgradePlan.Node, and more: [Check] = []) -> GateDefinition {
+        visit(node, .upgrade).gate(.retreat, [.replication, .replicas] + more)
+    }
+
+    private var bansOfOtherNodes: [CIBSetting] {
+        progress.constraints.filter { setting in
+            if case .location(_, let node, _) = setting { node != progress.visit?.node } else { false }
+        }
+    }
+}

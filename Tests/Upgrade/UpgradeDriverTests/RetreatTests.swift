@@ -1,0 +1,111 @@
+import Applications
+import Testing
+import UpgradeModel
+
+@testable import UpgradeDriver
+
+/// Patch runs whose update harms the service.
+@Suite struct RetreatTests {
+    private static let cases: [(ApplicationKind?, ModelUpdate.Defect)] = [
+        (nil, .failsToStart), (nil, .dies(after: 9)), (nil, .keepsRestarting(after: 9)),
+        (.drbd, .failsToStart), (.pgsqlms, .failsToStart), (.other, .failsToStart),
+        (.drbd, .keepsRestarting(after: 9)), (.pgsqlms, .keepsRestarting(after: 9)),
+    ]
+
+    private func administrator(_ kind: ApplicationKind?, _ defect: ModelUpdate.Defect?, size: UInt32 = 2)
+        -> Administrator
+    {
+        let admin = Administrator.patching(size: size, replicating: kind)
+        admin.cluster.update.defect = defect
+        if defect != .failsToStart, kind != .other { admin.cluster.replication?.resyncTime = 20 }
+        return admin
+    }
+
+    private func expectRetreat(_ admin: Administrator, _ outcome: DriverOutcome, _ place: String = "") {
+        let cluster = admin.cluster
+        let last = "node\(cluster.nodes.count)"
+        let comment: Comment = "\(place) \(outcome.text) \(cluster.harm) \(cluster.settings)"
+        #expect(outcome.exitStatus == 1 && outcome.outages.isEmpty && cluster.harm.isEmpty, comment)
+        #expect(cluster.serviceNode == last && !cluster.update.nodes.contains(last), comment)
+        #expect(cluster.settings[.standby(node: "node1")] == "on", comment)
+        #expect(cluster.settings.keys.allSatisfy { $0.constraintID == nil }, comment)
+    }
+
+    @Test(arguments: cases, [2, 3] as [UInt32])
+    func theLastGoodNodeGetsTheServiceBack(_ harm: (ApplicationKind?, ModelUpdate.Defect), size: UInt32) throws {
+        for rollsBack in [false, true] {
+            let admin = administrator(harm.0, harm.1, size: size)
+            let outcome = try admin.apply()
+            expectRetreat(admin, outcome)
+            #expect(outcome.remedy?.hasPrefix("Every service runs again") == true, "\(outcome.text)")
+            // Both commands of the advice work.
+            admin.cluster.update.defect = nil
+            if !rollsBack { admin.cluster.update.failures = [:] }
+            let end = try rollsBack ? admin.driver().rollBack(nil) : admin.apply()
+            #expect(end.outcome == (rollsBack ? .rolledBack : .finished), "\(end.text)")
+            #expect(admin.cluster.settings.isEmpty && admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
+        }
+    }
+
+    @Test(arguments: cases) func aKilledRetreatResumes(_ kind: ApplicationKind?, _ defect: ModelUpdate.Defect) throws {
+        let whole = administrator(kind, defect)
+        try whole.apply()
+        let start = try #require(whole.cluster.journal.lastIndex { $0.step == .begin })
+        for moment in 2 * start..<2 * whole.cluster.journal.count {
+            let admin = administrator(kind, defect)
+            admin.at(moment) { throw Administrator.Killed() }
+            expectRetreat(admin, try admin.insist { try admin.apply() }, "moment \(moment)")
+        }
+    }
+
+    @Test func itBeginsWithinSecondsEvenLateInTheTrial() throws {
+        let admin = administrator(nil, .keepsRestarting(after: 110))
+        admin.cluster.operations.monitorInterval = 120
+        #expect(try admin.apply().gate == .trial)
+        let times = [UpgradeStep.standby, .retreat].compactMap { step in
+            admin.cluster.journal.last { $0.step == step && $0.state == .started }?.time
+        }
+        #expect(times.count == 2 && times[1] - times[0] < 115)
+    }
+
+    @Test func theFailedNodeStaysInStandbyUntilItsFailureIsCleared() throws {
+        let admin = administrator(nil, .dies(after: 9))
+        try admin.apply()
+        expectRetreat(admin, try admin.apply())
+        #expect(try admin.driver().finish(restarts: false).text.contains("node1 stays in standby"))
+        #expect(admin.cluster.settings == [.standby(node: "node1"): "on"])
+    }
+
+    @Test func aServiceThatReturnsToItsNodeIsOnTrialToo() throws {
+        let admin = administrator(nil, .keepsRestarting(after: 0))
+        let preference = CIBSetting.location(resource: "database", node: "node1", role: nil)
+        admin.cluster.settings[preference] = "INFINITY"
+        let outcome = try admin.apply()
+        #expect(outcome.gate == .next && admin.cluster.serviceNode == "node2")
+        admin.cluster.update = ModelUpdate()
+        #expect(try admin.apply().outcome == .finished && admin.cluster.settings == [preference: "INFINITY"])
+    }
+
+    @Test func theHookServingCanFailTheTrial() throws {
+        let admin = administrator(nil, nil)
+        admin.cluster.hooks.insert(.serving)
+        admin.cluster.hookFault = { $0 == .serving ? .failed("error 500") : nil }
+        expectRetreat(admin, try admin.apply())
+    }
+
+    @Test func aCopyThatIsCatchingUpIsNotPromotedWhenThePrimaryDies() throws {
+        let admin = administrator(.drbd, .keepsRestarting(after: 9))
+        admin.cluster.stepListener = { if $0 == .resync { admin.cluster.update.defect = .dies(after: 9) } }
+        for _ in 1...2 {
+            let outcome = try admin.apply()
+            #expect(outcome.commands?.map(\.command) == ["crm_resource --cleanup --resource=database --node=node1"])
+            #expect(admin.cluster.serviceNode == nil && admin.cluster.hosts == ["node1"])
+        }
+    }
+
+    @Test func onlyTheAdministratorKnowsThatAnUnknownAgentHasCaughtUp() throws {
+        let admin = administrator(.other, .keepsRestarting(after: 9))
+        #expect(try admin.apply().seen.last?.check == .caughtUp && admin.cluster.serviceNode == "node1")
+        expectRetreat(admin, try admin.driver { $0.accepted = [.caughtUp] }.apply())
+    }
+}
