@@ -74,11 +74,20 @@ struct UpgradeCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Replace the --release that was given to `plan`.", valueName: "release"))
         var release: String?
 
+        @Option(
+            help: ArgumentHelp(
+                "Confirm that you have switched this node off, and start the other one of two alone.",
+                valueName: "node"
+            )
+        )
+        var confirmFenced: String?
+
         @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
         var dryRun = false
 
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
+            if dryRun, confirmFenced != nil { throw ValidationError("--confirm-fenced has no dry run") }
             if deadline != nil, deadlineTime == nil { throw ValidationError("--deadline needs \(Deadline.forms)") }
             if let release, let error = ReleaseName.error(in: release) {
                 throw ValidationError("--release \(release): \(error)".visible)
@@ -92,6 +101,7 @@ struct UpgradeCommand: ParsableCommand {
             options.deadline = deadlineTime
             options.nodeTime = nodeTime.map(Double.init)
             options.limit = limit
+            options.fencedNode = confirmFenced
             options.node = node
             options.passesPointOfNoReturn = pastPointOfNoReturn
             if dryRun { return try driver.dryRun(options) }

@@ -105,7 +105,7 @@ enum NodeChecks {
         }
         guard withCIB else { return NodeStorage(freeMiB: free, hasCurrentCIB: false) }
         let live = try CIBTools.query()
-        let stored = NodeFiles.text(of: "\(NodePaths.cibDirectory)/cib.xml")
+        let stored = NodeFiles.text(of: NodePaths.cib)
         return NodeStorage(
             freeMiB: free,
             hasCurrentCIB: stored.map { CIBTools.isCurrent($0, comparedTo: live) } == true

@@ -2,6 +2,7 @@
 extension Driver {
     /// Upgrades nodes until the next hold.
     package func apply() throws -> DriverOutcome {
+        if let name = options.fencedNode { return try startAlone(without: name) }
         let upgradedBefore = progress.upgraded.count
         return try drive {
             if progress.isBeingAbandoned { return try conclude(.rollback) }

@@ -22,6 +22,8 @@ package final class Driver {
         package var passesPointOfNoReturn = false
         /// The administrator has changed the system of the node that waits.
         package var isSystemDone = false
+        /// The node that the administrator has switched off.
+        package var fencedNode: String?
         package var takesOver = false
         /// The checks that the administrator overrides.
         package var accepted: [Check] = []

@@ -1,7 +1,7 @@
 /// One requirement of a gate. The raw values appear in JSON and in `--accept`.
 package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
     case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
-    case replication, replicas, firewall, certificates, packages, serving
+    case replication, replicas, firewall, certificates, packages, serving, alone
     case primaryRuns = "primary"
     case switchedOver = "switched-over"
     case replicaCanStart = "replica-can-start"
@@ -52,7 +52,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         switch self {
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
-            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun:
+            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone:
             .always
         case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks,
             .primaryRuns:
@@ -112,6 +112,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .wire: "the packets have the planned key and addresses"
         case .caughtUp: "the returning copy is known to have caught up"
         case .servicesRun: "every service runs again"
+        case .alone: "the node has a ring of its own, and the other node is silent"
         case .dcKnown: "the DC's version is known"
         }
     }

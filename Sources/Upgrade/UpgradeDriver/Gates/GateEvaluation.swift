@@ -78,6 +78,7 @@ final class GateEvaluation {
         case .certificates: try certificates(of: node)
         case .applicationInStandby: try applicationInStandby()
         case .serving: try askInStandby(.serving).map(snapshot.blamingUpdate)
+        case .alone: snapshot.signsOfPeer(of: try node)
         case .caughtUp: snapshot.unverifiableCopies()
         case .servicesRun: snapshot.unrecoveredServices(expendable: options.expendable)
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)

@@ -85,6 +85,6 @@ extension ClusterSnapshot {
             return transition == nil ? [] : [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
         }
         let obstacle = Obstacle(.notMoved, "no node has taken over \(Phrase.commaList(down))")
-        return [transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle]
+        return [progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle]
     }
 }

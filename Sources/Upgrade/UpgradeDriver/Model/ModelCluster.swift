@@ -264,6 +264,7 @@ package final class ModelCluster: UpgradeSite {
         case .probePort: return .flag(true)
         case .listen(let sources, _):
             return .heard(Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) }))
+        case .readFile(NodePaths.cib): return .file(Array("<primitive/>".utf8))
         case .readFile, .readMembers, .check: return .failure(Obstacle(.stepFailed, "the model has no files"))
         }
     }
@@ -303,6 +304,8 @@ package final class ModelCluster: UpgradeSite {
             }
             node.hasRelay = false
         case .delete(let paths): for path in paths { node.digests[path] = nil }
+        case .confirmFencing(let name):
+            if ring.contains(where: { $0.name == name }) { harm.append("\(name) was confirmed as fenced while it ran") }
         case .release: node.isLocked = false
         case .claim, .write, .suspendCopying, .setCIBAside, .reload, .renumber, .removeDropIns, .deleteRecordings: break
         }

@@ -81,6 +81,8 @@ package enum NodeChange: Codable, Sendable {
     case reload
     case renumber(node: String, id: UInt32, definition: String)
     case reopen
+    /// Tells Pacemaker that `node` is off, and lets corosync have quorum without having seen it.
+    case confirmFencing(node: String)
     case removeDropIns
     /// Stops and removes the relay, and closes those of `ports` that the driver opened.
     case removeRelay(ports: [UInt16])

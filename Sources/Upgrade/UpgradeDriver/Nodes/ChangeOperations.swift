@@ -41,6 +41,11 @@ extension NodeChange {
                 Operation(.createNode(id: id, definition: definition)),
             ]
         case .reopen: [Operation(.reopen)]
+        case .confirmFencing(let node):
+            [
+                Operation(.run(["stonith_admin", "--confirm=\(node)"])),
+                Operation(.run(["corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"])),
+            ]
         case .removeDropIns: Self.removingDropIns
         case .removeRelay(let ports): Self.removingRelay(ports: ports)
         case .deleteRecordings:

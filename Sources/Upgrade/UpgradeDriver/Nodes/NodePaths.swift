@@ -8,6 +8,7 @@ package enum NodePaths {
     package static let programs = "/opt/ringbridge-upgrade"
     package static let units = "/etc/systemd/system"
     package static let cibDirectory = "/var/lib/pacemaker/cib"
+    package static let cib = "\(cibDirectory)/cib.xml"
     static let relayRuntime = "/run/ringbridge"
     static let relayState = "/var/lib/ringbridge"
 

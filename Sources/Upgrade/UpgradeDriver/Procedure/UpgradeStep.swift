@@ -14,6 +14,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     case startCorosync = "start-corosync"
     case startPacemaker = "start-pacemaker"
     case afterNode = "after-node"
+    case confirmFencing = "confirm-fencing"
     // A retreat's steps.
     case retreat, steer, recall, resync, withdraw, recover, readmit
     // A reload's steps.
@@ -51,6 +52,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .settle: "wait for the cluster to settle"
         case .end: "end"
         case .abandon: "return to service"
+        case .confirmFencing: "confirm that the other node is off"
         case .retreat: "retreat"
         case .steer: "stop any promotion that keeps failing"
         case .recall: "leave standby, without promoting a stale copy"

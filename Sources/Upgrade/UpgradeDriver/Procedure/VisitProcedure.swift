@@ -43,6 +43,25 @@ struct VisitProcedure {
         return assigned(restart + [Step(.abandon, gates: gates, actions: actions)])
     }
 
+    /// The part of the visit that needs no other node.
+    var systemChange: [Step] { assigned(changing + [boot]) }
+
+    /// Starts the node from its own copy of the CIB, because the only other one is lost. The visit stays open, and is
+    /// completed once `peer` is back.
+    func startingAlone(without peer: UpgradePlan.Node) -> [Step] {
+        let system = gate(.corosync, [.system, .prerequisites])
+        let starts = activeUnits.filter { $0 != .corosync }.map { Action.when(.unitIsStopped($0), send(.start([$0]))) }
+        let confirmation = [send(.confirmFencing(node: peer.name)), .restore(.standby(node: node.name))]
+        let steps = [
+            Step(.stage, if: .stackNeedsStart, gates: [system], actions: configuration.map(send)),
+            Step(.startCorosync, if: .stackNeedsStart, actions: [send(.start([.corosync]))]),
+            Step(.startPacemaker, gates: [gate(.pacemaker, [.alone], duration: .settle)], actions: starts),
+            Step(.confirmFencing, gates: [gate(.online, [.alone, .joinedPacemaker])], actions: confirmation),
+            Step(.recover, gates: [gate(.recover, [.servicesRun], duration: .settle)]),
+        ]
+        return assigned(steps.map(repeated))
+    }
+
     // MARK: Leaving
 
     /// Until the stack has stopped, a resumed run repeats all of these.
@@ -147,9 +166,11 @@ struct VisitProcedure {
 
     // MARK: Returning
 
+    private var boot: Step { repeated(Step(.boot, gates: [gate(.corosync, [.system])])) }
+
     /// The node may reboot at any time, so a resumed run repeats these and starts whatever does not run.
     private func starting(stopsFirst: Bool) -> [Step] {
-        var steps = [repeated(Step(.boot, gates: [gate(.corosync, [.system])]))]
+        var steps = [boot]
         if stopsFirst {
             // A new system may start the stack at boot, with a configuration of its own.
             steps.append(

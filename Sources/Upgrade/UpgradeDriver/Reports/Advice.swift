@@ -14,6 +14,10 @@ extension Driver {
         guard let node, let visit = progress.visit, visit.purpose == .upgrade, visit.hasStarted(.stop) else {
             return outcome
         }
+        if let advice = snapshot?.lostPeerAdvice {
+            outcome.remedy?.append("\n\(advice)")
+            return outcome
+        }
         let known = snapshot ?? ClusterSnapshot(plan: plan, progress: progress, survey: ClusterSurvey())
         // Without the hook, a rollback stops the node and then waits for a system that nobody may have saved.
         let canRestore = site.hooks.contains(.restoreSystem) || !progress.changedSystems.contains(node.name)

@@ -19,7 +19,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package enum Reason: String, Encodable, Sendable {
         case limit, paused, deadline
         /// Unlike at the other holds, the cluster is not whole.
-        case application
+        case application, alone
         case firstNode = "first-node"
         case pointOfNoReturn = "point-of-no-return"
     }

@@ -90,6 +90,7 @@ extension Driver {
             advice = "The point of no return has passed, so \(name) cannot rejoin before it is upgraded. \(advice)"
         }
         if isRunning { advice = "A driver is running." }
+        if let wayOut = snapshot?.lostPeerAdvice { advice += " \(wayOut)" }
         return UpgradeStatus(
             cluster: plan.cluster,
             method: plan.method,

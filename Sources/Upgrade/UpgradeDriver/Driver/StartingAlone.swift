@@ -1,0 +1,82 @@
+import Applications
+import Reporting
+import UpgradeModel
+
+/// `ringbridge upgrade apply --confirm-fenced`: one of two nodes is lost while the other is out of the cluster.
+extension Driver {
+    func startAlone(without name: String) throws -> DriverOutcome {
+        try drive {
+            let snapshot = surveyCluster()
+            guard let visit = procedure.currentVisit, let peer = snapshot.lostPeer, peer.name == name else {
+                let summary =
+                    "--confirm-fenced needs the method rolling and two nodes: "
+                    + "one that the driver has stopped, and \(name), which does not answer."
+                return DriverOutcome(.unusable, summary, remedy: "See `ringbridge upgrade status`.")
+            }
+            let node = visit.node
+            let loss = lostWrites(on: node)
+            if let loss, !options.accepted.contains(.primaryRuns) {
+                let remedy = "Recover \(name) if you can. To give those writes up, add --accept primary."
+                return DriverOutcome(.failed, loss, node: node.name, remedy: remedy)
+            }
+            // A hook that is still running decides which Pacemaker the node has.
+            try run(visit.systemChange)
+            try checkOwnStack(of: node, without: peer)
+            try run(visit.startingAlone(without: peer))
+            let summary = "\(node.name) runs the services alone.\(loss.map { " \($0)" } ?? "")"
+            let rebuild = loss == nil ? "" : ", and rebuild its copies from \(node.name) before its Pacemaker starts"
+            let remedy = "Repair \(name)\(rebuild). Once it has rejoined, run `ringbridge upgrade apply`."
+            return .held(.alone, summary, node: node.name, remedy: remedy)
+        }
+    }
+
+    /// Nil if no data is replicated.
+    private func lostWrites(on node: UpgradePlan.Node) -> String? {
+        let names = plan.replicated.map(\.resource) + (plan.drbd?.keys.sorted() ?? [])
+        guard !names.isEmpty, let visit = progress.visit else { return nil }
+        let since =
+            visit.entries.first { $0.step == .switchover || $0.step == .standby }?.time ?? visit.period.lowerBound
+        return "\(node.name) lacks the writes to \(Phrase.commaList(names)) since \(site.clock(since))."
+    }
+
+    private func checkOwnStack(of node: UpgradePlan.Node, without peer: UpgradePlan.Node) throws {
+        let snapshot = surveyCluster()
+        if snapshot.isLastOldNode(peer), !options.passesPointOfNoReturn {
+            let summary =
+                "\(node.name) has a newer Pacemaker, so \(peer.name) would have to be upgraded by hand to rejoin."
+            throw DriverOutcome(.failed, summary, node: node.name, remedy: "To go on, add --past-point-of-no-return.")
+        }
+        let cib = try require { try site.ask(.readFile(path: NodePaths.cib), on: node.name, for: \.asOptionalFile) }
+        guard cib?.firstRange(of: "<primitive".utf8) == nil else { return }
+        let remedy = "With Pacemaker stopped there, restore \(NodePaths.cib) from a backup, and repeat the command."
+        throw DriverOutcome(.failed, "\(node.name) has no copy of the CIB.", node: node.name, remedy: remedy)
+    }
+}
+
+extension ClusterSnapshot {
+    /// The other one of two nodes, if it does not answer and the visited node cannot return without it.
+    var lostPeer: UpgradePlan.Node? {
+        guard plan.method == .rolling, plan.hasPacemaker, let visit = progress.visit, visit.purpose == .upgrade,
+            visit.hasDone(.stop), !visit.hasDone(.online)
+        else { return nil }
+        let peers = plan.peers(of: plan[visit.node])
+        return peers.count == 1 && survey.failures[peers[0].name]?.isOf(.unreachable) == true ? peers[0] : nil
+    }
+
+    var lostPeerAdvice: String? {
+        guard let name = lostPeer?.name, instances == nil else { return nil }
+        let command = "ringbridge upgrade apply --confirm-fenced \(Shell.word(name))"
+        return "If \(name) cannot be recovered, switch it off, and run `\(command)`."
+    }
+
+    /// A node that ssh does not reach may still run the services.
+    func signsOfPeer(of node: UpgradePlan.Node) -> [Obstacle] {
+        obstacles(on: [node]) { _, report in
+            guard let ring = report.observed.corosync.value, !ring.isGathering else {
+                return [Obstacle(.notJoined, "corosync has no ring: read `journalctl -u corosync` there")]
+            }
+            guard ring.members.count > 1 || lostPeer == nil else { return [] }
+            return [Obstacle(.stepFailed, "the other node is alive: repeat the command without --confirm-fenced").final]
+        }
+    }
+}
