@@ -72,7 +72,10 @@ class Agent:
             case "examine":
                 return {"verdicts": {check: {"passed": {}} for check in CHECKS}}
             case "simulate":
-                return {"simulation": [[self._takeover(fields["_0"][0][0]["change"]["setting"]["standby"]["node"])]]}
+                settings = [planned["change"]["setting"] for planned in fields["_0"][0]]
+                return {"simulation": [[self._takeover([setting["standby"]["node"] for setting in settings])]]}
+            case "probeResources":
+                return {"probes": {SERVICE: {"monitor": 7, "validation": 0, "isInstalled": True}}}
             case "readServices":
                 return {"services": [self._database()] if model.state.primary else []}
             case "askApplication":
@@ -90,15 +93,15 @@ class Agent:
                 return {"heard": dict.fromkeys(sources, "current-key" if model.is_encrypted(self._name) else "plain")}
         raise NotImplementedError(f"{__name__} does not know the query `{request}`")
 
-    def _takeover(self, leaving: str) -> list[Fields]:
+    def _takeover(self, leaving: list[str]) -> list[Fields]:
         model = self._model
         tasks: list[tuple[str, str, str | None]] = []
-        if model.placement() == leaving:
-            tasks += [("stop", SERVICE, leaving), ("start", SERVICE, model.placement(without=leaving))]
-        if model.promotion() == leaving:
+        if (host := model.placement()) in leaving:
+            tasks += [("stop", SERVICE, host), ("start", SERVICE, model.placement(without=leaving))]
+        if (host := model.promotion()) in leaving:
             successor = model.promotion(without=leaving)
-            tasks += [("stop", DATABASE, leaving), ("promote", DATABASE, successor)]
-            tasks += [("stop", ADDRESS, leaving), ("start", ADDRESS, successor)]
+            tasks += [("stop", DATABASE, host), ("promote", DATABASE, successor)]
+            tasks += [("stop", ADDRESS, host), ("start", ADDRESS, successor)]
         return [{"task": task, "resource": name, "node": node, "seconds": 0} for task, name, node in tasks if node]
 
     def _database(self) -> Fields:

@@ -96,7 +96,9 @@ package final class Agent {
                 order: order
             )
             return .findings(findings.map(CodableFinding.init))
-        case .examine(let cib): return .verdicts(try NodeChecks.examine(cib, as: envelope.node))
+        case .examine(let cib, let uninstalled):
+            return .verdicts(try NodeChecks.examine(cib, as: envelope.node, uninstalled: uninstalled))
+        case .probeResources(let cib): return .probes(try ResourceProbes.run(cib: cib, on: envelope.node))
         case .simulate(let script): return .simulation(try SchedulerSimulation.run(script))
         case .readServices:
             return .services(try PacemakerCIB(text: CIBTools.query(), file: "live CIB").replicatedServices)

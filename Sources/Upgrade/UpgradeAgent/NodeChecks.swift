@@ -67,12 +67,13 @@ enum NodeChecks {
     }
 
     /// Checks `text`, or else the live CIB, with this node's Pacemaker.
-    static func examine(_ text: String?, as node: String) throws -> [Check: Verdict] {
+    static func examine(_ text: String?, as node: String, uninstalled: [String]) throws -> [Check: Verdict] {
         let cib = try PacemakerCIB(text: try text ?? CIBTools.query(), file: "live CIB")
         let target = try PacemakerTarget(version: nil, oldRoot: nil, newRoot: "/", for: cib)
         let members = cib.nodes.map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
         var upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: nil, target: target)
         upgrade.examinedNode = node
+        upgrade.uninstalledResources = Set(uninstalled)
         return verdicts(from: upgrade.sections())
     }
 

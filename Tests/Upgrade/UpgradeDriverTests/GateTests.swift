@@ -156,6 +156,7 @@ import UpgradeModel
                 var service = ReplicatedService(.pgsqlms, resource: "other", topLevel: "other")
                 service.copies = ["node1", "node2", "node3"].map { Copy(on: $0, isPrimary: $0 == "node1") }
                 return .services([service])
+            case .probes: return .probes(["database": ProbeResult(monitor: nil, validation: nil)])
             case .answer: return .answer(ApplicationAnswer([:]))
             case .manualStep: return .manualStep(ManualStep("it is locked", command: ["unlock"]))
             case .hostSetup:

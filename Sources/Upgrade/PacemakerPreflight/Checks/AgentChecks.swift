@@ -60,6 +60,7 @@ extension PacemakerUpgrade {
     /// True if a rule decides, or if the node is unknown.
     private func mayRunOnExaminedNode(_ resource: Resource) -> Bool {
         guard let index = nodes.firstIndex(where: { $0.name == examinedNode }) else { return true }
+        guard !uninstalledResources.contains(resource.id) else { return false }
         return !resource.isStopped && placement.permissions(of: resource)[index] != false
     }
 

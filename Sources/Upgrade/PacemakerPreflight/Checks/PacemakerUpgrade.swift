@@ -39,6 +39,8 @@ public struct PacemakerUpgrade {
     public var isTwoNode = false
     /// The node that has the target's tools, if it is known. It needs the agent of every resource that may run there.
     package var examinedNode: String?
+    /// The resources that could not run there before its upgrade either.
+    package var uninstalledResources: Set<String> = []
 
     /// `members` are in the order of their upgrade. `clusterName` is corosync's.
     public init(cib: PacemakerCIB, members: [Member], clusterName: String?, target: PacemakerTarget) {

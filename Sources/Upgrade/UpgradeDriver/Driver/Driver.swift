@@ -244,7 +244,8 @@ package final class Driver {
     }
 
     private func stepFailure(_ obstacles: [Obstacle]) -> any Error {
-        let outcome = failure(at: nil, procedure.currentVisit?.node, obstacles)
+        let snapshot = latest.map { ClusterSnapshot(plan: plan, progress: progress, survey: $0.survey) }
+        let outcome = failure(at: nil, procedure.currentVisit?.node, obstacles, on: snapshot)
         return obstacles.allSatisfy { $0.isOf(.unreachable) } ? LostConnection(outcome: outcome) : outcome
     }
 }

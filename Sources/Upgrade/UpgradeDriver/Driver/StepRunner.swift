@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// The loop that runs the steps.
@@ -83,12 +84,37 @@ extension Driver {
         case .recordPackages: try recordPackages(of: [node.name])
         case .comparePackages: entry.hasOriginalPackages = try recordPackages(of: [node.name])
         case .recordSystem: entry.system = lastOpening?.snapshot.survey[node.name]?.system
+        case .recordCapabilities:
+            // A node that is locked out can do nothing.
+            guard !options.accepted.contains(.capabilities), !observed().isLockedOut(node) else { return }
+            let simulates = plan.hasPacemaker && !options.accepted.contains(.takeover)
+            entry.departure?.capabilities = try baseline(for: .capabilities) {
+                try site.capabilities(of: node, on: observed(), simulates: simulates)
+            }
+        case .recordProbes:
+            // Without the other node there is no CIB to be had, and no service to protect.
+            guard !options.accepted.contains(.probes), options.fencedNode == nil else { return }
+            entry.probes = try baseline(for: .probes) { try site.probeResources(of: node, on: observed()) }
+            let names = (entry.probes ?? [:]).filter(\.value.isInconclusive).keys.sorted()
+            guard !names.isEmpty else { return }
+            entry.warnings = [
+                "Not compared: the probes of \(Phrase.shortList(names)) on \(node.name), "
+                    + "which did not answer \"not running\" before the update."
+            ]
         case .recordDefinition:
             entry.definition =
                 try progress.visit?.definition
                 ?? require {
                     try site.ask(.readDefinition(node: node.name), on: observed().cibNode(besides: node), for: \.asText)
                 }
+        }
+    }
+
+    /// What `check` will compare with after the update.
+    private func baseline<Answer>(for check: Check, _ question: () throws -> Answer) throws -> Answer {
+        do { return try require(question) } catch var outcome as DriverOutcome {
+            outcome.remedy?.append("\nTo go on without this comparison, pass --accept \(check.rawValue).")
+            throw outcome
         }
     }
 

@@ -1,7 +1,7 @@
 /// One requirement of a gate. The raw values appear in JSON and in `--accept`.
 package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
     case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
-    case replication, replicas, firewall, certificates, packages, serving, alone
+    case replication, replicas, firewall, certificates, packages, serving, alone, probes, capabilities
     case primaryRuns = "primary"
     case switchedOver = "switched-over"
     case replicaCanStart = "replica-can-start"
@@ -46,6 +46,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
+        .probes, .capabilities,
     ]
 
     var phase: Phase {
@@ -59,7 +60,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .dependent
         case .storage, .takeover, .application, .applicationInStandby, .scheduler, .agents, .resources, .schema,
             .pacemakerVersion, .standbyEnded, .wire, .replication, .replicas, .replicaCanStart, .firewall,
-            .certificates, .packages, .serving, .caughtUp:
+            .certificates, .packages, .serving, .caughtUp, .probes, .capabilities:
             .probe
         }
     }
@@ -113,6 +114,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .caughtUp: "the returning copy is known to have caught up"
         case .servicesRun: "every service runs again"
         case .alone: "the node has a ring of its own, and the other node is silent"
+        case .probes: "the agents probe and validate the resources as before the update"
+        case .capabilities: "the node has its former links and instances, and can run what it could"
         case .dcKnown: "the DC's version is known"
         }
     }

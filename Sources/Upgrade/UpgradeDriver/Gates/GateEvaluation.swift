@@ -79,6 +79,8 @@ final class GateEvaluation {
         case .applicationInStandby: try applicationInStandby()
         case .serving: try askInStandby(.serving).map(snapshot.blamingUpdate)
         case .alone: snapshot.signsOfPeer(of: try node)
+        case .probes: try changedProbes(of: node)
+        case .capabilities: try lostCapabilities(of: node)
         case .caughtUp: snapshot.unverifiableCopies()
         case .servicesRun: snapshot.unrecoveredServices(expendable: options.expendable)
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)

@@ -29,14 +29,10 @@ extension GateEvaluation {
 
     /// The resources that would run nowhere with `node` in standby, according to the DC's scheduler.
     func takeover(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
-        guard let instances = snapshot.instances, let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
         guard instances.contains(where: { $0.node == node.name && !$0.isFenceDevice }) else { return [] }
         let before = instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
-        let standby = PlannedChange(CIBChange(.standby(node: node.name), "on"))
-        let simulation = try site.ask(.simulate([[standby]]), on: dc.name) { $0.asSimulation(count: 1) }
-        var after = instances
-        for operations in simulation[0] { after.apply(operations, like: instances) }
-        let down = node.stranded(before, now: after)
+        let down = node.stranded(before, now: try site.placement(without: [node.name], on: snapshot))
         let text = "no other node would take over \(Phrase.commaList(down)): \(before.remedy(forStranded: down))"
         return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
     }
@@ -97,13 +93,10 @@ extension GateEvaluation {
     private func examine(for node: UpgradePlan.Node) throws(Obstacle) -> [NodeAnswer<[Check: Verdict]>] {
         let peers = snapshot.plan.peers(of: node).map(\.name)
         if gate.name == .pointOfNoReturn { return site.ask(.examine(cib: nil), on: peers, for: \.asVerdicts) }
-        // Quorum is not needed for this: the peers may be waiting for this node's vote.
-        guard let holder = peers.last(where: { snapshot.survey[$0]?.observed.pacemaker.value != nil }) else {
-            let text = "needs the CIB from one of \(Phrase.commaList(peers)): start Pacemaker there"
-            throw Obstacle(.noOldNode, node: node.name, text)
-        }
-        let cib = try site.ask(.readCIB, on: holder, for: \.asText)
-        return site.ask(.examine(cib: cib), on: [node.name], for: \.asVerdicts)
+        let probes = snapshot.progress.visit?.probes ?? [:]
+        let uninstalled = probes.filter { !$0.value.isInstalled }.keys.sorted()
+        let cib = try site.readCIB(for: node, on: snapshot)
+        return site.ask(.examine(cib: cib, uninstalled: uninstalled), on: [node.name], for: \.asVerdicts)
     }
 
     /// If the node left standby while it was alone, a returning peer's CIB can replace that change.

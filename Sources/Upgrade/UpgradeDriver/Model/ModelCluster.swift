@@ -198,9 +198,9 @@ package final class ModelCluster: UpgradeSite {
     }
 
     /// The nodes that the scheduler would choose from.
-    private func able(besides name: String? = nil) -> [Node] {
+    private func able() -> [Node] {
         managed.filter {
-            isQuorate && settings[.standby(node: $0.name)] == nil && $0.name != name && !bans.contains($0.name)
+            isQuorate && settings[.standby(node: $0.name)] == nil && !bans.contains($0.name)
                 && !scores(on: $0.name).contains("-INFINITY") && !update.excludes($0.name)
         }
     }
@@ -246,13 +246,14 @@ package final class ModelCluster: UpgradeSite {
                 .pacemakerVersion: .passed,
             ])
         case .simulate(let script):
-            guard case .standby(let name) = script.first?.first?.change.setting, name == service else {
-                return .simulation([[]])
-            }
-            let takeover = able(besides: name).prefix(1).map {
+            let changed = script.joined().map(\.change.setting)
+            guard let name = service, changed.contains(.standby(node: name)) else { return .simulation([[]]) }
+            let takeover = able().filter { !changed.contains(.standby(node: $0.name)) }.prefix(1).map {
                 ResourceOperation(replication == nil ? .start : .promote, "database", on: $0.name)
             }
             return .simulation([[[ResourceOperation(.stop, "database", on: name)] + takeover]])
+        case .probeResources:
+            return .probes(["database": ProbeResult(monitor: ProbeResult.notRunning, validation: ProbeResult.success)])
         case .readServices: return .services(services)
         case .askApplication: return .answer(ApplicationAnswer(replication?.states(at: now) ?? [:]))
         case .readRisks: return .findings([])

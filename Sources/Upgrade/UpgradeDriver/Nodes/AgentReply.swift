@@ -28,6 +28,8 @@ package enum AgentReply: Codable, Sendable {
     case manualStep(ManualStep?)
     case packages(PackageInventory)
     case hostSetup(HostSetup)
+    /// By resource.
+    case probes([String: ProbeResult])
     case flag(Bool)
     case catalog(ResourceCatalog)
     case storage(NodeStorage)
@@ -49,6 +51,7 @@ package enum AgentReply: Codable, Sendable {
     package var asRisks: [Finding]? { if case .findings(let value) = self { value.map(\.finding) } else { nil } }
     var asPackages: PackageInventory? { if case .packages(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
+    var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
     var asFlag: Bool? { if case .flag(let value) = self { value } else { nil } }
     package var asCatalog: ResourceCatalog? {
         if case .catalog(let value) = self, value.isPlausible { value } else { nil }

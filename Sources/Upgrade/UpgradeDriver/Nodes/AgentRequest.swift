@@ -36,8 +36,11 @@ package enum NodeQuery: Codable, Sendable {
         target: UpgradeTarget,
         order: [UInt32]
     )
-    /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB.
-    case examine(cib: String?)
+    /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB. The node never had the agents
+    /// of the resources in `uninstalled`.
+    case examine(cib: String?, uninstalled: [String] = [])
+    /// Runs each agent's probe and validation. The node's cluster stack must be stopped.
+    case probeResources(cib: String)
     /// Asks for the scheduler's actions after each list of changes, on a copy of the CIB.
     case simulate([[PlannedChange]])
     case readServices

@@ -26,6 +26,8 @@ package struct JournalEntry: Codable, Sendable {
     var promoted: [String]?
     /// With `retreat`, `withdraw` and `readmit`: the updated nodes on which a service has failed.
     var suspects: [String]?
+    /// With `probe`: the agents' answers before the update, by resource.
+    var probes: [String: ProbeResult]?
     /// With `renumber`: the node's entry in the CIB.
     var definition: String?
     /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.
@@ -54,6 +56,7 @@ struct Departure: Codable, Sendable {
     var instances: [ResourceInstance]
     /// The latest actions of the replicated services; nil if they are unknown.
     var operations: [ResourceOperation]?
+    var capabilities: Capabilities?
 
     init(_ report: NodeReport, instances: [ResourceInstance]) {
         system = report.system
@@ -83,6 +86,8 @@ struct Visit: Sendable {
 
     /// The node's entry in the CIB before it was renumbered.
     var definition: String? { entries.lazy.compactMap(\.definition).first }
+
+    var probes: [String: ProbeResult]? { entries.lazy.compactMap(\.probes).first }
 
     func time(of step: UpgradeStep, _ state: JournalEntry.State) -> Double? {
         entries.first { $0.step == step && $0.state == state }?.time

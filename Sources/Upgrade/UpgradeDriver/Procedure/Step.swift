@@ -13,6 +13,8 @@ struct Step: Sendable {
         /// Also journals whether they are the original ones.
         case comparePackages
         case recordSystem
+        case recordCapabilities
+        case recordProbes
         /// The node's entry in the CIB.
         case recordDefinition
     }

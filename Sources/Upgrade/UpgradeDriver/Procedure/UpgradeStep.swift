@@ -4,7 +4,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     // A node's steps.
     case begin, standby, disconnect, stop, reopen, snapshot, preconfigure, renumber
     case boot, stage, join, reconnect, online, enable, settle, end, abandon
-    case download, skip, switchover, unban
+    case download, skip, switchover, unban, probe
     case beforeStandby = "before-standby"
     case beforeOnline = "before-online"
     case saveCIB = "save-cib"
@@ -34,6 +34,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .reopen: "let the relays listen to old nodes again"
         case .snapshot, .upgradeSystem, .restoreSystem, .afterNode, .beforeStandby, .beforeOnline: "hook \(rawValue)"
         case .download: "hook prepare"
+        case .probe: "probe and validate the resources"
         case .skip: "nothing to install"
         case .switchover: "switch over"
         case .unban: "remove the bans"

@@ -8,6 +8,8 @@ extension VisitProcedure {
     /// Whether the visit installs something that might harm a service.
     var mayHarmServices: Bool { plan.hasPacemaker && purpose == .upgrade && plan.system != nil }
 
+    var comparesCapabilities: Bool { node.kind == .cluster && purpose == .upgrade && plan.system != nil }
+
     var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
 
     func leaveGate(if condition: Condition? = nil) -> GateDefinition {
@@ -47,7 +49,7 @@ extension VisitProcedure {
     var corosyncGate: GateDefinition {
         let mayBeReinstalled = node.kind == .cluster && plan.system != nil && [.upgrade, .rollback].contains(purpose)
         let setup: [Check] = mayBeReinstalled ? [.firewall, .certificates] : []
-        let compatibility: [Check] = mayPassPointOfNoReturn ? [.pacemakerVersion, .schema, .agents] : []
+        let compatibility: [Check] = mayPassPointOfNoReturn ? [.pacemakerVersion, .schema, .agents, .probes] : []
         let restored: [Check] = purpose == .rollback && progress.changedSystems.contains(node.name) ? [.packages] : []
         return gate(.corosync, [.system, .prerequisites] + restored + setup + compatibility)
     }
@@ -64,6 +66,7 @@ extension VisitProcedure {
     var nextGate: GateDefinition {
         var checks: [Check] = [.clusterRecovered]
         if plan.hasPacemaker { checks += [.standbyEnded] + replicas }
+        if comparesCapabilities { checks.append(.capabilities) }
         if purpose != .rollback { checks += [.storage] + healthyHook(.application) }
         return gate(.next, checks, duration: .settle)
     }

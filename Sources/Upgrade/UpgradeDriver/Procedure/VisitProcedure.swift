@@ -12,8 +12,9 @@ struct VisitProcedure {
     let purpose: VisitPurpose
 
     var steps: [Step] {
-        let preliminaries: [Step.Preliminary] =
+        var preliminaries: [Step.Preliminary] =
             purpose == .rollback ? [.comparePackages] : [.checkDeadline, .recordPackages]
+        if comparesCapabilities { preliminaries.append(.recordCapabilities) }
         let begin = Step(.begin, "\(purpose.rawValue) begins", gates: [firstGate], first: preliminaries)
         let end = Step(.end, "\(purpose.rawValue) is complete", first: [.recordPackages, .recordSystem])
         let downloads = purpose == .upgrade && plan.system != nil && hooks.contains(.prepare)
@@ -120,6 +121,10 @@ struct VisitProcedure {
 
     private var upgrading: [Step] {
         var steps = hooks.contains(.snapshot) ? [systemStep(.snapshot, .snapshot)] : []
+        if mayHarmServices, node.kind == .cluster {
+            let end: [Step.Milestone] = [.done(.probe), .started(.snapshot)]
+            steps.insert(Step(.probe, gates: [absenceGate], first: [.recordProbes], completedBy: end), at: 0)
+        }
         if let relay {
             // SUSE's migration rewrites a corosync.conf that is not for knet, and reads the other nodes' files for it.
             steps.append(Step(.preconfigure, gates: [absenceGate], actions: [send(.write(relay.files))]))

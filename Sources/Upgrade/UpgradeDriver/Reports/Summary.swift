@@ -24,6 +24,13 @@ extension Driver {
             outcome.notes.append("It is unknown for how long a failed service was down before its monitor noticed.")
         }
         outcome.notes += progress.history.flatMap { $0.warnings ?? [] }
+        let uncompared = progress.completed.filter { visit in
+            visit.purpose == .upgrade && (visit.probes == nil || visit.departure?.capabilities == nil)
+        }
+        if plan.hasPacemaker, plan.system != nil, !uncompared.isEmpty {
+            let names = Phrase.commaList(uncompared.map(\.node))
+            outcome.notes.append("Not checked: whether \(names) can still run the same resources.")
+        }
         let unrestored = progress.completed.filter(\.leftSystemUnrestored).map(\.node)
         if !unrestored.isEmpty {
             outcome.notes.append(
