@@ -5,10 +5,11 @@ public enum ToolOutput {
     /// Where each resource is active, from the XML of crm_mon.
     public static func instances(crmMon text: String) throws(UnreadableOutput) -> [ResourceInstance] {
         var instances: [ResourceInstance] = []
-        func collect(_ element: CIBElement, isClone: Bool) {
+        func collect(_ element: CIBElement, isClone: Bool, bundle: String?) {
             guard element.name == "resource" else {
+                let bundle = element.name == "bundle" ? element["id"] : bundle
                 for child in element.children {
-                    collect(child, isClone: isClone || ["clone", "bundle"].contains(element.name))
+                    collect(child, isClone: isClone || ["clone", "bundle"].contains(element.name), bundle: bundle)
                 }
                 return
             }
@@ -21,12 +22,15 @@ public enum ToolOutput {
                 let hasPendingAction = (element["pending"] ?? "Monitoring") != "Monitoring"
                 instance.isRunning = isUp && element["failed"] != "true" && !hasPendingAction
                 instance.isClone = isClone
+                // Pacemaker 2.1 has changed ocf::heartbeat:podman to ocf:heartbeat:podman.
+                let type = element["resource_agent"]?.split(separator: ":").last ?? ""
+                instance.bundlePart = bundle.map { "\($0) \(type)" }
                 instance.isFenceDevice = element["resource_agent"]?.hasPrefix("stonith:") == true
                 instances.append(instance)
             }
         }
         for section in try CIBElement(text).children where section.name == "resources" {
-            collect(section, isClone: false)
+            collect(section, isClone: false, bundle: nil)
         }
         return instances
     }

@@ -12,6 +12,8 @@ struct SchedulerSimulation {
 
     private let directory: String
     private var services: [ReplicatedService]
+    /// By resource; see `Application.lateCandidates`.
+    private let candidates: [String: [String]]
     /// The constraints that the simulation has added.
     private var constraints: Set<CIBSetting> = []
 
@@ -23,7 +25,8 @@ struct SchedulerSimulation {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let text = try CIBTools.query()
         let services = try PacemakerCIB(text: text, file: "live CIB").replicatedServices
-        var simulation = SchedulerSimulation(directory: directory, services: services)
+        let candidates = Dictionary(services.map { ($0.resource, $0.application.lateCandidates(of: $0)) }) { $1 }
+        var simulation = SchedulerSimulation(directory: directory, services: services, candidates: candidates)
         try SmallFile.replace(simulation.cib, with: Array(text.utf8))
         return try script.map { changes in
             try simulation.apply(changes)
@@ -65,6 +68,9 @@ struct SchedulerSimulation {
             transitions.append(operations)
             try NodeFiles.remove(cib)
             try FileManager.default.moveItem(atPath: result, toPath: cib)
+            try setAttributes(
+                services.flatMap { Self.election(for: $0, among: candidates[$0.resource] ?? [], after: operations) }
+            )
             try setAttributes(services.indices.flatMap { Self.reaction(of: &services[$0], to: operations) })
         }
         throw Obstacle(.stepFailed, "crm_simulate still moves resources after \(Self.transitionLimit) transitions")
@@ -76,6 +82,21 @@ struct SchedulerSimulation {
         var root = try CIBElement(NodeFiles.text(of: cib) ?? "")
         for (node, name, value) in attributes { root.setTransientAttribute(name, to: "\(value)", on: node) }
         try SmallFile.replace(cib, with: Array(root.text.utf8))
+    }
+
+    /// The score of the replica that the agent would elect if `operations` leave the service without a primary.
+    static func election(
+        for service: ReplicatedService,
+        among candidates: [String],
+        after operations: [ResourceOperation]
+    )
+        -> [(node: String, name: String, value: Int)]
+    {
+        let own = operations.filter { $0.resource == service.resource }
+        guard let old = own.first(where: { $0.task == .demote })?.node, !own.contains(where: { $0.task == .promote }),
+            let score = service.scores[old], let new = candidates.first(where: { !own.map(\.node).contains($0) })
+        else { return [] }
+        return [(new, service.scoreAttribute, score)]
     }
 
     /// The node attributes that the agent would write, because crm_simulate runs no agent. Most give the primary the

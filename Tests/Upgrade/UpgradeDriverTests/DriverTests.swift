@@ -306,4 +306,11 @@ import UpgradeDriver
         for _ in 1...2 { #expect(try admin.driver { $0.node = "node3" }.apply().outcome == .held) }
         #expect(admin.cluster.nodes.map(\.hasNewSystem) == [false, false, true])
     }
+
+    @Test(arguments: [false, true]) func aCorosyncThatWouldRefuseTheRingIsNotStarted(isUnencrypted: Bool) throws {
+        var admin = Administrator(.rolling)
+        admin.plan.isUnencrypted = isUnencrypted
+        admin.editReports { if $0.system.release == "linux-2" { $0.system.corosyncFeatures = ["enforce_encryption"] } }
+        #expect(try admin.apply().seen.map(\.check) == (isUnencrypted ? [.prerequisites] : []))
+    }
 }

@@ -115,7 +115,7 @@ import UpgradeModel
             try course.openings().flatMap { $0.event.checks ?? [] }.filter(course.exercises)
         }
         // The model has no remote nodes, so the next test has that check. A sound run needs none of the others.
-        #expect(Set(Check.allCases).subtracting(covered) == [.disconnected, .caughtUp, .servicesRun, .alone])
+        #expect(Set(Check.allCases).subtracting(covered) == [.disconnected, .caughtUp, .servicesRun, .alone, .fencing])
     }
 
     @Test(arguments: Fault.allCases) func aRemoteNodeIsConnectedUntilPacemakerSaysOtherwise(_ fault: Fault) throws {

@@ -212,4 +212,13 @@ import UpgradeModel
         let outcome = try admin.apply()
         #expect(mayLeave ? outcome.reason == .firstNode : outcome.gate == .leave, "\(outcome.text)")
     }
+
+    @Test(arguments: [[], ["upper"]]) func aCloneWithOneInstanceNeedsNoReplica(single: [String]) throws {
+        var admin = Administrator(.rolling, size: 2)
+        admin.plan.singleClones = single
+        admin.editReports {
+            $0.editPacemaker { $0.pins = [.init(resource: "upper", node: "node2", reason: .onlyInstance)] }
+        }
+        #expect(try admin.apply().seen.map(\.check) == (single.isEmpty ? [.quorumMargin] : []))
+    }
 }

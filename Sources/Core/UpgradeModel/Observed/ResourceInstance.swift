@@ -7,11 +7,16 @@ public struct ResourceInstance: Codable, Sendable, Hashable {
     package var isClone = false
     package var isPromoted = false
     package var isFenceDevice = false
+    /// Its bundle and agent. Each replica of a bundle has resources with ids of their own, which share this.
+    package var bundlePart: String?
 
     package init(_ resource: String, on node: String) {
         self.resource = resource
         self.node = node
     }
+
+    /// The same for the instances that stand in for each other.
+    package var family: String { bundlePart ?? resource }
 
     /// Whether its users notice when it moves.
     package var isService: Bool { !isFenceDevice && (!isClone || isPromoted) }

@@ -42,6 +42,12 @@ struct PgsqlAgent: Application {
 
     func mayNeedOperator(_ service: ReplicatedService) -> Bool { true }
 
+    /// Several asynchronous standbys all have -INFINITY (`control_slave_status`), until `have_master_right` elects one.
+    func lateCandidates(of service: ReplicatedService) -> [String] {
+        guard service.parameters["rep_mode"] == "async" else { return [] }
+        return service.copies.filter { state(of: $0, in: service, baseline: nil) == .inSync }.map(\.node)
+    }
+
     /// The agent turns synchronous commits off only in the notification that follows the stop.
     func commitPause(of service: ReplicatedService) -> CommitPause? {
         service.parameters["rep_mode"] == "sync" ? .whenReplicaStops : nil

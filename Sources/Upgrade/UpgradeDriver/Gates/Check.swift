@@ -2,6 +2,8 @@
 package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
     case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
     case replication, replicas, firewall, certificates, packages, serving, alone, probes, capabilities
+    /// Only `plan` has this one.
+    case fencing
     case primaryRuns = "primary"
     case switchedOver = "switched-over"
     case replicaCanStart = "replica-can-start"
@@ -46,14 +48,14 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
-        .probes, .capabilities,
+        .probes, .capabilities, .fencing,
     ]
 
     var phase: Phase {
         switch self {
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
-            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone:
+            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone, .fencing:
             .always
         case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks,
             .primaryRuns:
@@ -116,6 +118,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .alone: "the node has a ring of its own, and the other node is silent"
         case .probes: "the agents probe and validate the resources as before the update"
         case .capabilities: "the node has its former links and instances, and can run what it could"
+        case .fencing: "Pacemaker can fence every node"
         case .dcKnown: "the DC's version is known"
         }
     }

@@ -81,6 +81,7 @@ final class GateEvaluation {
         case .alone: snapshot.signsOfPeer(of: try node)
         case .probes: try changedProbes(of: node)
         case .capabilities: try lostCapabilities(of: node)
+        case .fencing: [misplacedCheck]
         case .caughtUp: snapshot.unverifiableCopies()
         case .servicesRun: snapshot.unrecoveredServices(expendable: options.expendable)
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)

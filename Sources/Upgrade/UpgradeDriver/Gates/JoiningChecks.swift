@@ -88,6 +88,11 @@ extension ClusterSnapshot {
                 "has corosync \(version), which cannot share a ring with \(before.corosync ?? "the old one"): \(remedy)"
             ]
         }
+        // The default of corosync's main branch since 65f94508.
+        if plan.isUnencrypted == true, now.corosyncFeatures.contains("enforce_encryption") {
+            let encryption = plan.usesUDP || !isUpgraded ? remedy : "roll this node back, and first plan with --encrypt"
+            return ["has a corosync that refuses an unencrypted ring: \(encryption)"]
+        }
         let lacksUDP = plan.usesUDP && now.corosyncFeatures.contains("without_udpu")
         return lacksUDP ? ["has a corosync that was built without udp and udpu: \(remedy)"] : []
     }

@@ -30,8 +30,12 @@ extension [ResourceInstance] {
     /// Those whose resource does not run in their role among `others`. A fence device need not run to work.
     func missing(from others: [ResourceInstance]) -> [ResourceInstance] {
         let running = others.filter(\.isRunning)
-        let active = Set(running.map(\.resource))
-        let promoted = Set(running.filter(\.isPromoted).map(\.resource))
-        return filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }
+        // The journal of an earlier release has no families.
+        func names(_ instances: [ResourceInstance]) -> Set<String> {
+            Set(instances.flatMap { [$0.family, $0.resource] })
+        }
+        let active = names(running)
+        let promoted = names(running.filter(\.isPromoted))
+        return filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.family) }
     }
 }

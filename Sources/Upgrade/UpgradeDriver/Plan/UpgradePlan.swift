@@ -170,6 +170,10 @@ package struct UpgradePlan: Codable, Sendable {
     package var healthyKnowsStandby: Bool?
     /// The nodes of each DRBD resource that no promotable clone manages.
     package var drbd: [String: [String]]?
+    /// The promotable clones with `clone-max=1`, which move like plain resources.
+    package var singleClones: [String]?
+    /// Whether corosync.conf names neither a cipher nor a hash.
+    package var isUnencrypted: Bool?
 
     package init(id: String, method: Method) {
         self.id = id

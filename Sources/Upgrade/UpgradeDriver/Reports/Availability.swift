@@ -212,7 +212,8 @@ package struct Availability: PlanRecord, Equatable {
         let serving = instances.filter {
             $0.isRunning && !$0.isFenceDevice && ($0.isPromoted || !promotable.contains($0.resource))
         }
-        return Dictionary(grouping: serving, by: \.resource).mapValues { instances in
+        // A promotable resource goes by its own id, which is the same in all replicas of a bundle.
+        return Dictionary(grouping: serving) { $0.isPromoted ? $0.resource : $0.family }.mapValues { instances in
             instances.map { instance in
                 let own = starts[instance.resource]?.filter { $0.node == instance.node }
                 let latest = own?.max { $0.call ?? 0 < $1.call ?? 0 }

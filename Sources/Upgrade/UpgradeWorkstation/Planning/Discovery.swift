@@ -58,6 +58,7 @@ extension Planner {
         self.cib = cib
         mentionsDRBD = text.contains("/dev/drbd")
         plan.services = cib.replicatedServices.filter(\.isRedundant).map(ServiceBaseline.init)
+        plan.singleClones = cib.replicatedServices.filter { $0.cloneMax == 1 }.map(\.topLevel)
         plan.promotedRoleName = cib.promotedRole
         plan.servesNFS = cib.servesNFS
     }
@@ -128,6 +129,7 @@ extension Planner {
         texts = contents.map { String(decoding: $0, as: UTF8.self) }
         let conf = try parse(texts[0])
         if let refusal = ConfigurationError(conf.inlineKeys) { throw refusal }
+        plan.isUnencrypted = conf.protection == nil
         plan.usesUDP = conf.transport != .knet
         let keys = try askAll(.readFile(path: conf.keyPath), for: \.asOptionalFile)
         let listed = survey[plan.nodes[0].name]?.observed.corosync.value?.nodes ?? []

@@ -111,8 +111,25 @@ extension Planner {
                 var accepted = finding
                 accepted.severity = .warning
                 return accepted
+            case .fencing, .twoNodeFencing: return Self.fencingFinding(finding, for: plan)
             default: return finding
             }
         }
+    }
+
+    /// Without fencing, the method `rolling` is as safe as patching by hand. The relay's guard needs it.
+    static func fencingFinding(_ finding: Finding, for plan: UpgradePlan) -> Finding {
+        guard finding.severity == .critical, plan.method == .rolling else { return finding }
+        let isAccepted = plan.accepted?.contains(.fencing) == true
+        let override = isAccepted ? "you have overridden this with" : "to override this, pass"
+        let remedy = [finding.remedy, "\(override) --accept fencing"].compactMap(\.self).joined(separator: "; ")
+        return Finding(
+            isAccepted ? .warning : .critical,
+            about: finding.subject,
+            at: finding.place,
+            finding.summary,
+            remedy: remedy,
+            details: finding.details
+        )
     }
 }
