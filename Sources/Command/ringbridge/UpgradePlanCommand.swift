@@ -203,8 +203,9 @@ struct UpgradePlanCommand: ParsableCommand {
         let next =
             "\nThe plan is in \(output.visible), with \(PlanDirectory.planPage) for the change ticket.\n"
             + "Start with \(apply); add --dry-run to read its steps first.\n"
+        let outlook = result.outlook.map { "\($0.visible)\n" }.joined() + (result.outlook.isEmpty ? "" : "\n")
         let text = result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next)
-        print(json ? try JSON.line(result) : text, terminator: "")
+        print(json ? try JSON.line(result) : outlook + text, terminator: "")
         throw ExitCode(result.report.hasFailed ? 1 : 0)
     }
 

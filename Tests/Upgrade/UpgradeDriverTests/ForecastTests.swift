@@ -28,6 +28,13 @@ import UpgradeModel
         #expect(result.findings.map(\.summary) == ["no other node would take over database from node1"])
     }
 
+    @Test func aResourceThatStaysDownIsAnnounced() {
+        let result = forecast([
+            move("database", "node2", "node1"), [], move("database", "node1", "node2"), move("database", "node2", nil),
+        ])
+        #expect(result.findings.map(\.summary) == ["database would still be stopped at the end"])
+    }
+
     @Test func aRestartOnAnotherNodeIsListed() {
         let result = forecast([
             move("database", "node2", "node1"), move("database", "node1", "node1"), move("database", "node1", "node2"),

@@ -130,4 +130,34 @@ import Testing
         #expect(updates == (0..<count).map { PackageChange(name: "p\($0)", to: "1:2~\($0)") })
         #expect(HookOutput(lines.filter { $0 != lost }.joined(separator: "\n")).updates == nil)
     }
+
+    @Test(arguments: 1...20 as ClosedRange<UInt64>) func noPasswordOfARepositoryIsQuoted(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let length = Int.random(in: 1...900, using: &random)
+        let password = String((0..<length).compactMap { _ in "Z@:/%é".randomElement(using: &random) })
+        let output = HookOutput("Error: root@node1 cannot get https://me:\(password)@mirror.example/repomd.xml (401)")
+        #expect(output.quotation == "Error: root@node1 cannot get https://***@mirror.example/repomd.xml (401)")
+    }
+
+    @Test func planSaysWhatWillHappen() {
+        let output = HookOutput(
+            """
+            ringbridge-update libc6 1 2
+            ringbridge-update postgresql-client-15 15.18 15.20
+            ringbridge-update postgresql-15 15.18 15.20
+            ringbridge-update sbd 1 -
+            ringbridge-updates 4
+            ringbridge-reboot-for libc6
+            ringbridge-reboot no
+            """
+        )
+        let expected = [
+            "Reboot of node2: expected, for libc6.",
+            "Reboot of node3: unknown, because upgrade-system decides.",
+            "Cluster and database packages on node2: postgresql-15 15.18 -> 15.20 (and 1 more), sbd 1 -> (removed).",
+            "Cluster and database packages on node3: unknown, because no hook check lists them.",
+            "Removed from node2: sbd.",
+        ]
+        #expect(administrator(idle: ["node1"]).plan.outlook(checks: ["node2": output], forecast: nil) == expected)
+    }
 }

@@ -211,6 +211,9 @@ find_updates() {
 report_updates() {
     sed 's/^/ringbridge-update /' "$cache/updates"
     echo "ringbridge-updates $(wc -l < "$cache/updates")"
+    # A forecast: the package manager decides after the installation.
+    awk '$1 ~ /^(linux-image-.*|kernel(-core|-default|-rt|-uek)?|libc6|glibc|systemd|dbus|.*microcode.*|ucode-.*)$/ &&
+        $3 != "-" { print "ringbridge-reboot-for", $1 }' "$cache/updates"
     if manager needs_reboot; then echo 'ringbridge-reboot yes'; else echo 'ringbridge-reboot no'; fi
 }
 

@@ -4,6 +4,7 @@ public struct HookOutput: Sendable {
         case update = "ringbridge-update"
         case count = "ringbridge-updates"
         case reboot = "ringbridge-reboot"
+        case rebootCause = "ringbridge-reboot-for"
         case warning = "ringbridge-warning"
     }
 
@@ -16,6 +17,8 @@ public struct HookOutput: Sendable {
     package var updates: [PackageChange]?
     /// Whether a reboot is pending or scheduled; nil if the hook has not reported that.
     package var reboots: Bool?
+    /// The updates that will need a reboot.
+    package private(set) var rebootCauses: [String] = []
     package private(set) var warnings: [String] = []
     private var errors: [String] = []
     private var lastLines: [String] = []
@@ -24,7 +27,7 @@ public struct HookOutput: Sendable {
         var listed: [PackageChange] = []
         // By bytes, which is much faster for the log of a release upgrade.
         for bytes in text.utf8.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
-            let line = String(decoding: bytes.prefix(Self.lineLimit), as: UTF8.self)
+            let line = String(decoding: Self.maskingPasswords(in: bytes).prefix(Self.lineLimit), as: UTF8.self)
             let words = line.hasPrefix("ringbridge-") ? line.split(separator: " ").map(String.init) : []
             switch words.first.flatMap(Keyword.init) {
             case .update where words.count == 4:
@@ -34,6 +37,7 @@ public struct HookOutput: Sendable {
                 updates = words.count == 2 && Int(words[1]) == listed.count ? listed : nil
                 listed = []
             case .reboot: reboots = words.last == "yes" ? true : words.last == "no" ? false : nil
+            case .rebootCause: rebootCauses += words.dropFirst()
             case .warning: warnings.append(words.dropFirst().joined(separator: " "))
             case .update, nil: addProgress(line)
             }
@@ -44,6 +48,19 @@ public struct HookOutput: Sendable {
 
     /// The first errors and the last lines. A package manager prints much after the cause of its failure.
     public var quotation: String { (errors.filter { !lastLines.contains($0) } + lastLines).joined(separator: " | ") }
+
+    /// dnf prints the `user:password@` of a repository that fails, and the reports go into a change ticket.
+    private static func maskingPasswords(in line: Substring.UTF8View) -> [UInt8] {
+        guard line.contains(UInt8(ascii: "@")) else { return Array(line.prefix(lineLimit)) }
+        let words = Array(line).split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
+        let masked = words.map { word -> [UInt8] in
+            guard let start = word.firstRange(of: "://".utf8)?.upperBound,
+                let end = word[start...].lastIndex(of: UInt8(ascii: "@"))
+            else { return Array(word) }
+            return Array(word[..<start]) + Array("***".utf8) + Array(word[end...])
+        }
+        return Array(masked.joined(separator: [UInt8(ascii: " ")]))
+    }
 
     private mutating func addProgress(_ line: String) {
         let text = String(line.drop(while: \.isWhitespace))

@@ -22,6 +22,15 @@ package struct PackageChange: Codable, Sendable, Equatable {
 
     package var text: String { "\(name) \(from ?? "(new)") -> \(to ?? "(removed)")" }
 
+    private static let clusterPrefixes = [
+        "corosync", "pacemaker", "libknet", "libqb", "sbd", "dlm", "resource-agents", "fence-agents", "drbd",
+        "kmod-drbd",
+        "postgresql", "mariadb", "mysql", "galera", "redis", "mssql-server", "saphanasr",
+    ]
+
+    /// Whether it belongs to the cluster stack or to a database.
+    var concernsCluster: Bool { Self.clusterPrefixes.contains { name.lowercased().hasPrefix($0) } }
+
     package static func count(_ changes: [PackageChange]) -> String {
         Phrase.count(changes.count, "package")
     }

@@ -21,6 +21,8 @@ package struct Forecast: Sendable {
     /// The changes to the CIB before each simulated transition.
     package private(set) var script: [[PlannedChange]] = []
     package private(set) var findings: [Finding] = []
+    /// The resources that run now, and would not at the end.
+    private(set) var leftStopped: [String] = []
 
     private let plan: UpgradePlan
     private var instances: [ResourceInstance]
@@ -46,6 +48,7 @@ package struct Forecast: Sendable {
 
     /// `results` has, for each entry of `script`, the operations of each transition until the cluster was at rest.
     package mutating func evaluate(_ results: [[[ResourceOperation]]]) {
+        let initial = instances.filter(\.isRunning)
         for (index, transitions) in zip(phases.indices, results) {
             let before = instances
             let node = phases[index].node.flatMap { plan[$0] }
@@ -58,6 +61,12 @@ package struct Forecast: Sendable {
         phases.removeAll { $0.phase == .failback }
         if !failback.isEmpty { phases.append(Phase(phase: .failback, moves: failback)) }
         checkInterruptions()
+        leftStopped = initial.missing(from: instances).resources
+        if !leftStopped.isEmpty, !findings.contains(where: { $0.severity == .critical }) {
+            let summary = "\(Phrase.commaList(leftStopped)) would still be stopped at the end"
+            let remedy = plan.homes == nil ? "pass --failback, or check the constraints" : "check the constraints"
+            findings.append(.warn(summary, remedy: remedy, about: "forecast"))
+        }
         guard findings.isEmpty else { return }
         findings = [.ok("crm_simulate finds a node for every resource at every step", about: "forecast")]
     }

@@ -18,6 +18,8 @@ package struct PlanReport: PlanRecord {
     package var release: String?
     package var time = 0.0
     package var ready = false
+    /// What the run will do, in sentences; nil in a report of release c602605.
+    package var outlook: [String]?
     package var checks: [CodableFinding] = []
     package var order: [String] = []
     package var pointOfNoReturn: String?

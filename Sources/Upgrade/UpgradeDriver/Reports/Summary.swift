@@ -24,6 +24,13 @@ extension Driver {
             outcome.notes.append("It is unknown for how long a failed service was down before its monitor noticed.")
         }
         outcome.notes += progress.history.flatMap { $0.warnings ?? [] }
+        let rebooted = progress.completed.filter { visit in
+            guard let before = visit.departure?.system, let after = visit.entries.last?.system else { return false }
+            return before.bootID != after.bootID
+        }
+        if !rebooted.isEmpty {
+            outcome.notes.append("Rebooted: \(Phrase.commaList(Set(rebooted.map(\.node)).sorted())).")
+        }
         let uncompared = progress.completed.filter { visit in
             visit.purpose == .upgrade && (visit.probes == nil || visit.departure?.capabilities == nil)
         }

@@ -72,7 +72,7 @@ extension Planner {
                 case .succeeded(let output):
                     findings += output.warnings.map { Finding(.warning, about: "hooks", "\(node): \($0)") }
                     guard hook == .check else { continue }
-                    updates[node] = output.updates
+                    checks[node] = output
                     if plan.hasNothingToDo(output) { plan.idleNodes = (plan.idleNodes ?? []) + [node] }
                 }
             }
@@ -84,6 +84,7 @@ extension Planner {
     /// Lists the updates that each node would install.
     var updateLines: [String] {
         let shown = 10
+        let updates = updates
         let lines = plan.order.flatMap { node -> [String] in
             guard let list = updates[node], plan.idleNodes?.contains(node) != true else { return [] }
             guard !list.isEmpty else { return ["\(node) installs nothing, and only reboots."] }
@@ -92,7 +93,7 @@ extension Planner {
             }
             let rest =
                 list.count > shown ? ["  and \(list.count - shown) more, which \(PlanDirectory.planPage) lists"] : []
-            return ["\(node) installs \(PackageChange.count(list)):"] + list.prefix(shown).map { "  \($0.text)" } + rest
+            return ["\(node) changes \(PackageChange.count(list)):"] + list.prefix(shown).map { "  \($0.text)" } + rest
         }
         return lines.isEmpty ? [] : lines.map(\.visible) + [""]
     }

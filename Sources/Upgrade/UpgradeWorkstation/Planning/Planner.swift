@@ -46,7 +46,7 @@ package final class Planner {
 
     package struct Result: Encodable {
         private enum CodingKeys: CodingKey {
-            case method, order, pointOfNoReturn, hooks, forecast, updates
+            case method, order, pointOfNoReturn, hooks, forecast, updates, outlook
         }
 
         package var plan: UpgradePlan
@@ -54,6 +54,8 @@ package final class Planner {
         /// The order of the nodes; empty if a check has failed.
         package var schedule: String
         var details: PlanReport
+
+        package var outlook: [String] { details.outlook ?? [] }
 
         package func encode(to encoder: any Encoder) throws {
             try report.document.encode(to: encoder)
@@ -64,6 +66,7 @@ package final class Planner {
             try container.encodeIfPresent(plan.hookNames, forKey: .hooks)
             try container.encodeIfPresent(details.forecast, forKey: .forecast)
             try container.encode(details.updates, forKey: .updates)
+            try container.encode(outlook, forKey: .outlook)
         }
     }
 
@@ -76,8 +79,8 @@ package final class Planner {
     var cib: PacemakerCIB?
     /// Whether the CIB names a DRBD device.
     var mentionsDRBD = false
-    /// The updates that each node would install, as far as the hook `check` has listed them.
-    var updates: [String: [PackageChange]] = [:]
+    /// The output of the hook `check`, by node.
+    var checks: [String: HookOutput] = [:]
     var forecast: Forecast?
     /// corosync.conf of each cluster node, in the order in which they were found.
     var texts: [String] = []
@@ -124,6 +127,7 @@ package final class Planner {
         var details = PlanReport(of: plan, findings: findings, steps: steps, at: site.now)
         details.pointOfNoReturn = plan.pointOfNoReturn(in: survey)
         details.updates = updates
+        details.outlook = hasFailed ? [] : plan.outlook(checks: checks, forecast: forecast)
         details.forecast = forecast?.phases
         try directory.save(details)
         if !hasFailed { try directory.save(plan) }
@@ -147,6 +151,9 @@ package final class Planner {
         let versions = plan.clusterNodes.compactMap { survey[$0.name]?.system.pacemaker }
         return changesRelease || newPacemaker.map { new in versions.contains { $0 != new } } == true
     }
+
+    /// The updates that each node would install, as far as the hook `check` has listed them.
+    var updates: [String: [PackageChange]] { checks.compactMapValues(\.updates) }
 
     var hasFailed: Bool { findings.contains { $0.severity == .critical } }
 

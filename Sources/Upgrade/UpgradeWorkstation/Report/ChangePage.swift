@@ -14,6 +14,7 @@ enum ChangePage {
         let limit = plan.pointOfNoReturn.map {
             ["Point of no return: the stop of \($0), if Pacemaker's feature set rises."]
         }
+        let headlines = [verdict] + (plan.outlook ?? []) + order
         let steps = plan.steps.map { step in
             let details = step.details.isEmpty ? ["only recorded in the journal"] : step.details
             return Markup.folded(
@@ -26,7 +27,7 @@ enum ChangePage {
             plan,
             at: plan.time,
             [
-                box([verdict] + order + (plan.ready ? limit ?? [] : []), isBad: !plan.ready),
+                box(headlines + (plan.ready ? limit ?? [] : []), isBad: !plan.ready),
                 checks(plan),
                 .section("Packages to install", packages(plan.updates, order: plan.order)),
                 moves(plan),
