@@ -14,8 +14,13 @@ from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result
 from lab.driver.installation import install
 from lab.harness import REPOSITORY, LaboratoryError
-from lab.patching.cases import CASES, Case
+from lab.patching import cases
+from lab.patching.cases import Case
+from lab.patching.harm import cases as harms
+from lab.patching.harm.cases import Harm
 from lab.patching.run import Trial
+
+CASES: dict[str, Case | Harm] = {**cases.CASES, **harms.CASES}
 
 
 def _options() -> argparse.Namespace:
@@ -37,13 +42,13 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _conduct(options: argparse.Namespace, jobs: list[Job[Case]]) -> dict[str, Result]:
+def _conduct(options: argparse.Namespace, jobs: list[Job[Case | Harm]]) -> dict[str, Result]:
     output: Path = options.output.resolve()
     with campaign.claim(output) as scratch:
         # A user other than root starts the program from there.
         scratch.chmod(0o755)
         installation = install(scratch, options.package)
-        for manager in {job.plan.manager for job in jobs}:
+        for manager in {job.plan.manager for job in jobs if isinstance(job.plan, Case)}:
             manager.make_root()
         trial = Trial(installation, options.checkout_hooks, options.keep)
         return campaign.conduct(

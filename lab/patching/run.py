@@ -19,6 +19,8 @@ from lab.harness import REPOSITORY, Laboratory
 from lab.judge.evidence import read
 from lab.patching import judge
 from lab.patching.cases import Case, Run, Trouble
+from lab.patching.harm import run as harmful
+from lab.patching.harm.cases import Harm
 from lab.patching.packages import Package
 from lab.patching.site import PatchedSite, must_run
 
@@ -130,8 +132,10 @@ class Trial:
     """Whether the hooks come from packaging/hooks/patch, instead of from the program."""
     keeps_everything: bool
 
-    def conduct(self, case: Case, _: Stack, directory: Path) -> Result:
+    def conduct(self, case: Case | Harm, _: Stack, directory: Path) -> Result:
         """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
+        if isinstance(case, Harm):
+            return harmful.conduct(case, self.installation, directory, self.keeps_everything)
         result = repeat_while_spoiled(lambda: self._attempt(case, directory), directory)
         if not (result.needs_a_look or self.keeps_everything):
             shutil.rmtree(directory)

@@ -1,0 +1,1 @@
+"""Patch runs whose update harms a service."""
