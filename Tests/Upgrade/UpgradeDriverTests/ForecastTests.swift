@@ -35,6 +35,18 @@ import UpgradeModel
         #expect(result.findings.map(\.summary) == ["database would still be stopped at the end"])
     }
 
+    @Test func aReplicaThatHasReturnedStillBelongsToItsBundle() {
+        let admin = Administrator(.rolling, size: 2)
+        admin.editReports { report in
+            report.instances = [ResourceInstance("web-0", on: "node1"), ResourceInstance("web-1", on: "node2")]
+            for index in report.instances.indices { report.instances[index].bundlePart = "web podman" }
+        }
+        var forecast = Forecast(of: admin.plan, in: admin.cluster.survey(admin.plan))
+        let operations = move("web-1", "node2", "node2") + move("web-0", "node1", "node1")
+        forecast.evaluate(operations.map { [[$0]] })
+        #expect(forecast.findings.map(\.severity) == [.passed])
+    }
+
     @Test func aRestartOnAnotherNodeIsListed() {
         let result = forecast([
             move("database", "node2", "node1"), move("database", "node1", "node1"), move("database", "node1", "node2"),

@@ -52,7 +52,7 @@ package struct Forecast: Sendable {
         for (index, transitions) in zip(phases.indices, results) {
             let before = instances
             let node = phases[index].node.flatMap { plan[$0] }
-            for operations in transitions { instances.apply(operations, like: before) }
+            for operations in transitions { instances.apply(operations, like: initial + before) }
             let moves = Move.list(Array(transitions.joined()), of: before + instances, visiting: node?.name)
             phases[index].moves = withCandidates(moves, at: index)
             if let node, phases[index].phase == .departure { checkTakeover(from: node, before: before) }
