@@ -13,7 +13,8 @@ PARTS := core bridge relay decoder outages upgrade command
 
 # `longSuites` of Package.swift, by the way in which they run. In CI, `make test` runs every suite that is not named here,
 # so a new one cannot be left out.
-COMPUTING := Dissection|Fixtures|Fuzz|RingGateway|Sides|Simulation|WiresharkPlugin
+ENGINES := ClusterServices|Rehearsal|RingGateway|RingRelay|Sides|Simulation|TotemNode
+COMPUTING := $(ENGINES)|Dissection|Fixtures|Fuzz|OutageAnalysis|TotemWire|WiresharkPlugin
 PROGRAMS := Laboratory|Program
 LONG := $(COMPUTING)|$(PROGRAMS)|Compatibility|Interop
 

@@ -561,8 +561,9 @@ Part.command.tests(
 /// Suites that need the optimiser, real timers or root. Plain `swift test` would run them unoptimised and all at once,
 /// so they exist only on request. The Makefile says which target runs each.
 let longSuites: Set = [
-    "Compatibility", "Dissection", "Fixtures", "Fuzz", "Interop", "Laboratory", "Program", "RingGateway", "Sides",
-    "Simulation", "WiresharkPlugin",
+    "ClusterServices", "Compatibility", "Dissection", "Fixtures", "Fuzz", "Interop", "Laboratory", "OutageAnalysis",
+    "Program", "Rehearsal", "RingGateway", "RingRelay", "Sides", "Simulation", "TotemNode", "TotemWire",
+    "WiresharkPlugin",
 ]
 
 // SwiftPM compiles every declared target before it runs any test, so the unwanted ones are removed here.
