@@ -2,7 +2,7 @@ import EngineKit
 import Glibc
 import WireFormat
 
-/// A heartbeat that one process writes and another watches (docs/internals/architecture.md#the-heartbeat-file). It is a
+/// A heartbeat that one process writes and another watches (docs/reference/process-formats.md#the-heartbeat-file). It is a
 /// timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead one.
 public final class Heartbeat {
     /// The fields that a process of release 3a82cd2 does not write.
