@@ -11,7 +11,7 @@ import WireFormat
 /// A legacy member with its sockets.
 final class LegacyMember: ClusterMember {
     private let configuration: NodeConfiguration
-    private let legacy: NodeConfiguration.Legacy
+    private var legacy: NodeConfiguration.Legacy
     private let output: ReportOutput
     private let logger: Logger
     private let sockets: CmanSockets
@@ -133,7 +133,7 @@ final class LegacyMember: ClusterMember {
             waiting.removeAll()
             return start(at: now)
         case .reenable: fail("reenable is not supported by a legacy member")
-        case .reread: fail("reread is not supported by a legacy member: restart it instead")
+        case .reread: announceVersion(at: now)
         case .quit: break
         }
         carryOut(at: now)
@@ -145,6 +145,24 @@ final class LegacyMember: ClusterMember {
                 "cannot set the votes to \(value): the node is not a member, or the resulting quorum is out of range"
             )
         }
+    }
+
+    /// `cman_tool version -r`. A running kernel takes nothing else from a changed file.
+    private func announceVersion(at now: Instant) {
+        let new: NodeConfiguration
+        do throws(ConfigurationError) {
+            new = try configuration.reread()
+        } catch {
+            return fail("the configuration cannot be read: \(error)")
+        }
+        guard case .legacy(let file) = new.side else {
+            return fail("the reloaded configuration is for a different protocol")
+        }
+        guard engine.reconfigure(.configVersion, value: file.configVersion, at: now, into: &effects) else {
+            return fail("cannot announce the version: the node is not a member")
+        }
+        legacy.configVersion = file.configVersion
+        output.report(NodeReport("configuration").with("version", file.configVersion))
     }
 
     private func port(of channel: NodeCommand.Channel) -> UInt8? {

@@ -55,6 +55,13 @@ import Testing
         // A burst in flight, and its sender hears of every acknowledgement.
         try nodes[0].wait("51 acknowledged") { $0.count { $0.hasPrefix("sent ") } == 51 }
 
+        _ = try folder.write("node1.yaml", Self.configuration(1, site) + "\nconfigVersion: 7")
+        nodes[0].client.send("reread")
+        try nodes[0].wait("its new version") { $0.contains("configuration version=7") }
+        for node in nodes.dropFirst() {
+            try node.wait("the new version") { $0.contains("reconfigured by=1 parameter=3 value=7") }
+        }
+
         nodes[2].client.send("quit")
         // Who dies within a transition is missed by its acknowledgements, not by its HELLOs.
         try nodes[0].wait("node3 gone") {
