@@ -44,6 +44,7 @@ help:
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
 	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
+	@echo "make test-migration  ringbridge upgrade from cman and rgmanager to real Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
@@ -122,6 +123,10 @@ test-patching: setup-interop build-tests
 
 test-bridged: setup-interop build-tests
 	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+.PHONY: test-migration
+test-migration: setup-interop build-tests
+	python3 -m lab.migration $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 campaign: setup-interop build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)

@@ -39,8 +39,20 @@ def write_entrance(host: Host) -> None:
     (host.disk / "enter").chmod(0o755)
 
 
+def make_keys(workstation: Host) -> Keys:
+    """Gives the workstation's user a key, and makes it trust the nodes."""
+    for key in ("/root/.ssh/id_ed25519", "/tmp/host_key"):
+        if (output := workstation.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, timeout=60)).code:
+            raise LaboratoryError(f"ssh-keygen failed: {output.errors.strip()}")
+    path = workstation.path
+    path("/root/.ssh/known_hosts").write_text(f"node* {path('/tmp/host_key.pub').read_text()}")
+    return Keys(path("/tmp/host_key").read_text(), path("/root/.ssh/id_ed25519.pub").read_text())
+
+
 class Server(Node):
     """A cluster node, a remote node or a guest node."""
+
+    kept: tuple[str, ...] = KEPT
 
     def __init__(self, number: int, host: Host, journal: Journal, syslog: Syslog) -> None:
         super().__init__(number, host, journal, syslog)
@@ -104,7 +116,7 @@ class Server(Node):
             self._requests.close()
         super().power_off()
         if self._root is not None:
-            self._kept = tree.read(Path(f"/proc/self/fd/{self._root}"), KEPT, self.prefix)
+            self._kept = tree.read(Path(f"/proc/self/fd/{self._root}"), self.kept, self.prefix)
             os.close(self._root)
         self._requests = self._root = None
 
@@ -118,7 +130,7 @@ class Server(Node):
 
     def take_snapshot(self) -> None:
         """Saves all that `erase` removes."""
-        kept = tree.read(self.host.path("/"), KEPT, self.prefix) if self.host.is_on else self._kept
+        kept = tree.read(self.host.path("/"), self.kept, self.prefix) if self.host.is_on else self._kept
         self._snapshot = kept, tree.read(self.host.disk, ON_DISK)
 
     def restore_snapshot(self) -> None:

@@ -16,7 +16,7 @@ from lab.driver import applications, cib
 from lab.driver.installation import system
 from lab.driver.plan import Plan
 from lab.driver.requests import Answer, Requests
-from lab.driver.server import Keys, Server, write_entrance
+from lab.driver.server import Keys, Server, make_keys, write_entrance
 from lab.harness import Host, Laboratory, LaboratoryError, System
 
 WORKSTATION = 100
@@ -128,11 +128,7 @@ class Site(Cluster):
         )
         write_entrance(host)
         host.path("/etc/hosts").write_text(self.layout.hosts_file(self.servers))
-        for key in ("/root/.ssh/id_ed25519", "/tmp/host_key"):
-            if (output := host.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, timeout=60)).code:
-                raise LaboratoryError(f"ssh-keygen failed: {output.errors.strip()}")
-        host.path("/root/.ssh/known_hosts").write_text(f"node* {host.path('/tmp/host_key.pub').read_text()}")
-        self._keys = Keys(host.path("/tmp/host_key").read_text(), host.path("/root/.ssh/id_ed25519.pub").read_text())
+        self._keys = make_keys(host)
         self._hooks = Requests(host, hook)
 
     def system(self, node: Node) -> System:

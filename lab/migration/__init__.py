@@ -1,0 +1,1 @@
+"""`ringbridge upgrade` from cman and rgmanager to Pacemaker. See docs/internals/migration-cluster.md."""

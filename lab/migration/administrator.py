@@ -1,0 +1,105 @@
+"""Types `ringbridge upgrade`, and records for the judge what should be true afterwards."""
+
+import itertools
+import shlex
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from lab.cluster.waiting import wait_until
+from lab.driver.administrator import DIRECTORY
+from lab.driver.command import Command, Line
+from lab.driver.installation import HOOKS
+from lab.migration.configuration import SERVICES, SPARE_HOSTS
+from lab.migration.site import Site
+
+PATIENT = 180
+IMPATIENT = 30
+"""--timeout in seconds. The short one is for a gate that a fault keeps closed."""
+SETTLE = 2
+CLIENT_PATIENCE = 10
+LEFTOVERS = (
+    "ls -d /etc/ringbridge/* /etc/systemd/system/ringbridge* /etc/systemd/system/*/ringbridge*"
+    " /opt/ringbridge-upgrade /var/lib/ringbridge-upgrade/*"
+)
+
+Reaction = Callable[[Command, Line], None]
+
+
+class Stuck(Exception):
+    """The driver has not done what its manual says, which fails the run."""
+
+
+class Administrator:
+    """Works at the workstation of a site."""
+
+    def __init__(self, site: Site, directory: Path) -> None:
+        self.site = site
+        self._directory = directory
+        self._numbers = itertools.count(1)
+
+    def call(self, *words: str, react: Reaction | None = None) -> Line:
+        """Returns the last line. Its outcome is `killed` if `react` has killed the driver."""
+        stem = self._directory / f"{next(self._numbers):02}-{words[0]}"
+        command = Command(self.site.workstation.host, shlex.join(["ringbridge", "upgrade", *words, "--json"]), stem)
+        code = command.follow((lambda line: react(command, line)) if react else None)
+        lines: list[Line] = [{"summary": stem.with_suffix(".err").read_text()}, *command.lines]
+        result = {"outcome": "killed"} if command.was_killed else lines[-1]
+        self.site.journal.record("driver", words=words, code=code, outcome=result.get("outcome"))
+        return result
+
+    def drive(self, verb: str, *options: str, timeout: int = PATIENT, react: Reaction | None = None) -> Line:
+        """Calls `apply`, `rollback` or `finish`."""
+        return self.call(verb, DIRECTORY, f"--timeout={timeout}", f"--settle={SETTLE}", *options, react=react)
+
+    def plan(self) -> None:
+        """Leaves the choice of the method to the driver."""
+        site = self.site
+        shape = site.shape
+        options = ["--ssh=root@node1", f"--output={DIRECTORY}", f"--hooks={HOOKS}"]
+        if site.case.is_bridged:
+            options += [f"--new-address={shape.name(node)}={shape.address(node)}/24" for node in shape.members]
+        if site.case.has_bridge_host:
+            options.append("--bridge-host=root@bridge")
+        elif site.case.is_bridged:
+            options += [f"--spare-address={shape.legacy_address(host)}" for host in SPARE_HOSTS]
+        expect(self.call("plan", *options), method="bridge" if site.case.is_bridged else "cutover")
+        expect(self.call("apply", DIRECTORY, "--dry-run"), event="dry-run")
+
+    def await_services(self, seconds: float) -> bool:
+        """Whether each client has got a new acknowledgement in time."""
+        logs = [self.site.workstation.host.disk / f"var/log/ledger-{service.name}.log" for service in SERVICES]
+        sizes = {log: log.stat().st_size for log in logs}
+        return wait_until(lambda: all(b"acknowledged" in log.read_bytes()[sizes[log] :] for log in logs), seconds, 0.25)
+
+    def checkpoint(self, upgraded: bool, crossings: int) -> None:
+        """All services should run on one side, and have changed sides that often since the start."""
+        since = time.time()
+        self.await_services(CLIENT_PATIENCE)
+        self.site.journal.record("checkpoint", since=since, upgraded=upgraded, crossings=crossings)
+
+    def take_inventory(self) -> None:
+        """Records the state in which the driver has left each node."""
+        site = self.site
+        for node in site.servers.values():
+            if node.upgraded:
+                disabled = sorted({"corosync.service", "pacemaker.service"} - set(node.systemctl.enabled()))
+            else:
+                scripts = site.case.generation.init_scripts
+                disabled = [name for name in scripts if site.shell(node, f"chkconfig {name}").code]
+            address = site.shape.address if node.upgraded and site.case.is_bridged else site.shape.legacy_address
+            site.journal.record(
+                "inventory",
+                node=node.number,
+                disabled=disabled,
+                files=site.shell(node, LEFTOVERS).text.split(),
+                address=address(node.number),
+                interface=site.shell(node, "ip -o addr show dev eth0").text,
+                cib=site.shell(node, "cibadmin --query").text if node.upgraded else "",
+            )
+
+
+def expect(result: Line, **values: str) -> None:
+    """Ends the run unless the driver's last line has these values."""
+    if not values.items() <= result.items():
+        raise Stuck(f"expected {values}, but the driver ended with {result}")

@@ -1,0 +1,51 @@
+"""Adds the services and the old tools to what the driver's hosts have installed."""
+
+from dataclasses import replace
+from pathlib import Path
+
+from lab.bridged.cluster import SEND_ARP
+from lab.cluster.installation import Installation, must
+from lab.driver import installation as driver
+from lab.harness import System
+from lab.migration.cases import Generation
+from lab.migration.configuration import DISK, SERVICES
+
+GUEST = Path(__file__).parent / "guest"
+TOOLS = ("cman_tool", "ccs_tool", "clustat", "clusvcadm", "pidof")
+
+
+def _write_layer(layer: Path, files: dict[str, str]) -> None:
+    for path, text in files.items():
+        (layer / path).parent.mkdir(parents=True, exist_ok=True)
+        (layer / path).write_text(text)
+        (layer / path).chmod(0o755 if text.startswith("#!") else 0o644)
+
+
+def install(directory: Path, package: Path | None) -> Installation:
+    """Fills `directory` from a Debian package of Ringbridge, or else from this checkout and its test build."""
+    installed = driver.install(directory, package)
+    files = {
+        "usr/bin/ledger-peer": (GUEST / "ledger-peer").read_text(),
+        # send_arp is derived from arping, and accepts its options.
+        "usr/bin/arping": f'#!/bin/sh\nexec {SEND_ARP} "$@"\n',
+        "root/.ssh/config": driver.FILES["root/.ssh/config"] + "HostName %h-public\nHostKeyAlias node\n",
+    }
+    for name, _, port in SERVICES:
+        files[f"etc/init.d/{name}"] = (GUEST / "ledger-init").read_text()
+        files[f"etc/{name}.conf"] = f"{port} {DISK}\n"
+    _write_layer(directory / "services", files)
+    # As Debian's alternatives would. Without `nic`, IPaddr2 fails with mawk.
+    (directory / "services/usr/bin/awk").symlink_to("gawk")
+    must("cc", "-O1", "-Wall", "-Werror", "-o", directory / "services/usr/bin/ledger", GUEST / "ledger.c")
+    for generation in Generation:
+        files = {f"usr/sbin/{tool}": driver.hook_script(tool) for tool in TOOLS}
+        files |= {f"etc/init.d/{name}": driver.hook_script(f"service {name}") for name in generation.init_scripts}
+        _write_layer(directory / generation, files | {"usr/sbin/chkconfig": (GUEST / "chkconfig").read_text()})
+    return installed
+
+
+def system(installed: Installation, generation: Generation | None) -> System:
+    """Debian 12 dressed as an old generation, or else Debian 13."""
+    plain = installed.system(upgraded=generation is None, old_wire=False)
+    layers = [installed.directory / name for name in ("driver", "services", generation) if name]
+    return replace(plain, layers=(*plain.layers, *layers))

@@ -1,0 +1,112 @@
+"""Judges a run from its files alone. It shares no code with the product, and believes nothing that the driver says."""
+
+import re
+from collections.abc import Iterator
+from itertools import pairwise
+from xml.etree import ElementTree
+
+from lab.migration.evidence import Evidence
+
+TEMPORARY_IN_CIB = (
+    "configuration/nodes/node[@type='remote']",
+    "configuration/nodes//nvpair[@name='standby'][@value='on']",
+    "configuration/constraints/rsc_location[@score='-INFINITY']",
+    "configuration//nvpair[@name='target-role'][@value='Stopped']",
+    "configuration//nvpair[@name='stonith-enabled'][@value='false']",
+)
+
+
+def _completion(evidence: Evidence) -> Iterator[str]:
+    if not (evidence.events("finished") and evidence.events("checkpoint")):
+        yield "stuck: " + next((event["text"] for event in evidence.events("stuck")), "the journal is incomplete")
+    for name in set(evidence.events("case")[0]["services"]) - evidence.ledgers.keys():
+        yield f"service-down: {name} has no log"
+
+
+def _data(evidence: Evidence) -> Iterator[str]:
+    for name, ledger in evidence.ledgers.items():
+        for earlier, later in pairwise(ledger.instances):
+            if earlier.last > later.first:
+                yield f"service-twice: {name} ran on node{earlier.node} and node{later.node} at {later.first}"
+        if lost := ledger.acknowledged.keys() - ledger.blocks.values():
+            yield f"lost-write: {name} has lost {len(lost)} acknowledged writes"
+
+
+def _ownership(evidence: Evidence) -> Iterator[str]:
+    for name, ledger in evidence.ledgers.items():
+        for start in (each.first for each in ledger.instances if evidence.is_upgraded(each.node, each.first)):
+            for node, file in evidence.latest("cluster-conf", start).items():
+                is_gone = evidence.is_upgraded(node, start) or node in evidence.latest("confirmed", start)
+                if not is_gone and ElementTree.fromstring(file["text"]).findall(f"rm/service[@name='{name}']"):
+                    yield f"two-owners: Pacemaker started {name} at {start}, while node{node}'s cluster.conf had it"
+
+
+def _checkpoints(evidence: Evidence) -> Iterator[str]:
+    for point in evidence.events("checkpoint"):
+        time = point["time"]
+        for name, ledger in evidence.ledgers.items():
+            started = [instance for instance in ledger.instances if instance.first <= time]
+            crossings = sum(instance.first <= time for instance in evidence.crossings(ledger))
+            # The journal rounds to milliseconds.
+            if not any(point["since"] <= moment <= time + 0.001 for moment in ledger.acknowledged.values()):
+                yield f"service-down: {name} did not answer at {time}"
+            elif evidence.is_upgraded(started[-1].node, time) != point["upgraded"]:
+                yield f"wrong-side: {name} ran on node{started[-1].node} at {time}"
+            elif crossings != point["crossings"]:
+                yield f"moved-again: {name} had changed sides {crossings} times at {time}"
+
+
+def _fencing(evidence: Evidence) -> Iterator[str]:
+    for event in evidence.events("fence"):
+        if event["node"] not in evidence.latest("crash", event["time"]):
+            yield f"healthy-node-fenced: node{event['by']} fenced node{event['node']} at {event['time']}"
+    for path, text in evidence.printed.items():
+        if evidence.events("case")[0]["password"] in text:
+            yield f"password-shown: {path}"
+
+
+def _settings(cluster_conf: str) -> list[str]:
+    """Each element with its ancestors, regardless of order, layout and version."""
+
+    def paths(element: ElementTree.Element, parent: str) -> list[str]:
+        path = f"{parent}/{element.tag}{sorted(item for item in element.items() if item[0] != 'config_version')}"
+        return [path, *(each for child in element for each in paths(child, path))]
+
+    return sorted(paths(ElementTree.fromstring(cluster_conf), ""))
+
+
+def _leftovers(evidence: Evidence) -> Iterator[str]:
+    for event in evidence.events("inventory"):
+        node = event["node"]
+        found = [*event["files"], *(f"{name} is disabled" for name in event["disabled"])]
+        if (addresses := re.findall(r"inet ([\d.]+)", event["interface"])) != [event["address"]]:
+            found.append(f"the addresses {addresses}")
+        if evidence.is_upgraded(node, event["time"]):
+            cib = ElementTree.fromstring(event["cib"] or "<cib/>")
+            found += [path for path in TEMPORARY_IN_CIB if cib.findall(path)]
+            if len(cib.findall("status/node_state[@join='member']")) != len(evidence.events("inventory")):
+                found.append("its Pacemaker lacks a node")
+        else:
+            files = [file["text"] for file in evidence.events("cluster-conf") if file["node"] == node]
+            if _settings(files[0]) != _settings(files[-1]):
+                found.append("cluster.conf differs from the original")
+        yield from (f"leftover: node{node}: {text}" for text in found)
+
+
+def findings(evidence: Evidence) -> list[str]:
+    """A run passes if it has none. Each begins with its kind."""
+    rules = (_completion, _data, _ownership, _checkpoints, _fencing, _leftovers)
+    return [finding for rule in rules for finding in rule(evidence)]
+
+
+def figures(evidence: Evidence) -> str:
+    """How much was checked, and the clients' pauses, which depend on the machine's load and fail no run."""
+    writes = sum(len(ledger.acknowledged) for ledger in evidence.ledgers.values())
+    kills = sum(event["outcome"] == "killed" for event in evidence.events("driver"))
+    pauses = [
+        f"{name} to node{instance.node} {pause:.1f} s"
+        for name, ledger in evidence.ledgers.items()
+        for instance in evidence.crossings(ledger)
+        if (pause := ledger.pause(instance)) is not None
+    ]
+    return f"{writes} acknowledged writes, {kills} kills of the driver; pauses: {', '.join(pauses) or 'not measured'}"

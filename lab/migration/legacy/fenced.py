@@ -1,0 +1,47 @@
+"""A model of the fence domain. Membership and quorum come from each node's own cman."""
+
+import math
+
+from lab.cluster.waiting import wait_until
+from lab.migration.legacy.cman import Cman
+
+DEFAULT_POST_JOIN_DELAY = 6
+
+
+class FenceDomain:
+    """Fences the members that vanish, and at its formation the nodes of cluster.conf that are absent."""
+
+    def __init__(self) -> None:
+        self.members: set[Cman] = set()
+        """Includes dead ones that have not been fenced."""
+
+    def join(self, cman: Cman) -> None:
+        """`fence_tool join -w`"""
+        if not any(member.is_member for member in list(self.members)):
+            self.members.clear()
+            self._fence_at_startup(cman)
+        self.members.add(cman)
+
+    def step(self) -> None:
+        """Tries to fence each victim once."""
+        master = next((member for member in list(self.members) if member.is_quorate), None)
+        for victim in list(self.members):
+            if master and victim.host.name not in master.members and _fence(master, victim.host.name):
+                self.members.discard(victim)
+
+    def _fence_at_startup(self, cman: Cman) -> None:
+        def absent() -> set[str]:
+            return {node.attrib["name"] for node in cman.configuration.iter("clusternode")} - cman.members.keys()
+
+        settings = cman.configuration.find("fence_daemon[@post_join_delay]")
+        delay = DEFAULT_POST_JOIN_DELAY if settings is None else int(settings.attrib["post_join_delay"])
+        if not wait_until(lambda: not (absent() and cman.is_member), math.inf if delay < 0 else delay):
+            for name in absent():
+                _fence(cman, name)
+
+
+def _fence(cman: Cman, victim: str) -> bool:
+    outlet = cman.configuration.find(f".//clusternode[@name='{victim}']//device")
+    if outlet is None:
+        return False
+    return cman.host.run("sh", "-c", 'echo "port=$0" | fence_lab', outlet.attrib["port"], timeout=60).code == 0
