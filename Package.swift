@@ -173,7 +173,10 @@ Part.bridge.module(
 )
 Part.bridge.module(
     "CmanConversion",
-    ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"]
+    [
+        "BridgeConfiguration", "Configuration", "DaemonQueries", "PreflightKit", "Reporting", "UpgradeModel",
+        "WireFormat",
+    ]
 )
 Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
 Part.bridge.module(
@@ -429,20 +432,22 @@ Part.upgrade.module("UpgradeDriver", ["Applications", "EngineKit", "Reporting", 
 Part.upgrade.module(
     "UpgradeAgent",
     [
-        "Applications", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit",
+        "Applications", "BridgeStatusAPI", "Bridging", "CCrypto", "Captures", "ClusterTransport", "Configuration",
+        "DaemonQueries", "EngineKit",
         "LinuxRuntime", "PacemakerPreflight", "Preflight", "PreflightKit", "RelayConfiguration", "RelayStatusAPI",
         "Reporting", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel",
         "WireFormat",
     ],
-    embedding: ["Units/ringbridge-relay.service", "Units/ringbridge-guard.service"]
+    embedding: ["Units/ringbridge-relay.service", "Units/ringbridge-guard.service", "Units/ringbridge-bridge.service"]
         + ["corosync", "pacemaker", "dlm"].map { "Units/\($0)-ringbridge.conf" }
 )
 Part.upgrade.module(
     "UpgradeWorkstation",
     [
-        "Applications", "CLinuxNet", "ClusterServices", "Configuration", "EngineKit", "LinuxRuntime",
+        "Applications", "BridgeConfiguration", "BridgePreflight", "CLinuxNet", "ClusterServices", "CmanConversion",
+        "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
         "PacemakerPreflight", "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire",
-        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
+        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
     ],
     embedding: ["check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper"]
         .map { "Hooks/\($0).sh" } + ["Report/report.css"]
@@ -477,7 +482,8 @@ Part.upgrade.tests(
 Part.upgrade.tests(
     "UpgradeWorkstation",
     [
-        "Applications", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Reporting", "TestSupport",
+        "Applications", "CmanConversion", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight",
+        "Reporting", "TestSupport",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
     ]
 )

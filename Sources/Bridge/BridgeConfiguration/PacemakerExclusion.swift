@@ -12,22 +12,31 @@ package struct PacemakerExclusion: Sendable, Hashable {
         self.name = name
     }
 
-    package var addCommands: [String] { [addBan, markRemote] }
-    package var removeCommands: [String] { [markMember, Self.removeBan(banID)] }
+    package var addCommands: [String] { addition.map(Shell.line) }
+    package var removeCommands: [String] { removal.map(Shell.line) }
+
+    /// The same commands as lists of words.
+    package var addition: [[String]] { [Self.creation(of: ban, in: "constraints"), setType("remote")] }
+    package var removal: [[String]] { [setType("member"), Self.removal(ofBan: banID)] }
 
     /// Pacemaker starts no resource until it has probed every member, unless a constraint turns the probes off.
-    package var addBan: String {
+    package var addBan: String { Shell.line(Self.creation(of: ban, in: "constraints")) }
+
+    /// The constraint as XML.
+    package var ban: String {
         let scope = #"rsc-pattern=".*" node="\#(Self.escaped(name))" score="-INFINITY" resource-discovery="never""#
-        return Self.command("-M -c -o constraints", #"<rsc_location id="\#(banID)" \#(scope)/>"#)
+        return #"<rsc_location id="\#(banID)" \#(scope)/>"#
     }
 
     /// The scheduler exempts a remote node without a connection resource from startup fencing (`handle_startup_fencing`
     /// in Pacemaker's lib/pengine/unpack.c). `startup-fencing=false` would exempt the upgraded nodes too.
-    package var markRemote: String { setType("remote") }
-    package var markMember: String { setType("member") }
+    package var markRemote: String { Shell.line(setType("remote")) }
+    package var markMember: String { Shell.line(setType("member")) }
 
-    package static func removeBan(_ id: String) -> String {
-        command("-D -o constraints", #"<rsc_location id="\#(escaped(id))"/>"#)
+    package static func removeBan(_ id: String) -> String { Shell.line(removal(ofBan: id)) }
+
+    private static func removal(ofBan id: String) -> [String] {
+        ["cibadmin", "-D", "-o", "constraints", "-X", #"<rsc_location id="\#(escaped(id))"/>"#]
     }
 
     package var banID: String {
@@ -35,12 +44,12 @@ package struct PacemakerExclusion: Sendable, Hashable {
         return "legacy-\(isValid ? name : String(id))"
     }
 
-    private func setType(_ type: String) -> String {
-        Self.command("-M -c -o nodes", #"<node id="\#(id)" uname="\#(Self.escaped(name))" type="\#(type)"/>"#)
+    private func setType(_ type: String) -> [String] {
+        Self.creation(of: #"<node id="\#(id)" uname="\#(Self.escaped(name))" type="\#(type)"/>"#, in: "nodes")
     }
 
-    private static func command(_ options: String, _ xml: String) -> String {
-        "cibadmin \(options) -X \(Shell.quoted(xml))"
+    private static func creation(of xml: String, in scope: String) -> [String] {
+        ["cibadmin", "-M", "-c", "-o", scope, "-X", xml]
     }
 
     private static func escaped(_ value: String) -> String { PageText.html(value) }

@@ -21,6 +21,16 @@ extension UpgradeReport {
         self.init(results: results + FencePlan(settings).findings + UpgradeSchedule(bridge: settings).findings)
     }
 
+    /// The names of the nodes in the order of their upgrade.
+    package static func order(of settings: BridgeSettings, first: String?) -> [String] {
+        let schedule = UpgradeSchedule(bridge: settings)
+        let names =
+            [first].compactMap(\.self) + schedule.steps.map { schedule.nodes[$0.node].name }
+            + settings.nodes.map(\.name)
+        var seen: Set<String> = []
+        return names.filter { seen.insert($0).inserted }
+    }
+
     /// Checks `cib` against the files. Nodes whose Pacemaker is online in it count as upgraded. If there are none, the
     /// CIB is meant for the node named `first`, or else the first of the schedule.
     package mutating func addServices(of settings: BridgeSettings, cib: BridgedCIB?, first: String? = nil) {

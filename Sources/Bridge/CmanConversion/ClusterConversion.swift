@@ -64,7 +64,7 @@ package struct ClusterConversion: Sendable {
 
     /// A pasted file often has blanks before its XML declaration, which XML forbids. The text is already decoded, so
     /// the declaration is not needed. Line numbers stay as they are.
-    private static func withoutDeclaration(_ text: String) -> String {
+    static func withoutDeclaration(_ text: String) -> String {
         let scalars = text.unicodeScalars
         guard scalars.drop(while: isPadding).starts(with: "<?xml ".unicodeScalars),
             let end = scalars.firstIndex(of: ">")

@@ -2,6 +2,7 @@ import ArgumentParser
 import BridgeConfiguration
 import BridgePreflight
 import BridgeProgram
+import CmanConversion
 import Configuration
 import PacemakerPreflight
 import Preflight
@@ -92,6 +93,10 @@ struct CheckCommand: ParsableCommand {
         }
         var report = UpgradeReport(bridge: settings)
         report.addServices(of: settings, cib: try pacemaker.cib.map(BridgedCIB.init(contentsOf:)), first: first)
+        report.results += try HandoverSchedule.findings(
+            for: settings,
+            order: UpgradeReport.order(of: settings, first: first)
+        )
         if network { report.results += BridgeSurvey.run(settings) }
         return report
     }

@@ -76,7 +76,7 @@ struct UpgradeCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Confirm that you have switched this node off, and start the other one of two alone.",
+                "Confirm that you have switched this node off: one of two, or any in an upgrade from cman.",
                 valueName: "node"
             )
         )
@@ -132,10 +132,10 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Finish: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove the relays, and undo the temporary changes of the upgrade.",
+            abstract: "Remove the relays or the bridge, and undo the temporary changes of the upgrade.",
             discussion: """
-                Run it after an upgrade with the relay, when you no longer want a rollback. With the other methods, \
-                `apply` has already cleaned up.
+                Run it after an upgrade with the relay or from cman, when you no longer want a rollback. With the \
+                other methods, `apply` has already cleaned up.
 
                 Example:
                   ringbridge upgrade finish trixie/ --restart

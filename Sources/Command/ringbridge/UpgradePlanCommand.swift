@@ -50,7 +50,13 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "Install the updates of each node's package manager: apt, dnf or zypper. This needs no hooks.")
     var patch = false
 
-    @Option(help: "By default relay from udp or udpu to corosync 3, reload for a new key or address, else rolling.")
+    @Option(
+        help:
+            """
+            By default relay from udp or udpu to corosync 3, reload for a new key or address, bridge or cutover \
+            from cman, else rolling.
+            """
+    )
     var method: UpgradePlan.Method?
 
     @Option(
@@ -107,6 +113,26 @@ struct UpgradePlanCommand: ParsableCommand {
 
     @Option(help: ArgumentHelp("With --address: the knet link that gets the new addresses.", valueName: "number"))
     var link = 0
+
+    @Option(
+        help: ArgumentHelp("From cman: your edited result of `ringbridge convert`.", valueName: "directory"),
+        completion: .directory
+    )
+    var converted: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "With the bridge: the address that corosync will use; give one for each node.",
+            valueName: "node=address"
+        )
+    )
+    var newAddress: [String] = []
+
+    @Option(help: ArgumentHelp("With the bridge: an unused address in cman's subnet; give two.", valueName: "address"))
+    var spareAddress: [String] = []
+
+    @Option(help: ArgumentHelp("Run the bridge on this host, not on upgraded nodes.", valueName: "[user@]host"))
+    var bridgeHost: String?
 
     @Option(
         help: ArgumentHelp("How ssh reaches a node, if not by its name; repeatable.", valueName: "node=destination")
@@ -169,6 +195,7 @@ struct UpgradePlanCommand: ParsableCommand {
         }
         guard (0...10_000).contains(seeds ?? 0) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
         _ = try Self.pairs(address, "--address")
+        _ = try Self.pairs(newAddress, "--new-address")
         _ = try Self.pairs(sshNode, "--ssh-node")
     }
 
@@ -191,6 +218,10 @@ struct UpgradePlanCommand: ParsableCommand {
         request.encrypts = encrypt
         request.replacesKey = newKey
         request.link = link
+        request.migration.converted = converted
+        request.migration.newAddresses = try Self.pairs(newAddress, "--new-address")
+        request.migration.spareAddresses = spareAddress
+        request.migration.bridgeHost = bridgeHost
         request.addresses = try Self.pairs(address, "--address")
         request.destinations = try Self.pairs(sshNode, "--ssh-node")
         let isTerminal = isatty(STDERR_FILENO) == 1

@@ -4,6 +4,7 @@ import Glibc
 import LinuxRuntime
 import PacemakerPreflight
 import Reporting
+import StatusQueries
 import UpgradeDriver
 
 /// `ringbridge upgrade step`: carries out the driver's requests on a node. A step that has begun is completed even if
@@ -78,6 +79,10 @@ package final class Agent {
             report.lockedBy = try lock.holder()?.driver
             return .report(report)
         case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
+        case .observeCman, .probeByShell: throw Obstacle(.stepFailed, "the shell answers this: report this bug")
+        case .probeGroup(let group): return .probes(try ResourceProbes.run(group: group))
+        case .readMonitors: return .instances(try CIBTools.passedMonitors())
+        case .readBridge: return .bridge(BridgeReport(try StatusClient.ask(NodePaths.bridgeSocket)))
         case .readCIB: return .text(try CIBTools.query())
         case .readCatalog: return .catalog(try ResourceCatalog(cib: CIBTools.query(scope: "configuration")))
         case .readStorage(let withCIB): return .storage(try NodeChecks.storage(withCIB: withCIB))

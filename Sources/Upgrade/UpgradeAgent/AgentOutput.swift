@@ -8,6 +8,8 @@ public struct AgentOutput {
     package enum Notice: String, CaseIterable {
         /// The node lacks this build's package. Its architecture follows.
         case missing = "ringbridge-missing"
+        /// The node runs cman, so its kernel is too old for the agent.
+        case cman = "ringbridge-cman"
         case send = "ringbridge-send"
         case ready = "ringbridge-ready"
         case refused = "ringbridge-refused"

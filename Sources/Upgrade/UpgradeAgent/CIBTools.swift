@@ -1,5 +1,6 @@
 import DaemonQueries
 import UpgradeDriver
+import UpgradeModel
 
 /// The live CIB, through cibadmin.
 enum CIBTools {
@@ -14,6 +15,18 @@ enum CIBTools {
         let options = ["--query", "--xpath=\(xpath)"]
         let text = try Tool.run("cibadmin", options, accepting: [0] + noMatch, isParsed: true, seconds: 10)
         return text.contains("<") ? text : nil
+    }
+
+    /// Pacemaker removes a recurring monitor from the history when its resource stops.
+    static func passedMonitors() throws -> [ResourceInstance] {
+        let xpath = "//lrm_rsc_op[@operation='monitor' and @interval!='0' and @rc-code='0' and @op-status='0']"
+        guard let text = try query(xpath: xpath) else { return [] }
+        let root = try CIBElement(text)
+        return ([root] + root.children).compactMap { element in
+            guard let key = element["operation_key"], let node = element["on_node"], let interval = element["interval"]
+            else { return nil }
+            return ResourceInstance(String(key.dropLast("_monitor_\(interval)".count)), on: node)
+        }
     }
 
     static func failCounts() throws -> [String] {

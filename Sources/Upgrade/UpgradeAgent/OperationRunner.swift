@@ -57,9 +57,18 @@ final class OperationRunner {
         }
     }
 
+    private func write(unit: String, to path: String) throws {
+        let text = Self.heading + unit.replacing(Self.packagedProgram, with: program)
+        try NodeFiles.write(Array(text.utf8), to: path, mode: 0o644)
+    }
+
     private func perform(_ effect: NodeOperation.Effect) throws {
         switch effect {
         case .run(let words): try Tool.run(words[0], Array(words.dropFirst()))
+        case .runProgram(let words): try Tool.run("env", [program] + words)
+        case .shell: throw Obstacle(.stepFailed, "the shell runs this: report this bug")
+        case .writeBridgeUnit(let address):
+            try write(unit: BridgeUnit.text(spareAddress: address), to: NodePaths.bridgeUnitFile)
         case .systemctl(let verb, let unit):
             try Tool.run("systemctl", [verb.rawValue, unit.rawValue], seconds: Self.systemctlSeconds)
         case .reloadCorosync: try Tool.repeatWhileRingChanges { try Tool.run("corosync-cfgtool", ["-R"]) }
@@ -68,8 +77,7 @@ final class OperationRunner {
             try NodeFiles.write(bytes, to: file.path, mode: file.isSecret ? 0o400 : 0o644)
         case .writeUnit(let unit, let path):
             guard let bytes = Self.unitTexts[unit] else { throw Obstacle(.stepFailed, "there is no file for \(path)") }
-            let text = String(decoding: bytes, as: UTF8.self).replacing(Self.packagedProgram, with: program)
-            try NodeFiles.write(Array((Self.heading + text).utf8), to: path, mode: 0o644)
+            try write(unit: String(decoding: bytes, as: UTF8.self), to: path)
         case .delete(let path): try NodeFiles.remove(path)
         case .deleteMatching(let directory, let pattern):
             guard access(directory, F_OK) == 0 else { return }

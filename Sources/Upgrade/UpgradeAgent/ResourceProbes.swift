@@ -34,6 +34,41 @@ struct ResourceProbes {
         return results
     }
 
+    /// The members of a group in the live CIB. A script or a unit has nothing to validate.
+    static func run(group id: String) throws -> [String: ProbeResult] {
+        let text = try CIBTools.query()
+        let cib = try CIBElement(text)
+        guard var group = cib.first(where: { $0.name == "group" && $0["id"] == id }) else { return [:] }
+        group.children += cib.descendants("template")
+        let directory = try NodeFiles.privateDirectory()
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let probes = ResourceProbes(cibPath: "\(directory)/cib.xml")
+        try SmallFile.replace(probes.cibPath, with: Array(text.utf8))
+        var results: [String: ProbeResult] = [:]
+        for (resource, method) in methods(in: group, on: "") {
+            let standard = group.children.first { $0["id"] == resource }?["class"]
+            switch method {
+            case .agent(let path) where standard == "lsb": results[resource] = probes.result(ofScript: path)
+            case .agent: results[resource] = probes.result(of: resource, method)
+            // Like Pacemaker, this prefers the script, and systemd does not know whether that has been started.
+            case .unit(let name) where standard == "service" && FilePaths.isExecutable("/etc/init.d/\(name)"):
+                results[resource] = probes.result(ofScript: "/etc/init.d/\(name)")
+            case .unit:
+                results[resource] = probes.result(of: resource, method)
+                results[resource]?.validation = ProbeResult.success
+            }
+        }
+        return results
+    }
+
+    private func result(ofScript path: String) -> ProbeResult {
+        let lsbStopped: ClosedRange<Int32> = 1...3
+        let monitor = status(of: [path, "status"]).map {
+            lsbStopped.contains($0) ? ProbeResult.notRunning : min($0, 1)
+        }
+        return ProbeResult(monitor: monitor, validation: ProbeResult.success, isInstalled: FilePaths.isExecutable(path))
+    }
+
     /// Pacemaker's history shows which resources `resource-discovery` lets it probe on `node`. Without a history, that
     /// is unknown for any resource if the option is in use.
     static func methods(in cib: CIBElement, on node: String) -> [String: Method] {

@@ -115,7 +115,15 @@ import UpgradeModel
             try course.openings().flatMap { $0.event.checks ?? [] }.filter(course.exercises)
         }
         // The model has no remote nodes, so the next test has that check. A sound run needs none of the others.
-        #expect(Set(Check.allCases).subtracting(covered) == [.disconnected, .caughtUp, .servicesRun, .alone, .fencing])
+        let ofMigration: [Check] = [
+            .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman, .bridgeSpared,
+            .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker,
+        ]
+        #expect(
+            Set(Check.allCases).subtracting(covered).subtracting(ofMigration) == [
+                .disconnected, .caughtUp, .servicesRun, .alone, .fencing,
+            ]
+        )
     }
 
     @Test(arguments: Fault.allCases) func aRemoteNodeIsConnectedUntilPacemakerSaysOtherwise(_ fault: Fault) throws {

@@ -75,7 +75,9 @@ import Testing
     }
 
     /// The driver is killed at each moment in turn. The dry run then has to foresee the rest.
-    @Test(arguments: UpgradePlan.Method.allCases) func aRunDoesWhatItsDryRunSays(_ method: UpgradePlan.Method) throws {
+    @Test(arguments: UpgradePlan.Method.allCases.filter { !$0.leavesCman }) func aRunDoesWhatItsDryRunSays(
+        _ method: UpgradePlan.Method
+    ) throws {
         for moment in 1... {
             var admin = Administrator(method, size: 2)
             admin.plan.fenceDelays = [CIBChange(.property(name: "delay"), nil)]

@@ -7,6 +7,8 @@ import UpgradeDriver
 struct AgentTarget: FuzzTarget {
     static let seeds = [
         "motd\nringbridge-missing x86_64\n",
+        "Membership state: Cluster-Member\nQuorum: 2\n 1 M a\n2: eth0 inet 10.0.0.1/24 brd\n",
+        #"<clustat><groups><group name="db" state_str="started" last_transition="1"/></groups></clustat>"#,
         #"ringbridge-reply {"log":[],"reply":{"failure":{"_0":{"kind":"busy","text":"wait"}}}}"# + "\n",
         """
         <cib><resources><group id="g"><primitive id="a" template="t"><operations id="o">\
@@ -30,6 +32,9 @@ struct AgentTarget: FuzzTarget {
         _ = try? ResourceOperation.list(history: text)
         _ = try? ResourceOperation.list(graph: text)
         _ = HookOutput(text).quotation
+        _ = CmanStatus(text).membership(nodes: text)
+        _ = CmanOutput.services(clustat: text)
+        _ = CmanOutput.addresses(text)
         _ = PackageInventory(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }
         _ = ApplicationOutput.acceptances(of: text)

@@ -3,7 +3,7 @@ import Configuration
 import Reporting
 
 /// Writes bridge.yaml.
-enum BridgeFileWriter {
+package enum BridgeFileWriter {
     private static let fewestNodes = 3
 
     /// Why the bridge cannot join the cluster that `text` describes, or nil.
@@ -37,7 +37,7 @@ enum BridgeFileWriter {
         return Set(usable.map(\.node)).count == cib.nodes.count
     }
 
-    private static func quoted(_ text: String) -> String {
+    package static func quoted(_ text: String) -> String {
         let escaped = text.unicodeScalars.map { scalar in
             let isPlain = (" "..."~").contains(scalar) && scalar != "\"" && scalar != "\\"
             return isPlain ? String(scalar) : "\\U\(Hex.digits(scalar.value, width: 8))"

@@ -58,6 +58,22 @@ package enum ConfigurationEdit {
         return lines.text
     }
 
+    /// The file of a ring that has only the nodes `ids`. With `two_node`, the first stays quorate while the second joins.
+    package static func keeping(_ ids: Set<UInt32>, in text: String, _ conf: CorosyncConf) -> String {
+        guard ids.count < conf.nodes.count, let quorum = conf.root.section("quorum") else { return text }
+        var lines = ConfigurationLines(text)
+        for (section, node) in zip(conf.nodeSections, conf.nodes) where !ids.contains(node.id) { lines.remove(section) }
+        lines.set("expected_votes", nil, in: quorum)
+        for key in ["two_node", "wait_for_all"] { lines.set(key, ids.count == 2 ? "1" : nil, in: quorum) }
+        return lines.text
+    }
+
+    package static func settingKeyFile(_ path: String, in text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        if let totem = conf.root.section("totem") { lines.set("keyfile", path, in: totem) }
+        return lines.text
+    }
+
     /// The numbers of the knet links.
     package static func links(of conf: CorosyncConf) -> [Int] {
         (0..<8).filter { conf.nodeSections.first?.value("ring\($0)_addr") != nil }

@@ -2,6 +2,7 @@
 extension Driver {
     /// Upgrades nodes until the next hold.
     package func apply() throws -> DriverOutcome {
+        if plan.method.leavesCman { return try applyMigration() }
         if let name = options.fencedNode { return try startAlone(without: name) }
         let upgradedBefore = progress.upgraded.count
         return try drive {
@@ -37,7 +38,8 @@ extension Driver {
     /// Removes the relays and restores what the upgrade has changed. With `restarts`, each node then restarts without
     /// the relay's `netmtu`.
     package func finish(restarts: Bool) throws -> DriverOutcome {
-        try drive {
+        if plan.method.leavesCman { return try finishMigration() }
+        return try drive {
             guard mayFinish else {
                 let remedy = "Run `ringbridge upgrade apply` or `rollback`."
                 return DriverOutcome(.unusable, "The upgrade is not complete.", remedy: remedy)

@@ -62,6 +62,7 @@ package final class Driver {
     var hookOutput: HookOutput?
     var availability: Availability
     var outageRecord: OutageRecord
+    var serviceHistory: ServiceHistory
     var announcedOutages: Set<String> = []
     /// False for `plan`, `status` and the dry run, which write nothing.
     private(set) var isDriving = false
@@ -80,6 +81,7 @@ package final class Driver {
         self.options.expendable += plan.expendable ?? []
         availability = site.load()
         outageRecord = site.load()
+        serviceHistory = site.load()
         if progress.visit == nil, progress.constraints.isEmpty { availability.forgetPlacement() }
     }
 
@@ -94,8 +96,7 @@ package final class Driver {
         if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }
         if wasOpen {
             availability.measure(until: site.now)
-            try site.store(availability)
-            try site.store(outageRecord)
+            try storeObservations()
         }
         addSummary(to: &outcome)
         return outcome
@@ -117,8 +118,11 @@ package final class Driver {
 
     /// The first node decides between two drivers that start at once. A node that is down is locked by its first step.
     private func claim() throws {
+        let takesOver = options.takesOver
+        let claim: NodeChange =
+            plan.method.leavesCman ? .shell(.claim(takesOver: takesOver)) : .claim(takesOver: takesOver)
         for names in [plan.order.suffix(1), plan.order.dropLast()] {
-            let refusals = site.make(.claim(takesOver: options.takesOver), on: Array(names))
+            let refusals = site.make(claim, on: Array(names))
             if let lock = refusals.first(where: { $0.isOf(.locked) }) {
                 var outcome = DriverOutcome(.unusable, "Another driver has locked this cluster.", node: lock.node)
                 outcome.seen = [lock]
@@ -132,6 +136,7 @@ package final class Driver {
     @discardableResult
     package func resolveExpendable() throws -> [String] {
         guard !options.expendable.isEmpty else { return [] }
+        if let migration { return try migration.checkingNames(options.expendable) }
         guard plan.hasPacemaker else { throw DriverOutcome(.unusable, "--allow-stop needs a cluster with Pacemaker.") }
         let snapshot = surveyCluster()
         let catalog = try require { try readCatalog(on: snapshot) }
@@ -155,7 +160,7 @@ package final class Driver {
 
     func surveyCluster() -> ClusterSnapshot {
         if hasFreshSurvey, let latest { return ClusterSnapshot(plan: plan, progress: progress, survey: latest.survey) }
-        let survey = site.survey(plan)
+        let survey = migration.map { self.survey($0) } ?? site.survey(plan)
         latest = (survey, site.now)
         return observe(survey)
     }
@@ -163,12 +168,18 @@ package final class Driver {
     /// Looks after the services while a hook runs. A node that is out may be rebooting, and is not asked.
     func watchCluster(during step: Step) {
         guard plan.hasPacemaker else { return }
+        if let migration {
+            observe(survey(migration, withVisited: false))
+            return
+        }
         observe(site.survey(plan, besides: progress.visit?.absentSince == nil ? nil : step.node?.name))
     }
 
     @discardableResult
     private func observe(_ survey: ClusterSurvey) -> ClusterSnapshot {
         let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
+        // The survey of a migration follows the services itself.
+        guard !plan.method.leavesCman else { return snapshot }
         availability.observe(snapshot, at: site.now)
         noteOutages(in: snapshot)
         return snapshot
@@ -203,8 +214,7 @@ package final class Driver {
         if entry.step == .withdraw, let node = entry.suspects?.first { availability.beginGap(of: node, at: entry.time) }
         if entry.step == .recover, let node = progress.nodeInStandby { availability.endGaps(of: node, at: entry.time) }
         try site.record(entry)
-        try site.store(availability)
-        try site.store(outageRecord)
+        try storeObservations()
         progress.add(entry)
         site.report(
             DriverEvent(
@@ -216,6 +226,12 @@ package final class Driver {
                 text: text
             )
         )
+    }
+
+    private func storeObservations() throws {
+        try site.store(availability)
+        try site.store(outageRecord)
+        if plan.method.leavesCman { try site.store(serviceHistory) }
     }
 
     /// A cleanup or a `failure-timeout` can erase every trace of a promotion from the CIB.

@@ -2,6 +2,7 @@
 extension Driver {
     /// Rolls back the node `name`, or else every node and then the cluster.
     package func rollBack(_ name: String?) throws -> DriverOutcome {
+        if let migration { return try rollBackMigration(name, from: migration) }
         guard progress.ending != .upgrade, !progress.hasStarted(.detach) else {
             return .irreversible("The upgrade is finished, so it cannot be rolled back.")
         }
@@ -56,7 +57,7 @@ extension Driver {
     }
 
     /// Whatever a hook's result, nothing else may touch the node while it runs.
-    private func waitForHooks(of visit: Visit, on node: UpgradePlan.Node) throws {
+    func waitForHooks(of visit: Visit, on node: UpgradePlan.Node) throws {
         for hook in Hook.allCases where site.state(ofRun: visit.run(of: hook)) == .running {
             let result = site.call(hook, for: node, run: visit.run(of: hook), timeout: options.hookTimeout) {}
             if case .running(let text) = result {

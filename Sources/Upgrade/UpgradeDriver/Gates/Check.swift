@@ -31,6 +31,17 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case relaysReopened = "relays-reopened"
     case remainingLinks = "remaining-links"
     case dcKnown = "dc-known"
+    // Only a migration has these.
+    case published, validation, monitored
+    case cmanAnswers = "cman-answers"
+    case cmanHealthy = "cman-healthy"
+    case clusterConf = "cluster-conf"
+    case joinedCman = "joined-cman"
+    case bridgeSpared = "bridge-spared"
+    case stoppedByRgmanager = "stopped-by-rgmanager"
+    case startedByRgmanager = "started-by-rgmanager"
+    case stoppedByPacemaker = "stopped-by-pacemaker"
+
     case caughtUp = "caught-up"
     case servicesRun = "services-run"
 
@@ -48,11 +59,14 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
-        .probes, .capabilities, .fencing,
+        .probes, .capabilities, .fencing, .validation,
     ]
 
     var phase: Phase {
         switch self {
+        case .cmanAnswers, .cmanHealthy, .clusterConf, .published, .joinedCman, .bridgeSpared: .always
+        case .monitored: .dependent
+        case .validation, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker: .probe
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
             .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone, .fencing:
@@ -113,6 +127,17 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .remainingLinks: "the links that stay connect all nodes"
         case .links: "every link connects all nodes"
         case .wire: "the packets have the planned key and addresses"
+        case .published: "every old node has the new cluster.conf, on disk and in effect"
+        case .validation: "the resources answer correctly on both sides"
+        case .monitored: "Pacemaker has started and monitored each resource"
+        case .cmanAnswers: "the old nodes answer, and have quorum"
+        case .cmanHealthy: "the old nodes have quorum, and rgmanager is idle"
+        case .clusterConf: "the configuration files are as planned"
+        case .joinedCman: "the node has joined cman"
+        case .bridgeSpared: "the node does not have the only bridge"
+        case .stoppedByRgmanager: "no resource is active on an old node without rgmanager"
+        case .startedByRgmanager: "rgmanager runs the services, and their resources are active"
+        case .stoppedByPacemaker: "no resource is active on an upgraded node"
         case .caughtUp: "the returning copy is known to have caught up"
         case .servicesRun: "every service runs again"
         case .alone: "the node has a ring of its own, and the other node is silent"

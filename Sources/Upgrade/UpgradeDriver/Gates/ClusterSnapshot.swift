@@ -99,6 +99,7 @@ struct ClusterSnapshot {
 
     /// Adds what the journal must keep because it cannot be observed later.
     func addObservations(to entry: inout JournalEntry) {
+        if let migration { return migration.addObservations(to: &entry) }
         if entry.step == .prepare {
             entry.names = csyncNodes
             entry.originals = survey.reports.mapValues { Departure($0, instances: []) }

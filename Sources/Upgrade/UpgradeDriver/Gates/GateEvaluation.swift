@@ -26,7 +26,13 @@ final class GateEvaluation {
         var all: [Obstacle] = []
         for check in checks where all.isEmpty || check.phase == .always {
             var found: [Obstacle]
-            do { found = try evaluate(check) } catch { found = [error] }
+            do {
+                if let sides = snapshot.migration {
+                    found = try evaluate(check, on: sides)
+                } else {
+                    found = try evaluate(check)
+                }
+            } catch { found = [error] }
             for index in found.indices { found[index].check = check }
             all += found
         }
@@ -81,7 +87,9 @@ final class GateEvaluation {
         case .alone: snapshot.signsOfPeer(of: try node)
         case .probes: try changedProbes(of: node)
         case .capabilities: try lostCapabilities(of: node)
-        case .fencing: [misplacedCheck]
+        case .fencing, .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman,
+            .bridgeSpared, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker:
+            [misplacedCheck]
         case .caughtUp: snapshot.unverifiableCopies()
         case .servicesRun: snapshot.unrecoveredServices(expendable: options.expendable)
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)
@@ -100,7 +108,7 @@ final class GateEvaluation {
     /// Failed resources may be the reason for a rollback, or the work of a stack that started at boot.
     private var toleratesFailures: Bool { gate.isForRollback || snapshot.progress.visit?.hasDone(.stop) == true }
 
-    private var node: UpgradePlan.Node { get throws(Obstacle) { try visit.node } }
+    var node: UpgradePlan.Node { get throws(Obstacle) { try visit.node } }
 
     private var visit: (node: UpgradePlan.Node, purpose: VisitPurpose) {
         get throws(Obstacle) {
@@ -116,7 +124,7 @@ final class GateEvaluation {
         }
     }
 
-    private var misplacedCheck: Obstacle {
+    var misplacedCheck: Obstacle {
         Obstacle(.stepFailed, "a check does not apply to the gate `\(gate.name.rawValue)`: report this bug").final
     }
 }

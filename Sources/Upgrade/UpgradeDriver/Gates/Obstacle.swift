@@ -7,6 +7,8 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
         case unreachable, locked, busy, preflight, link, wire, storage, outage, ban
         case manualStep = "manual-step"
         case hostKey = "host-key"
+        case cman, bridge, resource
+        case twoOwners = "two-owners"
         case stepFailed = "step-failed"
         case filesChanged = "files-changed"
         case notMoved = "not-moved"

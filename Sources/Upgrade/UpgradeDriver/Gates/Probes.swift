@@ -60,7 +60,7 @@ extension GateEvaluation {
         return ask(hook, about: hosts.isEmpty ? peers : hosts).map { $0.lasting(timeout) }
     }
 
-    private func ask(_ hook: Hook, about nodes: [UpgradePlan.Node]) -> [Obstacle] {
+    func ask(_ hook: Hook, about nodes: [UpgradePlan.Node]) -> [Obstacle] {
         let results = site.consult(
             hook,
             about: nodes,

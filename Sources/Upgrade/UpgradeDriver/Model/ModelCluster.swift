@@ -232,6 +232,8 @@ package final class ModelCluster: UpgradeSite {
     private func answer(_ query: NodeQuery, on node: Node) -> AgentReply {
         switch query {
         case .observe: return .report(report(of: node))
+        case .observeCman, .probeByShell, .probeGroup, .readMonitors, .readBridge:
+            return .failure(Obstacle(.stepFailed, "the model has no cman"))
         case .readCIB, .readDefinition: return .text("<model/>")
         case .readSetting(let setting): return .setting(CIBChange(setting, settings[setting]))
         case .readStorage: return .storage(NodeStorage(freeMiB: ["/": 1024], hasCurrentCIB: true))
@@ -298,6 +300,7 @@ package final class ModelCluster: UpgradeSite {
             harm += faults(ofStarting: units, on: node)
             node.active.formUnion(units)
         case .enable(let units): node.enabled.formUnion(units)
+        case .shell, .migration: break
         case .reopen: isCommitted = false
         case .removeRelay:
             if node.runs(.corosync), !isCommitted {

@@ -1,5 +1,6 @@
 import Applications
 import Reporting
+import UpgradeModel
 
 /// A node's answer to one request.
 package enum AgentReply: Codable, Sendable {
@@ -13,6 +14,9 @@ package enum AgentReply: Codable, Sendable {
     case done
     case failure(Obstacle)
     case report(NodeReport)
+    case cman(CmanReport)
+    case bridge(BridgeReport)
+    case instances([ResourceInstance])
     case text(String)
     case file([UInt8])
     case noSuchFile
@@ -39,6 +43,9 @@ package enum AgentReply: Codable, Sendable {
     // For `UpgradeSite.ask`, which turns a reply of another kind into a failure.
     var asDone: Void? { if case .done = self { () } else { nil } }
     package var asReport: NodeReport? { if case .report(let value) = self { value } else { nil } }
+    var asCman: CmanReport? { if case .cman(let value) = self { value } else { nil } }
+    var asBridge: BridgeReport? { if case .bridge(let value) = self { value } else { nil } }
+    var asInstances: [ResourceInstance]? { if case .instances(let value) = self { value } else { nil } }
     package var asText: String? { if case .text(let value) = self, !value.isEmpty { value } else { nil } }
     package var asFile: [UInt8]? { if case .file(let value) = self { value } else { nil } }
     package var asOptionalFile: [UInt8]?? { if case .noSuchFile = self { .some(nil) } else { asFile.map { $0 } } }

@@ -22,6 +22,14 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
+    /// The node's shell answers these two, without the agent. The probes are those of `Migration.Service`.
+    case observeCman
+    case probeByShell([String: String])
+    /// Probes and validates the members of a group that Pacemaker keeps stopped.
+    case probeGroup(String)
+    /// The instances whose recurring monitor has passed.
+    case readMonitors
+    case readBridge
     case readStorage(withCIB: Bool)
     case readSetting(CIBSetting)
     /// The node's entry in the CIB, as XML.
@@ -70,6 +78,8 @@ package struct UpgradeTarget: Codable, Sendable {
 package enum NodeChange: Codable, Sendable {
     case claim(takesOver: Bool)
     case set(CIBChange)
+    case shell(ShellChange)
+    case migration(MigrationChange)
     /// Stops the cluster stack, and keeps it from starting at boot.
     case stop
     case write([UpgradePlan.File])

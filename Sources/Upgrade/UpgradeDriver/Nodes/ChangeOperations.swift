@@ -7,11 +7,13 @@ extension NodeChange {
     /// The guard comes first, because it would replace a relay that stops.
     private static let relayUnits: [ServiceUnit] = [.guard, .relay]
     private static let unitsWithDropIn: [ServiceUnit] = [.corosync, .pacemaker, .dlm]
-    private static let daemonReload = Operation(.run(["systemctl", "daemon-reload"]))
+    static let daemonReload = NodeOperation(.run(["systemctl", "daemon-reload"]))
 
     package var operations: [NodeOperation] {
         switch self {
         case .claim: []
+        case .shell(let change): change.commands.map { Operation(.shell($0)) }
+        case .migration(let change): change.operations
         case .set(let change): [Operation(.run(change.command), if: .differs(change))]
         case .stop: Self.stoppingStack
         case .write(let files):
@@ -104,7 +106,7 @@ extension NodeChange {
         return operations + ports.flatMap { firewall($0, opens: false) }
     }
 
-    private static func clearing(_ directory: String, of patterns: [String] = []) -> [Operation] {
+    static func clearing(_ directory: String, of patterns: [String] = []) -> [NodeOperation] {
         patterns.map { Operation(.deleteMatching(directory: directory, pattern: $0)) }
             + [Operation(.deleteDirectory(directory), if: .empty(directory: directory))]
     }

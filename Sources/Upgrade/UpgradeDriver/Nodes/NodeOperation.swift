@@ -4,6 +4,11 @@ import Reporting
 package struct NodeOperation: Sendable {
     package enum Effect: Sendable {
         case run([String])
+        /// The arguments of our own program.
+        case runProgram([String])
+        /// The workstation gives it to the node's shell.
+        case shell(String)
+        case writeBridgeUnit(spareAddress: Migration.Address?)
         case systemctl(Verb, ServiceUnit)
         case reloadCorosync
         case write(UpgradePlan.File)
@@ -87,6 +92,9 @@ package struct NodeOperation: Sendable {
     package var text: String {
         switch effect {
         case .run(let words): Shell.line(words)
+        case .runProgram(let words): Shell.line(["ringbridge"] + words)
+        case .shell(let command): command
+        case .writeBridgeUnit: "write \(NodePaths.bridgeUnitFile)"
         case .systemctl(let verb, let unit): "systemctl \(verb.rawValue) \(unit.rawValue)"
         case .reloadCorosync: "corosync-cfgtool -R"
         case .write(let file): "write \(Shell.word(file.path)) from the plan's \(file.name)"

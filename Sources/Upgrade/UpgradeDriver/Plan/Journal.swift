@@ -33,8 +33,12 @@ package struct JournalEntry: Codable, Sendable {
     /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.
     var originals: [String: Departure]?
     var names: [String]?
-    /// With `write`, `reload` and `verify`: the index of the stage.
+    /// With `write`, `reload` and `verify`: the index of the stage. In a handover: its index.
     var stage: Int?
+    /// With `validate`: the services that are enabled.
+    var services: [String]?
+    /// The latest `config_version` of cluster.conf, at the beginning of a visit or a handover.
+    var configVersion: Int?
     /// With the `begin` of a rollback: whether the node still has its original packages and sources.
     var hasOriginalPackages: Bool?
     /// With a hook: whether it has scheduled a reboot.

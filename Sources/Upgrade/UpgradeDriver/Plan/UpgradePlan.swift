@@ -10,6 +10,12 @@ package struct UpgradePlan: Codable, Sendable {
         case rolling
         /// Only corosync's configuration changes, and no node leaves.
         case reload
+        /// From kernel cman, with one membership throughout.
+        case bridge
+        /// From any cman, between two separate clusters.
+        case cutover
+
+        package var leavesCman: Bool { self == .bridge || self == .cutover }
     }
 
     /// A file in the plan's directory, and where it belongs on a node.
@@ -132,6 +138,7 @@ package struct UpgradePlan: Codable, Sendable {
     /// Nil if the systems stay as they are.
     package var system: SystemChange?
     package var relay: Relay?
+    package var migration: Migration?
     /// For `reload`, the present configuration and then each later one. For `relay`, one for each node with a `newID`.
     package var stages: [Stage] = []
     /// Changes to the CIB that let the old one of two nodes win a fence race.
@@ -209,6 +216,7 @@ package struct UpgradePlan: Codable, Sendable {
     /// Every file that the plan's directory must hold.
     package var files: Set<File> {
         Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? []))
+            .union(migration?.files ?? [])
     }
 
     /// Whether it has what the driver relies on. A file may have been edited.
@@ -216,6 +224,9 @@ package struct UpgradePlan: Codable, Sendable {
         let stageCount = method == .reload ? max(stages.count, 2) : nodes.count { $0.newID != nil }
         guard !clusterNodes.isEmpty, Set(order).count == nodes.count, order == nodes.map(\.name) else { return false }
         guard stages.count == stageCount, (relay != nil) == (method == .relay) else { return false }
+        guard migration.map({ method.leavesCman && $0.isConsistent(with: order) }) ?? !method.leavesCman else {
+            return false
+        }
         return !files.contains { $0.name.contains("/") }
     }
 

@@ -30,6 +30,7 @@ package struct UpgradeProgress: Sendable {
     private(set) var withdrawn: Set<String> = []
     private(set) var settings: [CIBChange] = []
     private(set) var csyncNodes: [String]?
+    private(set) var migration = MigrationProgress()
     /// The stage of a reload that was last written, and the one that was last verified.
     private(set) var writtenStage = 0
     private(set) var verifiedStage = 0
@@ -101,6 +102,7 @@ package struct UpgradeProgress: Sendable {
     }
 
     mutating func add(_ entry: JournalEntry) {
+        migration.add(entry)
         if entry.state == .done, entry.step != .remember, entry.step != .hold { history.append(entry) }
         if entry.step == .download || entry.step == .skip, let node = entry.node {
             return addBeforeVisit(entry, of: node)
@@ -126,6 +128,7 @@ package struct UpgradeProgress: Sendable {
         current.entries.append(entry)
         if entry.step == .stop, current.absentSince == nil { current.absentSince = entry.time }
         if [.join, .startPacemaker, .online].contains(entry.step), entry.state == .done { current.absentSince = nil }
+        if entry.step == .startCman, entry.state == .done { current.absentSince = nil }
         visit = current
         if entry.step == .upgradeSystem { changedSystems.insert(current.node) }
         guard entry.state == .done, entry.step == .end || entry.step == .abandon else { return }

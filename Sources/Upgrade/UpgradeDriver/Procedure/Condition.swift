@@ -5,6 +5,7 @@ import UpgradeModel
 /// A condition on a step or a gate holds when its answer is unknown, so that no gate is skipped for lack of an answer.
 enum Condition: Sendable, Equatable {
     case isMember
+    case migration(MigrationCondition)
     case isLastOldMember
     case runsResourceManager
     /// Before a rollback. Nothing is lost by bringing back a node that is already out, whatever else is wrong.
@@ -34,6 +35,7 @@ enum Condition: Sendable, Equatable {
     var text: String {
         switch self {
         case .isMember, .runsResourceManager, .isNotYetOut: "the node is in the cluster"
+        case .migration(let condition): condition.text
         case .isLastOldMember: "every other node has a newer Pacemaker"
         case .stackRuns: "the cluster stack still runs"
         case .answeredAtBegin: "the node could be reached"
@@ -64,6 +66,7 @@ extension ClusterSnapshot {
         case .isPrimary(let resources, let name):
             let isThere = instances?.contains { $0.isPromoted && $0.node == name && resources.contains($0.resource) }
             return isThere != false && node.map(hasLeft) != true
+        case .migration(let condition): return migration?.holds(condition) == true
         case .hasBans: return !progress.constraints.isEmpty
         case .primaryIsAway: return !strays(primaries: true).isEmpty
         case .isAway(let resource, let name):
@@ -109,7 +112,8 @@ extension ClusterSnapshot {
         case .notStarted(let step): return visit?.hasStarted(step) != true
         case .hasServicesOnTrial:
             return !hasLeft(node) && !isLastOldNode(node) && !servicesOnTrial(without: node).isEmpty
-        case .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary, .lacksPrimary,
+        case .migration, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,
+            .lacksPrimary,
             .isInService, .noFurtherHarm:
             return holds(condition, for: node)
         }

@@ -164,7 +164,7 @@ struct VisitProcedure {
         return [Step(.renumber, "change the node id to \(id)", first: preliminaries, actions: actions)]
     }
 
-    private func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
+    func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
         guard hooks.contains(hook) else { return Step(id, "wait for the administrator", actions: [.manual(hook)]) }
         return Step(id, gates: [absenceGate], actions: [.hook(hook)])
     }
@@ -269,7 +269,7 @@ struct VisitProcedure {
 
     private func send(_ change: NodeChange) -> Action { .send(change, to: .node(node)) }
 
-    private func repeated(_ step: Step) -> Step {
+    func repeated(_ step: Step) -> Step {
         var step = step
         step.completedBy = [.done(.end)]
         return step

@@ -11,6 +11,7 @@ extension Driver {
         outcome.gate = gate
         outcome.seen = seen
         outcome.remedy = "Fix the cause, then repeat the command."
+        guard !plan.method.leavesCman else { return outcome }
         guard let node, let visit = progress.visit, visit.purpose == .upgrade, visit.hasStarted(.stop) else {
             return outcome
         }
@@ -29,16 +30,19 @@ extension Driver {
 
     func waitingOutcome(for hook: Hook, node: UpgradePlan.Node?) -> DriverOutcome {
         let release = plan.system?.release.map { " to \($0)" } ?? ""
+        let stack = plan.method.leavesCman ? "cman or rgmanager, not even at boot" : "corosync or Pacemaker"
+        let swap = hook == .upgradeSystem ? node.flatMap { plan.migration?[$0].swap } : nil
+        let identity = swap.map { "Keep its name, and \($0)." } ?? "Keep its name and its addresses."
         let task =
             hook == .upgradeSystem
             ? "Upgrade or reinstall its operating system\(release)"
-            : "Restore its old operating system, but do not start corosync or Pacemaker"
+            : "Restore its old operating system, but do not start \(stack)"
         let reboot = plan.system?.needsReboot == true ? ", and reboot it" : ""
         return DriverOutcome(
             .waiting,
             "\(node?.name ?? "The node") has left the cluster, and there is no hook \(hook.rawValue).",
             node: node?.name,
-            remedy: "\(task)\(reboot). Keep its name and its addresses.\nThen repeat the command with --system-done."
+            remedy: "\(task)\(reboot). \(identity)\nThen repeat the command with --system-done."
         )
     }
 
@@ -124,6 +128,9 @@ extension UpgradeProgress {
     /// The state in which an interrupted driver leaves the cluster, and how to go on.
     package func interruptionNotice(hooks: Set<Hook>) -> String {
         let resume = "Repeat the command to continue"
+        guard migration.handover == nil else {
+            return "A handover is not complete, and its services may be down. \(resume)."
+        }
         guard !isRetreating else { return "The retreat is not complete, and a service may be down. \(resume)." }
         guard let visit else {
             guard constraints.isEmpty else { return "The constraints of the failback stay in the CIB. \(resume)." }

@@ -55,7 +55,7 @@ package struct Availability: PlanRecord, Equatable {
 
     package static let fileName = "availability.json"
     /// Pacemaker records whole seconds.
-    private static let resolution = 1.0
+    fileprivate static let resolution = 1.0
 
     private(set) var interruptions: [Interruption] = []
     private(set) var gaps: [RedundancyGap] = []
@@ -145,18 +145,7 @@ package struct Availability: PlanRecord, Equatable {
         measure(until: time)
     }
 
-    /// For how long any resource was down, of the interruptions that overlap `period`.
-    func downtime(during period: ClosedRange<Double>) -> Double {
-        var total = 0.0
-        var covered = -Double.infinity
-        for interruption in allInterruptions.sorted(by: { $0.start < $1.start }) {
-            let end = interruption.start + interruption.seconds
-            guard end > period.lowerBound, interruption.start + Self.resolution < period.upperBound else { continue }
-            total += max(0, end - max(covered, interruption.start))
-            covered = max(covered, end)
-        }
-        return total
-    }
+    func downtime(during period: ClosedRange<Double>) -> Double { allInterruptions.downtime(during: period) }
 
     mutating func measure(until now: Double) {
         for (index, item) in interruptions.enumerated() {
@@ -258,5 +247,22 @@ package struct Availability: PlanRecord, Equatable {
         interruptions[index].end = ends.max()
         interruptions[index].to = current.first?.node
         if promotable.contains(resource) { unconfirmed.insert(resource) }
+    }
+}
+
+extension [Interruption] {
+    /// For how long any resource was down, of the interruptions that overlap `period`.
+    func downtime(during period: ClosedRange<Double>) -> Double {
+        var total = 0.0
+        var covered = -Double.infinity
+        for interruption in sorted(by: { $0.start < $1.start }) {
+            let end = interruption.start + interruption.seconds
+            guard end > period.lowerBound, interruption.start + Availability.resolution < period.upperBound else {
+                continue
+            }
+            total += Swift.max(0, end - Swift.max(covered, interruption.start))
+            covered = Swift.max(covered, end)
+        }
+        return total
     }
 }

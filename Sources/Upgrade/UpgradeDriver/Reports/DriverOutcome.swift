@@ -149,7 +149,8 @@ extension DriverOutcome.Row {
         let recovery =
             visit.hasDone(.abandon) ? availability.gaps.first { $0.node == visit.node && $0.start >= start } : nil
         let end = max(visit.period.upperBound, recovery.map { $0.start + $0.seconds } ?? 0)
-        let joined = visit.entries.last { $0.step == .startCorosync }?.time ?? visit.period.upperBound
+        let joined =
+            visit.entries.last { [.startCorosync, .startCman].contains($0.step) }?.time ?? visit.period.upperBound
         self.init(
             node: visit.node,
             purpose: visit.purpose,

@@ -9,18 +9,21 @@ package struct DryRun: Encodable, Sendable {
     let event = "dry-run"
     package var steps: [StepListing]
     var holdsAfterFirstNode: Bool
+    /// `finish` begins with the first of these.
+    var finishingSteps: [UpgradeStep] = []
 
     package var text: String {
         guard !steps.isEmpty else { return "No step remains.\n" }
         var lines = [
             "Dry run: nothing is changed. Before its first change to a node, `apply` writes \(NodePaths.lockOwner),",
             "and without the package \(NodePaths.program(digest: "SHA256")). It logs to \(NodePaths.commandLog).",
-            "All remaining steps follow. A run also holds at --limit or --node, and if the check `consent` fails.",
+            "All remaining steps follow. A run also holds at --limit or --node, and before a point of no return.",
             "",
         ]
         let firstUpgrade = steps.firstIndex { $0.step == .end && $0.purpose == .upgrade }
+        let firstOfFinish = steps.firstIndex { finishingSteps.contains($0.step) }
         for (index, step) in steps.enumerated() {
-            if step.step == .detach {
+            if index == firstOfFinish {
                 lines += ["`apply` ends here. The rest is for `ringbridge upgrade finish`.", ""]
             }
             lines += step.lines
@@ -45,7 +48,7 @@ extension Driver {
             let snapshot = surveyCluster()
             // The commands depend on the units that each node runs.
             let silent = snapshot.silence(among: plan.nodes.filter { progress.originals[$0.name] == nil })
-            guard silent.isEmpty else { throw failure(at: .leave, nil, silent) }
+            guard silent.isEmpty || plan.method.leavesCman else { throw failure(at: .leave, nil, silent) }
             let projection = try Projection(procedure, on: snapshot) { [self] setting in
                 try require {
                     try site.ask(.readSetting(setting), on: snapshot.cibNode(besides: nil), for: \.asSetting)
@@ -54,7 +57,8 @@ extension Driver {
             let steps = projection.steps.map { StepListing($0, in: plan, accepted: options.accepted) }
             return DryRun(
                 steps: steps,
-                holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty
+                holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty,
+                finishingSteps: plan.method.leavesCman ? [.retire, .restore] : [.detach]
             )
         } catch let lost as LostConnection {
             throw lost.outcome

@@ -5,6 +5,7 @@ import UpgradeModel
 /// The figures that every outcome includes.
 extension Driver {
     func addSummary(to outcome: inout DriverOutcome) {
+        if plan.method.leavesCman { return addMigrationSummary(to: &outcome) }
         let visits = (progress.completed + progress.abandoned).sorted { $0.number < $1.number }
         outcome.report = visits.map { DriverOutcome.Row($0, availability) }
         outcome.interruptions = availability.allInterruptions.sorted {

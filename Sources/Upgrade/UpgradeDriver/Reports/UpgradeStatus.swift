@@ -26,6 +26,8 @@ package struct UpgradeStatus: Encodable, Sendable {
     var outages: [Outage]
     package var problems: [Obstacle]
     var next: String
+    /// Only in a migration.
+    var services: [ServiceStatus]?
 
     /// `clock` formats seconds since 1970.
     package func text(clock: (Double) -> String) -> String {
@@ -42,6 +44,9 @@ package struct UpgradeStatus: Encodable, Sendable {
         lines += ["Cluster \(cluster.visible), method \(method.rawValue)", ""]
         lines += TextTable.lines([["node", "step", "state", "details"]] + stepRows) + [""]
         lines += TextTable.lines([["node", "state", "release", "corosync", "Pacemaker"]] + nodeRows) + [""]
+        if let rows = services?.map({ [$0.name, $0.manager.rawValue, $0.node ?? "-"] }), !rows.isEmpty {
+            lines += TextTable.lines([["service", "manager", "runs on"]] + rows) + [""]
+        }
         for node in nodes {
             guard let since = node.outSince else { continue }
             let duration = elapsedTime(time - since)
@@ -55,6 +60,7 @@ package struct UpgradeStatus: Encodable, Sendable {
 extension Driver {
     /// Asks the nodes, unless the plan has ended. `isRunning` says that another process is applying it.
     package func status(isRunning: Bool, current: StepStatus? = nil) throws -> UpgradeStatus {
+        if let migration { return try status(of: migration, isRunning: isRunning, current: current) }
         let snapshot = progress.hasEnded ? nil : surveyCluster()
         let steps = try stepStatuses(on: snapshot, stored: current, isRunning: isRunning)
         let away = procedure.currentVisit?.node
@@ -118,7 +124,7 @@ extension Driver {
         }
     }
 
-    private func status(of node: UpgradePlan.Node, system: NodeReport.System?) -> UpgradeStatus.Node {
+    func status(of node: UpgradePlan.Node, system: NodeReport.System?) -> UpgradeStatus.Node {
         let visit = progress.visit?.node == node.name ? progress.visit : nil
         let isReloaded = plan.method == .reload && progress.verifiedStage == plan.stages.count - 1
         let isUpgraded = progress.isDone(node.name) || isReloaded

@@ -13,9 +13,6 @@ import WireFormat
 /// Reads the inputs of every method: the nodes, their files and the CIB.
 extension Planner {
     func discover(from first: ClusterObservation) throws {
-        let user = request.ssh.lastIndex(of: "@").map { String(request.ssh[...$0]) } ?? ""
-        // Not --ssh itself, which may be a service address that moves to another node.
-        func destination(_ name: String) -> String { request.destinations[name] ?? user + name }
         plan.arrange(by: first, destination: destination)
         guard !plan.nodes.isEmpty, Set(plan.order).count == plan.nodes.count else {
             let summary = "corosync on \(request.ssh) lists no nodes, or one name twice"
@@ -49,6 +46,12 @@ extension Planner {
         if !hasFailed { checkIdentities() }
         if !hasFailed { try saveFiles() }
         site.learn(plan)
+    }
+
+    /// Not --ssh itself, which may be a service address that moves to another node.
+    func destination(_ name: String) -> String {
+        let user = request.ssh.lastIndex(of: "@").map { String(request.ssh[...$0]) } ?? ""
+        return request.destinations[name] ?? user + name
     }
 
     private func readCIB() throws {

@@ -13,7 +13,9 @@ extension Planner {
         plan.healthyKnowsStandby = plan.shippedHooks?.contains(.healthy) == true || Self.knowsStandby(plan.hooks)
         site.learn(plan)
         guard let system = plan.system else { return }
-        if plan.hasPacemaker, found.contains(.healthy), !found.contains(.serving), plan.healthyKnowsStandby == false {
+        if plan.hasPacemaker, !plan.method.leavesCman, found.contains(.healthy), !found.contains(.serving),
+            plan.healthyKnowsStandby == false
+        {
             let summary =
                 "no hook will test the application while a node is in standby: "
                 + "unlike 0.2.0, this version asks healthy then only if it mentions \(Self.standbyVariable)"

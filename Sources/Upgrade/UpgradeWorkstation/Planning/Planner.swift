@@ -38,6 +38,7 @@ package final class Planner {
         package var failsBack = false
         package var expendable: [String] = []
         package var accepted: [Check] = []
+        package var migration = MigrationRequest()
 
         package init() {}
 
@@ -108,7 +109,13 @@ package final class Planner {
     /// Writes plan.json unless a check fails. Throws if the first node cannot be asked.
     package func run() throws -> Result {
         progress("asking \(request.ssh)")
-        let first = try ask(.observe(paths: [], links: false), on: request.ssh, for: \.asReport).observed
+        if request.method?.leavesCman == true { return try planMigration() }
+        let answer = site.ask(.observe(paths: [], links: false), on: [request.ssh], for: \.asReport)[0].result
+        if case .failure(let obstacle) = answer, obstacle.isOf(.cman) { return try planMigration() }
+        let first = try answer.mapError(PlanningFailure.init).get().observed
+        if request.migration != MigrationRequest() {
+            fail("options", "\(request.ssh) does not run cman", remedy: "omit the options for a cman cluster")
+        }
         guard first.corosync.value != nil else {
             let reason = first.corosync.reason ?? "corosync does not run there"
             throw ConfigurationError(
@@ -137,7 +144,7 @@ package final class Planner {
         return Result(plan: plan, report: UpgradeReport(of: findings), schedule: schedule, details: details)
     }
 
-    private func listSteps() throws -> [StepListing] {
+    func listSteps() throws -> [StepListing] {
         site.learn(plan)
         do { return try driver.dryRun().steps } catch let outcome as DriverOutcome {
             findings += outcome.seen.map { Finding(.critical, about: "cluster", $0.sentence) }

@@ -48,6 +48,8 @@ struct Hooks {
             "PLAN": planDirectory,
             "SSH_CONFIG": plan.sshConfiguration,
             "STANDBY": standby,
+            "OLD_ADDRESS": plan.migration?.nodes[node.name]?.oldAddress?.text,
+            "NEW_ADDRESS": plan.migration?.nodes[node.name]?.newAddress?.text,
             "METHOD": plan.method.rawValue,
             "PATCH": plan.isPatchRun ? "yes" : "no",
             "REBOOT": (plan.system?.reboot ?? .never).rawValue,

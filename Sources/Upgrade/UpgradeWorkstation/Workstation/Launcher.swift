@@ -19,9 +19,13 @@ enum Launcher {
             + #"[ "$q" = / ] && break; q=${q%/*}; q=${q:-/}; done; done; }"#,
     ]
 
+    /// Starts a shell instead, for `NodeShell`.
+    static let shell = "exec sh"
+
     /// Starts the packaged program if it is this build.
     static func packaged(version: String) -> String {
         script(
+            #"PATH=$PATH:/sbin:/usr/sbin cman_tool status >/dev/null 2>&1 </dev/null && \#(say(.cman)) && exit"#,
             "p=$(command -v ringbridge)",
             #"case $p in /*) trust "$p"; \#(has(version, "$p")) && exec "$p" upgrade step "$p" ;; esac"#,
             "\(say(.missing)) $(uname -m)"

@@ -15,7 +15,8 @@ package final class PlanDirectory {
     private static let plannedNames = [
         "lock", "pause*", "plan.json*", "cib.xml*", "original-*", "corosync-*.conf*", "authkey*", "conversion.txt*",
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
-        "plan-report.*", "availability.json*", "outages.json*", "report.*", ShippedHooks.directoryName,
+        "bridge*", "services.json*", "plan-report.*", "availability.json*", "outages.json*", "report.*",
+        ShippedHooks.directoryName,
     ]
 
     /// Absolute, and without links.

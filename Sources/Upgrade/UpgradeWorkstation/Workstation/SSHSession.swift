@@ -7,7 +7,7 @@ import UpgradeDriver
 /// The connection to one node, through the system's `ssh` with the user's own configuration. It stays open between
 /// requests.
 ///
-/// The remote commands are fixed texts. Whatever comes from a file or a node travels as JSON on standard input.
+/// The remote commands are fixed texts. Whatever comes from a file or a node travels on standard input.
 final class SSHSession: @unchecked Sendable {
     struct Settings: Sendable {
         /// The output that `ringbridge --version` must have on the node.
@@ -21,10 +21,13 @@ final class SSHSession: @unchecked Sendable {
 
     private let destination: String
     private let settings: Settings
+    private let launcher: String
     /// One thread at a time uses it.
     private var connection: AgentConnection?
 
-    init(to destination: String, _ settings: Settings) {
+    /// `launcher` is the script that starts the other end; by default that is the agent.
+    init(to destination: String, _ settings: Settings, launcher: String? = nil) {
+        self.launcher = launcher ?? Launcher.packaged(version: settings.version)
         self.destination = destination
         self.settings = settings
     }
@@ -42,7 +45,7 @@ final class SSHSession: @unchecked Sendable {
         if connection?.isOpen == false { connection = nil }
         let wasConnected = connection != nil
         do {
-            var current = try connection ?? connect(Launcher.packaged(version: settings.version))
+            var current = try connection ?? connect(launcher)
             var message = try exchange(line, over: current, timeout: timeout)
             if case .notice(.missing, let architecture) = message, !wasConnected {
                 current = try upload(for: architecture)
@@ -120,6 +123,7 @@ final class SSHSession: @unchecked Sendable {
                 "use the static executable of `make package`; if /opt is read-only or noexec, "
                 + "install Ringbridge's package on the nodes"
             return Obstacle(.stepFailed, "the program cannot be installed there (\(cause)): \(remedy)")
+        case .notice(.cman, _): return Obstacle(.cman, "still runs cman: stop it")
         case .notice, .response:
             return Obstacle(.stepFailed, "its messages are out of order: check the user's login scripts")
         case nil: break
@@ -129,6 +133,11 @@ final class SSHSession: @unchecked Sendable {
         if words.contains("Host key verification failed") {
             let remedy = "verify it on the node's console, then update known_hosts; a reinstalled node has a new one"
             return Obstacle(.hostKey, "ssh does not trust the host key of \(destination): \(remedy)")
+        }
+        if words.contains(OldSSHD.symptom),
+            let remedy = OldSSHD.remedy(for: destination, configuration: settings.configuration)
+        {
+            return Obstacle(.stepFailed, "its sshd offers only algorithms that ssh has turned off: \(remedy)")
         }
         if words.contains("sudo:"), words.contains("must have a tty") {
             let remedy = "add `Defaults:USER !requiretty` for that user with visudo, or log in as root"

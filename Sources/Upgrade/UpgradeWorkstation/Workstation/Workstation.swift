@@ -24,6 +24,8 @@ package final class Workstation: UpgradeSite {
     private let listener: (DriverEvent) -> Void
     private var nodes: [String: UpgradePlan.Node] = [:]
     private var sessions: [String: SSHSession] = [:]
+    private var shells: [String: NodeShell] = [:]
+    private var clusterConf: PlannedClusterConf?
 
     /// `version` is what `ringbridge --version` prints.
     package init(
@@ -45,6 +47,10 @@ package final class Workstation: UpgradeSite {
     /// `plan` builds its plan while it uses this.
     func learn(_ plan: UpgradePlan) {
         for node in plan.nodes { nodes[node.name] = node }
+        // `PlanDirectory.plan` has verified the file.
+        clusterConf = plan.migration.flatMap {
+            try? PlannedClusterConf(directory.content(of: $0.clusterConf), nodes: plan.nodes)
+        }
         hooks = Set(Hooks.expected(by: plan))
         hookRunner = Hooks(plan: plan, planDirectory: directory.path)
     }
@@ -63,6 +69,10 @@ package final class Workstation: UpgradeSite {
     package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
         let names = Array(Set(names))
         let jobs = names.map { name -> @Sendable () -> AgentProtocol.Response in
+            if let request = CmanTools.Request(request) {
+                let tools = tools(on: name)
+                return { tools.answer(request) }
+            }
             let session = sessions[name] ?? SSHSession(to: nodes[name]?.destination ?? name, settings)
             sessions[name] = session
             do {
@@ -82,6 +92,12 @@ package final class Workstation: UpgradeSite {
             }
         }
         return responses.mapValues(\.reply)
+    }
+
+    func tools(on name: String) -> CmanTools {
+        let shell = shells[name] ?? NodeShell(to: nodes[name]?.destination ?? name, settings)
+        shells[name] = shell
+        return CmanTools(shell: shell, node: name, host: nodes[name]?.host, owner: owner, clusterConf: clusterConf)
     }
 
     private func line(_ request: AgentRequest, for name: String) throws -> [UInt8] {
@@ -113,7 +129,10 @@ package final class Workstation: UpgradeSite {
         -> HookResult
     {
         // The hook may reboot the node, and a dead connection takes long to notice.
-        if hook != .prepare { sessions[node.name] = nil }
+        if hook != .prepare {
+            sessions[node.name] = nil
+            shells[node.name] = nil
+        }
         let start = now
         var watched = start
         return hookRunner.run(hook, for: node, named: run, timeout: .seconds(Int64(timeout))) { line, log in

@@ -1,0 +1,24 @@
+import BridgeStatusAPI
+import Bridging
+import UpgradeDriver
+
+/// The instance of the packaged unit that runs the driver's bridge.
+enum BridgeUnit {
+    /// The unit adds `spareAddress` again after a reboot.
+    static func text(spareAddress: Migration.Address?) -> String {
+        let preparation = spareAddress.map { "ExecStartPre=/usr/bin/env \($0.command("replace"))\n" } ?? ""
+        return String(decoding: PackageResources.ringbridge_bridge_service, as: UTF8.self)
+            .replacing("%i", with: NodePaths.bridgeInstance)
+            .replacing("\nExecStart=", with: "\n\(preparation)ExecStart=")
+    }
+}
+
+extension BridgeReport {
+    init(_ status: StatusDocument) {
+        self.init()
+        let proxies = status.legacy.proxies + status.totem.proxies
+        bridged = Set(proxies.filter { $0.phase == .member }.map(\.id))
+        proxied = Set(proxies.filter { $0.phase != .absent }.map(\.id))
+        problems = status.problems
+    }
+}

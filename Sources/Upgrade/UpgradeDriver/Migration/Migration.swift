@@ -1,0 +1,152 @@
+/// The part of a plan that moves a cluster from cman and rgmanager to corosync and Pacemaker
+/// (docs/upgrade/cman-to-pacemaker.md).
+package struct Migration: Codable, Sendable {
+    /// Decides how a node leaves, and how cluster.conf is activated.
+    package enum Generation: String, Codable, Sendable {
+        /// RHEL 4.
+        case kernel
+        /// RHEL 5.
+        case openais
+        /// RHEL 6.
+        case corosync
+    }
+
+    /// In the order of their start.
+    package enum InitScript: String, Codable, Sendable, CaseIterable {
+        case ccsd, cman, fenced, rgmanager
+
+        package var path: String { "/etc/init.d/\(rawValue)" }
+
+        var failsIfRepeated: Bool { self == .ccsd || self == .fenced }
+    }
+
+    package struct Address: Codable, Sendable, Equatable {
+        package var host: String
+        package var prefixLength: Int
+        package var interface: String
+
+        package init(_ host: String, prefixLength: Int, interface: String) {
+            self.host = host
+            self.prefixLength = prefixLength
+            self.interface = interface
+        }
+
+        package var text: String { "\(host)/\(prefixLength)" }
+    }
+
+    package struct Node: Codable, Sendable {
+        package var votes = 1
+        package var scripts: [InitScript] = []
+        package var enabledAtBoot: [InitScript] = []
+        /// Only with the bridge.
+        package var oldAddress: Address?
+        package var newAddress: Address?
+        /// The commands that keep Pacemaker away from the node, and those that undo that.
+        package var exclusion: [[String]] = []
+        package var inclusion: [[String]] = []
+
+        package init() {}
+
+        /// An instruction for the administrator.
+        package var swap: String? {
+            guard let oldAddress, let newAddress else { return nil }
+            return "replace \(oldAddress.text) with \(newAddress.text) on \(newAddress.interface)"
+        }
+    }
+
+    package struct Service: Codable, Sendable {
+        /// rgmanager's name, such as `service:db`.
+        package var name: String
+        package var group: String
+        /// The group's members.
+        package var resources: [String] = []
+        /// Those whose files may be on the service's storage, so that they cannot be validated before it has moved.
+        package var needingStorage: [String] = []
+        /// The nodes that may run it.
+        package var nodes: [String] = []
+        /// For each of rgmanager's resources, a shell command that exits as an OCF monitor does.
+        package var probes: [String: String] = [:]
+        package var wasRunning = false
+
+        package init(name: String, group: String) {
+            self.name = name
+            self.group = group
+        }
+    }
+
+    /// Services that move together.
+    package struct Handover: Codable, Sendable {
+        /// In the order of their start.
+        package var services: [Service]
+        /// How many nodes are upgraded before it.
+        package var position: Int
+
+        package init(_ services: [Service], position: Int) {
+            self.services = services
+            self.position = position
+        }
+    }
+
+    package struct BridgeHost: Codable, Sendable {
+        /// A node's name, or the ssh destination of a separate host.
+        package var name: String
+        /// A node's own address among the legacy nodes.
+        package var spareAddress: Address?
+
+        package init(_ name: String, spareAddress: Address?) {
+            self.name = name
+            self.spareAddress = spareAddress
+        }
+    }
+
+    package var generation: Generation
+    /// As `plan` found it, with its `config_version`.
+    package var clusterConf: UpgradePlan.File
+    package var version: Int
+    package var nodes: [String: Node] = [:]
+    package var handovers: [Handover] = []
+    /// corosync.conf and the key for one upgraded node, for two, and so on.
+    package var rings: [[UpgradePlan.File]] = []
+    package var cib: UpgradePlan.File?
+    /// The first starts with the first upgraded node, and the standby with the second.
+    package var bridgeHosts: [BridgeHost] = []
+    package var bridgeFiles: [UpgradePlan.File] = []
+
+    package init(_ generation: Generation, clusterConf: UpgradePlan.File, version: Int) {
+        self.generation = generation
+        self.clusterConf = clusterConf
+        self.version = version
+    }
+
+    package var services: [Service] { handovers.flatMap(\.services) }
+
+    var files: [UpgradePlan.File] { [clusterConf, cib].compactMap(\.self) + rings.joined() + bridgeFiles }
+
+    func isConsistent(with order: [String]) -> Bool {
+        Set(nodes.keys) == Set(order) && rings.count == order.count && cib != nil
+            && handovers.allSatisfy { $0.position > 0 && $0.position < order.count }
+    }
+
+    subscript(node: UpgradePlan.Node) -> Node { nodes[node.name] ?? Node() }
+
+    /// The rgmanager of RHEL 4 has no types in its names.
+    func toolName(of service: Service) -> String {
+        generation == .kernel ? String(service.name.drop { $0 != ":" }.dropFirst()) : service.name
+    }
+}
+
+extension NodePaths {
+    package static let clusterConf = "/etc/cluster/cluster.conf"
+    package static let convertedCIB = "\(lockDirectory)/cib.xml"
+    package static let bridgeInstance = "upgrade"
+    package static let bridgeConfiguration = "\(bridgeDirectory)/\(bridgeInstance).yaml"
+    package static let bridgeClusterConf = "\(bridgeDirectory)/\(bridgeInstance)-cluster.conf"
+    package static let bridgeCorosyncConf = "\(bridgeDirectory)/\(bridgeInstance)-corosync.conf"
+    package static let bridgeKey = "\(bridgeDirectory)/\(bridgeInstance)-authkey"
+    package static let bridgeSocket = "\(relayRuntime)/\(bridgeInstance).sock"
+    package static let bridgeState = "\(relayState)/\(bridgeInstance).state"
+    package static let bridgeRecordings = "\(relayState)/\(bridgeInstance)-recordings"
+    package static let bridgeUnit = "ringbridge-bridge@\(bridgeInstance).service"
+    package static let bridgeUnitFile = "\(units)/\(bridgeUnit)"
+    static let bridgeDirectory = "/etc/ringbridge"
+}

@@ -1,0 +1,77 @@
+/// What a node's shell and its cman tools report.
+package struct CmanReport: Codable, Sendable {
+    package struct Membership: Codable, Sendable {
+        /// False while it joins, and during a transition.
+        package var isSettled = false
+        package var isQuorate = false
+        package var votes = 0
+        package var quorum = 0
+        /// The `config_version` in effect.
+        package var version: Int?
+        /// The ids of the members, by name.
+        package var members: [String: UInt32] = [:]
+
+        package init() {}
+    }
+
+    package struct Service: Codable, Sendable {
+        package enum State: String, Codable, Sendable {
+            case started, stopped, disabled, failed, frozen
+            /// It starts, stops or recovers.
+            case changing
+        }
+
+        package var state: State
+        package var owner: String?
+        /// The time of its last transition.
+        package var since: Double?
+
+        package init(_ state: State, owner: String? = nil, since: Double? = nil) {
+            self.state = state
+            self.owner = owner
+            self.since = since
+        }
+    }
+
+    /// cluster.conf on the node's disk.
+    package struct File: Codable, Sendable {
+        package var version: Int
+        package var services: Set<String>
+        /// Whether it differs from the plan's copy only in what the driver edits.
+        package var isAsPlanned: Bool
+
+        package init(version: Int, services: Set<String>, isAsPlanned: Bool) {
+            self.version = version
+            self.services = services
+            self.isAsPlanned = isAsPlanned
+        }
+    }
+
+    package var host = ""
+    package var bootID = ""
+    package var isBusy = false
+    package var hasCmanTool = false
+    package var hasSystemd = false
+    /// Nil if cman does not run.
+    package var membership: Membership?
+    /// By name, such as `service:db`; nil if rgmanager lists none.
+    package var services: [String: Service]?
+    package var file: File?
+    /// GFS mounts and clvmd.
+    package var lockUsers: [String] = []
+
+    package init() {}
+}
+
+/// What a bridge reports.
+package struct BridgeReport: Codable, Sendable {
+    /// False for the standby, which does not know the cluster.
+    package var isActive = true
+    package var isStandbyReady = false
+    /// The ids of the nodes whose proxy is a member, and of those that have one in any phase.
+    package var bridged: Set<UInt32> = []
+    package var proxied: Set<UInt32> = []
+    package var problems: [String] = []
+
+    package init() {}
+}

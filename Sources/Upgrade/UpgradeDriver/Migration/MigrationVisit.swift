@@ -1,0 +1,173 @@
+/// The steps that take one node from cman to corosync and Pacemaker, or back.
+struct MigrationVisit {
+    let state: MigrationState
+    let visit: VisitProcedure
+
+    var steps: [Step] {
+        let purpose = visit.purpose
+        let isUpgrade = purpose == .upgrade
+        var checks: [Check] = [.cmanHealthy, .clusterHealthy, .clusterConf, .servicesRun, .quorumMargin]
+        if visit.hooks.contains(.healthy), !isFenced { checks.append(.application) }
+        let begin = Step(
+            .begin,
+            "\(purpose.rawValue) begins",
+            gates: [gate(.leave, isUpgrade ? checks : [.cmanAnswers, .clusterConf])],
+            first: isUpgrade ? [.checkDeadline] : []
+        )
+        var settled = gate(.next, [.cmanHealthy, isUpgrade ? .clusterHealthy : .othersHealthy, .servicesRun])
+        settled.duration = .settle
+        var steps = [begin] + (isUpgrade ? leavingCman + upgrading + joiningRing : leavingRing + joiningCman)
+        steps.append(visit.repeated(Step(.settle, gates: [settled])))
+        if isUpgrade, visit.hooks.contains(.afterNode) { steps.append(Step(.afterNode, actions: [.hook(.afterNode)])) }
+        return visit.assigned(steps + [Step(.end, "\(purpose.rawValue) is complete")])
+    }
+
+    // MARK: The upgrade
+
+    private var leavingCman: [Step] {
+        let relocations = state.oldServices.flatMap { service -> [Action] in
+            guard let target = state.oldNodes.last(where: { service.nodes.contains($0.name) }) else { return [] }
+            let name = state.migration.toolName(of: service)
+            return shell(.relocate(service: name, to: target.name)).when(.runs(service.name, on: node.name))
+        }
+        // This copy goes into the snapshot, and must start nothing if that boots after a handover.
+        var disarmed = state.revision
+        disarmed.removedServices = Set(state.migration.services.map(\.name))
+        let stop =
+            shell(.stop(own.scripts, state.migration.generation, lowersQuorum: isCutover))
+            + shell(.write(disarmed, path: NodePaths.clusterConf))
+        let spared = gate(.stop, [.nodeAnswers, .cmanHealthy, .servicesRun, .resourcesMoved, .quorumMargin])
+        var steps = [Step(.stop, gates: [spared], actions: isFenced ? [] : stop)]
+        if !relocations.isEmpty, !isFenced {
+            let gates = [gate(.leave, [.nodeAnswers, .cmanHealthy])]
+            steps.insert(Step(.relocate, gates: gates, actions: relocations, completedBy: [.done(.stop)]), at: 0)
+        }
+        // An old node that boots would fence a node that cluster.conf lists.
+        if isCutover, node != state.plan.nodes.last {
+            steps.append(publishing(Step(.removeNode, gates: [gate(.stop, [.cmanAnswers, .stackStopped])])))
+        }
+        return steps
+    }
+
+    private var upgrading: [Step] {
+        var snapshot = systemStep(.snapshot, .snapshot)
+        snapshot.completedBy.append(.started(.upgradeSystem))
+        return (visit.hooks.contains(.snapshot) && !isFenced ? [snapshot] : [])
+            + [systemStep(.upgradeSystem, .upgradeSystem)]
+    }
+
+    /// The node may reboot at any time, so a resumed run repeats all but the installation.
+    private var joiningRing: [Step] {
+        let files = state.migration.rings[position]
+        // A new system may have started the stack with a configuration of its own.
+        let installation = [NodeChange.stop, .setCIBAside, .install(files, enabled: [], relayPorts: nil)].flatMap(send)
+        let stage = Step(.stage, gates: [gate(.corosync, [.system, .prerequisites])], actions: installation)
+        // Once corosync runs, the old address may be that of the node's proxy.
+        let swapping = swap(own.oldAddress, for: own.newAddress).map { Action.when(.unitIsStopped(.corosync), $0) }
+        let start = swapping + reconfiguringRing(files) + send(.start([.corosync]))
+        var steps = [Step(.startCorosync, gates: [gate(.corosync, [.system, .othersHealthy])], actions: start)]
+        if let host = state.bridgeHost(of: node) { steps.append(Step(.startBridge, actions: starting(host))) }
+        let joined = [gate(.pacemaker, [.joinedRing])]
+        if position > 0 {
+            steps.append(Step(.include, gates: joined, actions: onPeer(.include(node: node.name, own.inclusion))))
+        }
+        steps.append(Step(.startPacemaker, gates: joined, actions: send(.start([.pacemaker]))))
+        let online = [gate(.online, [.joinedPacemaker])]
+        if position == 0, let cib = state.migration.cib {
+            steps.append(Step(.loadCIB, gates: online, actions: send(.migration(.loadCIB(cib)))))
+        }
+        steps.append(Step(.enable, gates: online, actions: send(.enable([.corosync, .pacemaker]))))
+        // A repeated load would undo what the administrator has corrected in the CIB.
+        return [boot, stage] + steps.map { $0.id == .loadCIB ? $0 : visit.repeated($0) }
+    }
+
+    private func starting(_ host: Migration.BridgeHost) -> [Action] {
+        var changes: [NodeChange] = host.spareAddress.map { [.shell(.addAddress($0))] } ?? []
+        changes.append(.shell(.write(state.revision, path: NodePaths.bridgeClusterConf)))
+        changes.append(.migration(.startBridge(state.migration.bridgeFiles, spareAddress: host.spareAddress)))
+        return changes.map { .send($0, to: .nodes([host.name])) }
+    }
+
+    // MARK: The rollback
+
+    private var leavingRing: [Step] {
+        guard state.journal.stagedNodes.contains(node.name) else { return [] }
+        let spared = [gate(.stop, [.othersHealthy, .quorumMargin, .bridgeSpared])]
+        var steps: [Step] = []
+        if let host = state.bridgeHost(of: node) {
+            let handover = position == 0 ? [] : send(.migration(.handBridgeOver)).when(.hasActiveBridge(node.name))
+            let removal = host.name == node.name ? host.removal.when(.agentAnswers(node.name)) : host.removal
+            steps.append(Step(.stopBridge, gates: spared, actions: handover + removal))
+        }
+        steps.append(Step(.stop, gates: spared, actions: send(.stop).when(.agentAnswers(node.name))))
+        guard position > 0 else { return steps }
+        let exclusion = onPeer(.exclude(node: node.name, own.exclusion))
+        let actions = exclusion + reconfiguringRing(state.migration.rings[position - 1])
+        return steps + [Step(.exclude, gates: [gate(.stop, [.stackStopped])], actions: actions)]
+    }
+
+    private var joiningCman: [Step] {
+        guard state.journal.stoppedNodes.contains(node.name) else { return [] }
+        let isChanged = state.progress.changedSystems.contains(node.name)
+        var steps = (isChanged ? [systemStep(.restoreSystem, .restoreSystem)] : []) + [boot]
+        steps.append(publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), alsoTo: [node]))
+        let start = swap(own.newAddress, for: own.oldAddress) + shell(.start(own.scripts.filter { $0 != .rgmanager }))
+        steps.append(visit.repeated(Step(.startCman, actions: start + [.wait(gate(.cman, [.joinedCman]))])))
+        if isCutover { steps.append(publishing(Step(.publish), alsoTo: [node])) }
+        if own.scripts.contains(.rgmanager) {
+            steps.append(visit.repeated(Step(.startRgmanager, actions: shell(.start([.rgmanager])))))
+        }
+        return steps + [Step(.enable, actions: shell(.enableAtBoot(own.enabledAtBoot)))]
+    }
+
+    // MARK: Helpers
+
+    private var node: UpgradePlan.Node { visit.node }
+    private var own: Migration.Node { state.migration[node] }
+    private var position: Int { state.plan.nodes.prefix { $0 != node }.count }
+    private var isCutover: Bool { state.plan.method == .cutover }
+    private var isFenced: Bool { state.journal.fencedNodes.contains(node.name) }
+
+    private var boot: Step {
+        visit.repeated(Step(.boot, gates: [gate(visit.purpose == .upgrade ? .corosync : .cman, [.system])]))
+    }
+
+    private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition { visit.gate(name, checks) }
+    private func send(_ change: NodeChange) -> [Action] { Action.each(change, on: [node]) }
+    private func shell(_ change: ShellChange) -> [Action] { Action.shell(change, on: [node]) }
+
+    private func onPeer(_ change: MigrationChange) -> [Action] {
+        Action.each(.migration(change), on: Array(state.newNodes.prefix(1)))
+    }
+
+    private func swap(_ former: Migration.Address?, for address: Migration.Address?) -> [Action] {
+        guard var former, let address else { return [] }
+        // The two systems may have different names for the interface.
+        former.interface = address.interface
+        return shell(.removeAddress(former)) + shell(.addAddress(address))
+    }
+
+    /// Without proxies, the ring has quorum only if its nodelist has no old node.
+    private func reconfiguringRing(_ files: [UpgradePlan.File]) -> [Action] {
+        guard isCutover else { return [] }
+        return Action.each(.write(files), on: state.newNodes) + Action.each(.reload, on: state.newNodes.suffix(1))
+    }
+
+    private func publishing(_ step: Step, alsoTo others: [UpgradePlan.Node] = []) -> Step {
+        state.publishing(visit.assigned([step])[0], alsoTo: others)
+    }
+
+    private func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
+        var step = visit.systemStep(id, hook)
+        step.gates = [gate(.stop, [.stackStopped])]
+        return step
+    }
+}
+
+extension Migration.BridgeHost {
+    var removal: [Action] {
+        let changes: [NodeChange] =
+            [.migration(.removeBridge)] + (spareAddress.map { [.shell(.removeAddress($0))] } ?? [])
+        return changes.map { .send($0, to: .nodes([name])) }
+    }
+}

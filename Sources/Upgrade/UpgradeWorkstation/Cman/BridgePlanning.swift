@@ -1,0 +1,154 @@
+import BridgeConfiguration
+import BridgePreflight
+import CmanConversion
+import Configuration
+import Preflight
+import PreflightKit
+import Reporting
+import UpgradeDriver
+import WireFormat
+import YAMLReading
+
+/// The addresses, hosts and files of the bridge.
+extension MigrationPlanner {
+    /// The bridge and its standby.
+    private static let hostCount = 2
+
+    /// `text` is the bridge.yaml of the conversion.
+    func planBridge(_ text: String, ringText: String, _ ring: CorosyncConf, key: [UInt8]) throws {
+        _ = try YAMLSection(text: text, file: path(of: .bridge))
+        guard let root = try YAMLNode.document(text) else { return }
+        var settings = YAMLValue(root)
+        // The new systems may have other names for their interfaces.
+        planAddresses(ring, interface: request.migration.bridgeHost == nil ? root["totem"]?["interface"]?.text : nil)
+        guard !planner.hasFailed, let old = migration.nodes[plan.order[0]]?.oldAddress,
+            let new = migration.nodes[plan.order[0]]?.newAddress
+        else { return }
+        let interface = root["legacy"]?["interface"]?.text ?? new.interface
+        planHosts(like: old, interface: interface)
+        guard !planner.hasFailed else { return }
+        settings.set(["legacy", "interface"], to: interface)
+        settings.set(["totem", "interface"], to: root["totem"]?["interface"]?.text ?? new.interface)
+        for (name, node) in migration.nodes {
+            settings.set(["legacy", "addresses", name], to: node.oldAddress?.host ?? "")
+        }
+        if root["addressHook"] == nil { settings.set(["manageAddresses"], to: "true") }
+        settings.set(["state"], to: NodePaths.bridgeState)
+        settings.set(["admin"], to: NodePaths.bridgeSocket)
+        if root["recordings"] == nil { settings.set(["recordings"], to: NodePaths.bridgeRecordings) }
+        try check(settings, ringText: ringText, ring)
+
+        settings.set(["legacy", "clusterConf"], to: NodePaths.bridgeClusterConf)
+        settings.set(["totem", "corosyncConf"], to: NodePaths.bridgeCorosyncConf)
+        for (role, host) in zip(["first", "second"], migration.bridgeHosts) {
+            guard let address = host.spareAddress else { continue }
+            settings.set(["standby", role, "name"], to: host.name)
+            settings.set(["standby", role, "address"], to: address.host)
+            settings.set(["standby", "keyFile"], to: NodePaths.bridgeKey)
+        }
+        // The bridge has copies of its own, so that /etc/corosync of a separate host stays as it is.
+        let ownRing = ConfigurationEdit.settingKeyFile(NodePaths.bridgeKey, in: ringText, ring)
+        migration.bridgeFiles = try [
+            planner.directory.store(key, as: "authkey", for: NodePaths.bridgeKey, isSecret: true),
+            planner.directory.store(Array(ownRing.utf8), as: "bridge-corosync.conf", for: NodePaths.bridgeCorosyncConf),
+            planner.directory.store(Array(settings.text.utf8), as: "bridge.yaml", for: NodePaths.bridgeConfiguration),
+        ]
+    }
+
+    private func planAddresses(_ ring: CorosyncConf, interface: String?) {
+        for node in ring.nodes {
+            let given =
+                request.migration.newAddresses[node.name]?.split(separator: "/").map(String.init) ?? [node.address]
+            guard let old = hosts[node.name]?.clusterAddress else {
+                let remedy = "compare `cman_tool status` with `ip addr` there"
+                planner.fail("addresses", "the cluster address of \(node.name) is unknown", remedy: remedy)
+                continue
+            }
+            let length = given.count == 1 ? old.prefixLength : Int(given.dropFirst().joined(separator: "/")) ?? 0
+            guard let address = IPAddress(node.address), address == given.first.flatMap({ IPAddress($0) }),
+                (1...address.networkBytes.count * 8).contains(length)
+            else {
+                let remedy = "write ADDRESS or ADDRESS/PREFIX, with the IP address that is its ring0_addr"
+                planner.fail("addresses", "the new address of \(node.name) is not valid", remedy: remedy)
+                continue
+            }
+            migration.nodes[node.name]?.oldAddress = old
+            migration.nodes[node.name]?.newAddress = .init(
+                "\(address)",
+                prefixLength: length,
+                interface: interface ?? old.interface
+            )
+        }
+        for address in document.services.flatMap(\.resources).compactMap(\.address) {
+            let isCutOff = migration.nodes.values.contains {
+                $0.oldAddress?.hasInSubnet(address) == true && $0.newAddress?.hasInSubnet(address) == false
+            }
+            guard isCutOff else { continue }
+            let summary = "the service address \(address) is in a subnet that the nodes leave"
+            let remedy =
+                "choose new addresses in that subnet, or give IPaddr2 a nic and a cidr_netmask with --converted"
+            let severity: Finding.Severity = request.migration.converted == nil ? .critical : .warning
+            planner.findings.append(Finding(severity, about: "addresses", summary, remedy: remedy))
+        }
+    }
+
+    private func planHosts(like old: Migration.Address, interface: String) {
+        let spares = request.migration.spareAddresses
+        if let host = request.migration.bridgeHost, spares.isEmpty {
+            migration.bridgeHosts = [Migration.BridgeHost(host, spareAddress: nil)]
+            do { _ = try planner.site.ask(.observe(paths: [], links: false), on: host, for: \.asReport) } catch {
+                planner.findings.append(Finding(.critical, about: "bridge", error.sentence))
+            }
+        } else if request.migration.bridgeHost == nil, spares.count == Self.hostCount,
+            spares.allSatisfy(old.hasInSubnet)
+        {
+            migration.bridgeHosts = zip(plan.order, spares).map {
+                Migration.BridgeHost($0, spareAddress: .init($1, prefixLength: old.prefixLength, interface: interface))
+            }
+        } else {
+            planner.fail(
+                "bridge",
+                "the bridge and its standby each need an unused address in the subnet of \(old.text)",
+                remedy: "either pass --spare-address twice, or name a separate host with --bridge-host"
+            )
+        }
+        var taken = Set(hosts.values.flatMap(\.addresses).map(\.host))
+        taken.formUnion(document.services.flatMap(\.resources).compactMap(\.address))
+        for address in plan.order.compactMap({ migration.nodes[$0]?.newAddress?.host }) + spares
+        where !taken.insert(address).inserted {
+            planner.fail("addresses", "\(address) is in use, or is given twice", remedy: "choose an unused address")
+        }
+    }
+
+    /// Runs the bridge's own checks on copies that refer to each other in the plan's directory.
+    private func check(_ original: YAMLValue, ringText: String, _ ring: CorosyncConf) throws {
+        let directory = planner.directory
+        var revision = ClusterConfRevision(version: migration.version)
+        revision.isBridged = true
+        var settings = original
+        settings.set(["legacy", "clusterConf"], to: "bridge-cluster.conf")
+        settings.set(["totem", "corosyncConf"], to: "bridge-corosync.conf")
+        let copies = [
+            "bridge-cluster.conf": try PlannedClusterConf(Array(first.clusterConf.utf8), nodes: plan.nodes).text(
+                of: revision
+            ),
+            "bridge-corosync.conf": ConfigurationEdit.settingKeyFile("\(directory.path)/authkey", in: ringText, ring),
+            "bridge.yaml": settings.text,
+        ]
+        for (name, text) in copies { try directory.write(Array(text.utf8), as: name) }
+        let report = UpgradeReport(bridge: try BridgeSettings(contentsOf: "\(directory.path)/bridge.yaml"))
+        // The fence agents are not on this host, and the margins are those of another order.
+        planner.findings += report.results.filter { !["bridge fencing", "margin"].contains($0.subject) }
+        let summary = "not checked: the bridge's hosts need the fence agents of cluster.conf, or it refuses to start"
+        planner.note("bridge fencing", summary)
+    }
+}
+
+extension Migration.Address {
+    fileprivate func hasInSubnet(_ other: String) -> Bool {
+        guard let own = IPAddress(host), let other = IPAddress(other), own.family == other.family else { return false }
+        return zip(own.networkBytes, other.networkBytes).enumerated().allSatisfy { index, bytes in
+            (bytes.0 ^ bytes.1).leadingZeroBitCount >= min(8, prefixLength - 8 * index)
+        }
+    }
+}

@@ -1,0 +1,186 @@
+import BridgeConfiguration
+import BridgePreflight
+import ClusterServices
+import CmanConversion
+import Configuration
+import DaemonQueries
+import Preflight
+import Reporting
+import UpgradeDriver
+import WireFormat
+
+/// Makes the files of the new side from a conversion, which may be the administrator's.
+extension MigrationPlanner {
+    private static let keyBytes = 256
+    private static let storageAgents: Set = ["Filesystem", "LVM-activate", "LVM"]
+
+    func convert() throws {
+        let files = try request.migration.converted == nil ? ownConversion() : editedConversion()
+        guard !planner.hasFailed, let ringText = files[.corosyncConf], let cibText = files[.cib] else { return }
+        let ring = try CorosyncConf(text: ringText, file: path(of: .corosyncConf))
+        let key = Planner.randomBytes(Self.keyBytes)
+        try planRings(ringText, ring, key: key)
+        guard !planner.hasFailed else { return }
+        try planCIB(cibText)
+        if plan.method == .bridge { try planBridge(files[.bridge] ?? "", ringText: ringText, ring, key: key) }
+    }
+
+    /// For messages.
+    func path(of file: ClusterConversion.File) -> String {
+        [request.migration.converted, file.rawValue].compactMap(\.self).joined(separator: "/")
+    }
+
+    private func editedConversion() throws -> [ClusterConversion.File: String] {
+        let needed: [ClusterConversion.File] = [.corosyncConf, .cib] + (plan.method == .bridge ? [.bridge] : [])
+        return try Dictionary(uniqueKeysWithValues: needed.map { ($0, try ConfigurationFile.text(of: path(of: $0))) })
+    }
+
+    private func ownConversion() throws -> [ClusterConversion.File: String] {
+        var addresses: [String: IPAddress] = [:]
+        for name in plan.order where plan.method == .bridge {
+            addresses[name] = request.migration.newAddresses[name].flatMap {
+                IPAddress(String($0.prefix { $0 != "/" }))
+            }
+            guard addresses[name] == nil else { continue }
+            let remedy = "pass --new-address \(name)=ADDRESS, or do without a bridge with --method cutover"
+            planner.fail("addresses", "the bridge needs a second IP address for \(name)", remedy: remedy)
+        }
+        guard !planner.hasFailed else { return [:] }
+        var numbered = document
+        numbered.addMissingIDs(first.report.membership?.members ?? [:])
+        do {
+            let bridge = BridgeRequest(newAddresses: addresses, first: addresses.isEmpty ? nil : plan.order[0])
+            // Only the original has the line numbers that the administrator sees.
+            let report = try ClusterConversion(text: first.clusterConf, file: NodePaths.clusterConf, bridge: bridge)
+                .report
+            try planner.directory.write(Array(report.utf8), as: "conversion.txt")
+            let summary = "\(planner.directory.path)/conversion.txt lists what changes, and what the new systems need"
+            planner.note(
+                "conversion",
+                summary,
+                remedy: "`apply` installs the files and the key, and starts the services"
+            )
+            return try ClusterConversion(text: numbered.text, file: NodePaths.clusterConf, bridge: bridge).files
+        } catch let error as ConfigurationError {
+            let remedy = "run `ringbridge convert` on an edited copy, and pass the completed result with --converted"
+            planner.note("conversion", "cluster.conf cannot be converted as it is", remedy: remedy)
+            throw error
+        }
+    }
+
+    private func planRings(_ text: String, _ ring: CorosyncConf, key: [UInt8]) throws {
+        let file = path(of: .corosyncConf)
+        let listed = Set(ring.nodes.map { "\($0.name) (\($0.id))" })
+        let members = plan.nodes.map { "\($0.name) (\($0.id))" }
+        if listed != Set(members) || !ring.hasVoteQuorum {
+            let remedy = "use votequorum, and the names and ids \(Phrase.commaList(members))"
+            planner.fail("files", "\(file) does not describe this cluster", remedy: remedy)
+        }
+        let hasDevice = ring.root.section("quorum")?.section("device") != nil
+        let isPlain =
+            ring.nodes.allSatisfy { $0.votes == 1 } && ring.quorumOptions.twoNode == (ring.nodes.count == 2)
+            && Int(ring.expectedVotes) == ring.nodes.count
+        if hasDevice || plan.method == .cutover && !isPlain {
+            planner.fail(
+                "quorum",
+                "with the quorum settings of \(file), the ring could lose quorum while it grows",
+                remedy:
+                    "until the end, use one vote for each node, two_node for two, and no device; pass that with --converted"
+            )
+        }
+        let keyFile = try planner.directory.store(key, as: "authkey", for: ring.keyPath, isSecret: true)
+        migration.rings = try (1...plan.nodes.count).map { count in
+            let ids = Set(plan.nodes.prefix(plan.method == .bridge ? .max : count).map(\.id))
+            let bytes = Array(ConfigurationEdit.keeping(ids, in: text, ring).utf8)
+            let name = "corosync-\(ids.count).conf"
+            return [try planner.directory.store(bytes, as: name, for: UpgradePlan.configurationPath), keyFile]
+        }
+    }
+
+    private func planCIB(_ text: String) throws {
+        let file = path(of: .cib)
+        guard var cib = try? CIBElement(text), let configuration = cib.elements("configuration").first else {
+            return planner.fail("files", "\(file) is not a CIB", remedy: "check it with `crm_verify --xml-file`")
+        }
+        let exclusions = plan.nodes.map { PacemakerExclusion(id: $0.id, name: $0.name) }
+        for exclusion in exclusions {
+            migration.nodes[exclusion.name]?.exclusion = exclusion.addition
+            migration.nodes[exclusion.name]?.inclusion = exclusion.removal
+        }
+        cib.children = [try Self.excludingAllButFirst(exclusions, in: configuration)]
+        let result = cib.indentedText()
+        migration.cib = try planner.directory.store(
+            Array(result.utf8),
+            as: "cib.xml",
+            for: NodePaths.convertedCIB,
+            isSecret: true
+        )
+        let checks = ServiceChecks(
+            try BridgedCIB(text: result, source: file),
+            services: conf.services,
+            legacy: Array(exclusions.dropFirst()),
+            upgraded: [exclusions[0]]
+        )
+        planner.findings += checks.findings.map { finding in
+            guard finding.subject == "properties", finding.severity == .critical else { return finding }
+            var finding = finding
+            finding.remedy = "configure fencing in cluster.conf or with --converted, or pass --accept fencing"
+            if request.accepted.contains(.fencing) { finding.severity = .warning }
+            return finding
+        }
+        let groups = Dictionary(grouping: configuration.elements("resources", "group")) {
+            $0.value(of: "rgmanager-name", in: "meta_attributes")
+        }
+        migration.handovers = schedule.handovers.map { handover in
+            var followsStorage = false
+            let services = handover.services.compactMap {
+                service($0, groups[$0.name] ?? [], followsStorage: &followsStorage)
+            }
+            return Migration.Handover(services, position: handover.position ?? 0)
+        }
+    }
+
+    /// The conversion may have been made for another order, or without a bridge.
+    private static func excludingAllButFirst(_ nodes: [PacemakerExclusion], in original: CIBElement) throws
+        -> CIBElement
+    {
+        var configuration = original
+        let bans = try nodes.dropFirst().map { try CIBElement($0.ban) }
+        let ids = Set(nodes.map(\.banID))
+        configuration.edit("constraints", creating: true) { list in
+            list.children = list.children.filter { !ids.contains($0["id"] ?? "") } + bans
+        }
+        configuration.edit("nodes", creating: true) { list in
+            list.children = nodes.map { node in
+                var attributes = ["id": "\(node.id)", "uname": node.name]
+                if node != nodes[0] { attributes["type"] = "remote" }
+                let content = list.children.first { $0["uname"] == node.name }?.children ?? []
+                return CIBElement(name: "node", attributes: attributes, children: content)
+            }
+        }
+        return configuration
+    }
+
+    private func service(_ legacy: LegacyService, _ groups: [CIBElement], followsStorage: inout Bool) -> Migration
+        .Service?
+    {
+        guard groups.count == 1, let id = groups[0]["id"], !groups[0].elements("primitive").isEmpty else {
+            let remedy = "give exactly one group the meta attribute rgmanager-name=\(legacy.name)"
+            planner.fail("services", "\(path(of: .cib)) has no group for \(legacy.name)", remedy: remedy)
+            return nil
+        }
+        var service = Migration.Service(name: legacy.name, group: id)
+        service.nodes = legacy.nodes
+        service.wasRunning = owner(of: legacy.name) != nil
+        for resource in legacy.resources { service.probes[resource.label] = resource.probe }
+        for member in groups[0].elements("primitive") {
+            let name = member["id"] ?? ""
+            service.resources.append(name)
+            if followsStorage, member["type"] != "IPaddr2" { service.needingStorage.append(name) }
+            if Self.storageAgents.contains(member["type"] ?? "") { followsStorage = true }
+            guard !member.elements("operations", "op").contains(where: { $0["name"] == "monitor" }) else { continue }
+            planner.fail("services", "\(name) has no monitor, so its start cannot be verified", remedy: "add one")
+        }
+        return service
+    }
+}

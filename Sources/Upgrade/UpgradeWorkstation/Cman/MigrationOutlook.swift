@@ -1,0 +1,46 @@
+import CmanConversion
+import Reporting
+import UpgradeDriver
+
+/// What `plan` says about a migration.
+extension MigrationPlanner {
+    /// What it costs, in sentences.
+    var outlook: [String] {
+        var lines = ["\(Phrase.list(plan.order)) get a new system, in this order"]
+        for handover in migration.handovers {
+            for service in handover.services {
+                guard let owner = owner(of: service.name) else {
+                    lines.append("\(service.name): does not run now, and stays stopped")
+                    continue
+                }
+                guard plan.order.prefix(handover.position).contains(owner) else { continue }
+                lines.append("\(service.name): one stop and start when rgmanager moves it off \(owner)")
+            }
+        }
+        lines += schedule.costs
+        if migration.services.isEmpty {
+            lines.append("rgmanager has no service to hand over")
+        } else {
+            lines.append("Nothing fails over between the sides, also while `apply` holds")
+        }
+        return lines.map { "\($0)." }
+    }
+
+    var scheduleText: String {
+        var steps: [String] = []
+        for (index, name) in plan.order.enumerated() {
+            steps += schedule.handovers.filter { $0.position == index }.map { "hand \($0.names) over" }
+            var tasks = ["upgrade \(name)", migration.nodes[name]?.swap]
+            if let host = migration.bridgeHosts.dropFirst(index).first {
+                tasks.append("start the \(index == 0 ? "bridge" : "standby bridge") on \(host.name)")
+            }
+            steps.append(tasks.compactMap(\.self).joined(separator: "; "))
+        }
+        let holds = [
+            "`apply` holds after \(plan.order[0]), so that you can test it.",
+            "Point of no return: the stop of \(plan.order.last ?? ""). `apply` holds before it.",
+        ]
+        let list = steps.enumerated().map { "  \($0 + 1). \($1)" }
+        return (["Method: \(plan.method.rawValue)", ""] + list + [""] + holds).map { "\($0.visible)\n" }.joined()
+    }
+}

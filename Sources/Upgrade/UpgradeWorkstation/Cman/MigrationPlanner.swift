@@ -1,0 +1,235 @@
+import CmanConversion
+import Configuration
+import PreflightKit
+import Reporting
+import UpgradeAgent
+import UpgradeDriver
+
+/// The options of `plan` for a cman cluster.
+package struct MigrationRequest: Sendable, Equatable {
+    /// The directory with an edited result of `ringbridge convert`.
+    package var converted: String?
+    /// By node; each may have a prefix length.
+    package var newAddresses: [String: String] = [:]
+    package var spareAddresses: [String] = []
+    package var bridgeHost: String?
+
+    var namesBridge: Bool { !newAddresses.isEmpty || !spareAddresses.isEmpty || bridgeHost != nil }
+}
+
+extension Planner {
+    func planMigration() throws -> Result {
+        var outlook: [String] = []
+        var schedule = ""
+        plan.method = request.method ?? .cutover
+        do {
+            let planner = try MigrationPlanner(self)
+            try planner.run()
+            if !hasFailed {
+                outlook = planner.outlook
+                schedule = planner.scheduleText
+            }
+        } catch let error as ConfigurationError {
+            findings += error.all.map { $0.finding.about("files") }
+        }
+        let steps = hasFailed ? [] : try listSteps()
+        var details = PlanReport(of: plan, findings: findings, steps: steps, at: site.now)
+        details.outlook = outlook
+        try directory.save(details)
+        if !hasFailed { try directory.save(plan) }
+        return Result(plan: plan, report: UpgradeReport(of: findings), schedule: schedule, details: details)
+    }
+}
+
+/// Plans the methods `bridge` and `cutover`, with nothing but the old nodes' stock tools.
+final class MigrationPlanner {
+    let planner: Planner
+    /// The node that --ssh names.
+    let first: CmanHost
+    let document: ClusterConfDocument
+    let conf: ClusterConf
+    var migration: Migration
+    private(set) var hosts: [String: CmanHost] = [:]
+
+    var request: Planner.Request { planner.request }
+    var plan: UpgradePlan { planner.plan }
+    var schedule: HandoverSchedule {
+        HandoverSchedule(document.services, order: plan.order, isBridged: plan.method == .bridge)
+    }
+
+    init(_ planner: Planner) throws {
+        self.planner = planner
+        let ssh = planner.request.ssh
+        do throws(Obstacle) { first = try CmanHost(planner.site.tools(on: ssh)) } catch {
+            throw PlanningFailure(Obstacle(.unreachable, node: ssh, error.text))
+        }
+        guard first.report.membership != nil else {
+            throw PlanningFailure(Obstacle(.cman, node: ssh, "cman does not run there: name a member with --ssh"))
+        }
+        document = try ClusterConfDocument(first.clusterConf, file: NodePaths.clusterConf)
+        conf = try ClusterConf(text: first.clusterConf, file: NodePaths.clusterConf, isOnTotem: true)
+        let file = try planner.directory.store(
+            Array(first.clusterConf.utf8),
+            as: "original-cluster.conf",
+            for: NodePaths.clusterConf,
+            isSecret: true
+        )
+        migration = Migration(first.generation, clusterConf: file, version: Int(conf.version))
+    }
+
+    /// Each part relies on those before it.
+    func run() throws {
+        let parts: [() throws -> Void] = [chooseMethod, arrange, inspectNodes, checkDowntime, convert, checkCluster]
+        for part in parts where !planner.hasFailed { try part() }
+    }
+
+    /// The node on which `service` runs now.
+    func owner(of service: String) -> String? {
+        first.report.services?[service].flatMap { $0.state == .started ? $0.owner : nil }
+    }
+
+    private func chooseMethod() {
+        let canBridge = first.generation == .kernel && conf.nodes.count > 2
+        planner.plan.method = request.method ?? (canBridge ? .bridge : .cutover)
+        planner.plan.cluster = conf.name
+        planner.plan.hasPacemaker = true
+        planner.plan.system = request.system
+        planner.plan.expendable = request.expendable
+        let keepsSystem = request.system == nil || plan.isPatchRun || request.changesConfiguration
+        if !plan.method.leavesCman || keepsSystem || request.failsBack {
+            let remedy = "omit --method, --patch, --keep-system, --failback and the reload options"
+            planner.fail("method", "the cluster runs cman, so each node needs a new system", remedy: remedy)
+        } else if plan.method == .bridge, !canBridge {
+            planner.fail("method", "the bridge needs kernel cman and three nodes", remedy: "pass --method cutover")
+        } else if plan.method == .cutover, request.migration.namesBridge {
+            let remedy = "omit --new-address, --spare-address and --bridge-host"
+            planner.fail("method", "the method cutover has no bridge, and keeps the addresses", remedy: remedy)
+        }
+        if conf.nodes.count < 2 { planner.fail("nodes", "the cluster has only one node", remedy: "schedule downtime") }
+        if conf.hasQuorumDisk {
+            let summary = "the votes of the quorum disk would not fit a cluster that shrinks"
+            planner.fail("quorum", summary, remedy: "remove the quorum disk from the running cluster first")
+        }
+        if first.clusterConf.unicodeScalars.contains("\u{FFFD}") {
+            planner.fail(
+                "files",
+                "cluster.conf is not UTF-8",
+                remedy: "convert it with iconv, and publish that version"
+            )
+        }
+    }
+
+    /// The nodes with the most services come last, so that few services move twice.
+    private func arrange() {
+        let names = conf.nodes.map(\.name)
+        let members = first.report.membership?.members ?? [:]
+        for name in names where members[name] == nil {
+            planner.fail("nodes", "\(name) is not a member", remedy: "start it, or remove it from cluster.conf")
+        }
+        let mentioned = Set(request.destinations.keys).union(request.migration.newAddresses.keys)
+        for name in mentioned.subtracting(names).sorted() {
+            planner.fail(
+                "nodes",
+                "the cluster has no node called \(name)",
+                remedy: "use one of \(Phrase.commaList(names))"
+            )
+        }
+        guard request.order.isEmpty || request.order.sorted() == names.sorted() else {
+            return planner.fail(
+                "order",
+                "--order does not match the nodes",
+                remedy: "list each of \(Phrase.commaList(names)) once"
+            )
+        }
+        let loads = Dictionary(grouping: document.serviceNames.compactMap(owner)) { $0 }.mapValues(\.count)
+        func rank(_ name: String) -> (Int, Int) { (loads[name] ?? 0, -Int(members[name] ?? 0)) }
+        planner.plan.nodes = (request.order.isEmpty ? names.sorted { rank($0) < rank($1) } : request.order).map {
+            name in
+            var node = UpgradePlan.Node(name: name, destination: planner.destination(name))
+            node.id = members[name] ?? 0
+            return node
+        }
+        planner.site.learn(plan)
+    }
+
+    private func inspectNodes() {
+        for (index, node) in plan.nodes.enumerated() {
+            planner.progress("asking \(node.name)")
+            do {
+                let host = try CmanHost(planner.site.tools(on: node.name))
+                hosts[node.name] = host
+                planner.plan.nodes[index].host = host.report.host
+                var own = Migration.Node()
+                own.votes = Int(conf.nodes.first { $0.name == node.name }?.votes ?? 1)
+                own.scripts = host.scripts
+                own.enabledAtBoot = host.enabledAtBoot
+                migration.nodes[node.name] = own
+                check(host, as: node)
+            } catch {
+                planner.findings.append(Finding(.critical, about: "nodes", "\(node.name): \(error.text)"))
+            }
+        }
+    }
+
+    private func check(_ host: CmanHost, as node: UpgradePlan.Node) {
+        let name = node.name
+        let otherWay = "pass --ssh-node \(name)=DESTINATION"
+        guard host.status.nodeName == name else {
+            let found = host.status.nodeName ?? "a host without cman"
+            return planner.fail("nodes", "`ssh \(node.destination)` reaches \(found), not \(name)", remedy: otherWay)
+        }
+        if host.report.bootID == ThisHost.bootID, host.report.host == ThisHost.name {
+            planner.fail("nodes", "this host is \(name)", remedy: "run `ringbridge upgrade` outside the cluster")
+        }
+        let isSame = (try? ClusterConfDocument(host.clusterConf, file: ""))?.hasSameContent(as: document) == true
+        if !isSame || host.report.membership?.version != document.version {
+            let summary = "cluster.conf on \(name) differs from that of \(request.ssh), or is not the active version"
+            planner.fail("files", summary, remedy: "publish one version to all nodes")
+        }
+        var needed: [Migration.InitScript] = host.generation == .kernel ? [.ccsd, .cman] : [.cman]
+        if !document.serviceNames.isEmpty { needed.append(.rgmanager) }
+        for script in needed where !host.scripts.contains(script) {
+            planner.fail("nodes", "\(name) has no \(script.path)", remedy: "reinstall its package")
+        }
+        let floating = document.services.flatMap(\.resources).compactMap(\.address)
+        let moving = floating + (plan.method == .bridge ? host.status.addresses.prefix(1) : [])
+        if let address = host.connectionAddresses.first(where: moving.contains) {
+            let summary = "ssh to \(name) depends on its address \(address), which the upgrade takes away"
+            planner.fail("ssh", summary, remedy: "\(otherWay) with an address in another network")
+        } else if host.connectionAddresses.isEmpty, plan.method == .bridge {
+            let summary = "it is unknown which address of \(name) ssh uses, so the swap of addresses could cut it"
+            planner.fail("ssh", summary, remedy: "log in as root, so that SSH_CONNECTION is set")
+        }
+    }
+
+    private func checkDowntime() {
+        planner.findings += schedule.downtime(as: .critical)
+        for user in Set(hosts.values.flatMap(\.report.lockUsers)).sorted() {
+            planner.fail(
+                "downtime",
+                "\(user) needs downtime, because the two sides do not share its locks",
+                remedy: "stop and disable it on all nodes, and set it up under Pacemaker after the upgrade"
+            )
+        }
+        for service in document.services {
+            for resource in service.resources where resource.needsProbe && resource.probe == nil {
+                let summary =
+                    "\(resource.label) of \(service.name) cannot be asked, so only rgmanager vouches for its stop"
+                let remedy = "if `clusvcadm -d` fails, check it yourself before you continue"
+                planner.findings.append(.warn(summary, remedy: remedy, about: "services"))
+            }
+        }
+    }
+
+    private func checkCluster() throws {
+        planner.plan.migration = migration
+        try planner.planHooks()
+        guard !planner.hasFailed else { return }
+        planner.consultHooks()
+        let obstacles = planner.driver.migrationObstacles()
+        planner.findings += obstacles.map { Finding(.critical, about: "cluster", $0.sentence) }
+        guard obstacles.isEmpty else { return }
+        let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
+        planner.findings.append(.ok(summary, about: "cluster"))
+    }
+}

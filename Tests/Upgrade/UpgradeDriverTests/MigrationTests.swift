@@ -1,0 +1,130 @@
+import Testing
+
+@testable import UpgradeDriver
+
+@Suite struct MigrationTests {
+    private static let shapes: [(UpgradePlan.Method, Int)] = [(.cutover, 2), (.bridge, 3)]
+    private let all = Set(TwoSidedCluster.services)
+
+    private func afterFirstNode(_ method: UpgradePlan.Method = .cutover, size: Int = 2) throws -> TwoSidedCluster {
+        let cluster = TwoSidedCluster(method, size: size)
+        let outcome = try cluster.driver().apply()
+        try #require(outcome.reason == .firstNode, "\(outcome.text)")
+        return cluster
+    }
+
+    @Test(arguments: shapes + [(.cutover, 4), (.bridge, 5)])
+    func aRunDoesWhatItsDryRunSays(_ method: UpgradePlan.Method, size: Int) throws {
+        let listed = try TwoSidedCluster(method, size: size).driver().dryRun().steps
+        let cluster = try afterFirstNode(method, size: size)
+        #expect(cluster.active(onNew: false) == all)
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+        #expect(try cluster.driver().status(isRunning: false).problems == [])
+        #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
+        #expect(try cluster.driver().rollBack(nil).gate == .pointOfNoReturn)
+        let outcome = try cluster.driver().finish(restarts: false)
+        #expect(outcome.outcome == .finished)
+        #expect(cluster.active(onNew: true) == all && cluster.bridges.isEmpty)
+        #expect(UpgradeProgress(cluster.journal).history.map(\.step) == listed.map(\.step))
+        #expect(outcome.interruptions.filter { $0.resource == "web" }.map(\.to) == ["n\(size)", "n1"])
+    }
+
+    /// The driver dies before each entry and each change in turn, and the old nodes then reboot.
+    @Test(arguments: shapes, [false, true])
+    func survivesAKillAnywhere(_ shape: (UpgradePlan.Method, Int), rollsBack: Bool) throws {
+        for life in 0... {
+            let cluster = TwoSidedCluster(shape.0, size: shape.1)
+            cluster.life = life
+            for _ in 0..<2 { _ = try? cluster.driver().apply() }
+            guard cluster.life < 0 else { return #expect(life > 50) }
+            cluster.life = .max
+            cluster.rebootOldNodes()
+            if !rollsBack { _ = try cluster.driver().apply() }
+            let outcome = try rollsBack ? cluster.driver().rollBack(nil) : cluster.driver().apply()
+            try #require(
+                outcome.exitStatus == 0 && cluster.active(onNew: !rollsBack) == all,
+                "\(life): \(outcome.text)"
+            )
+        }
+    }
+
+    @Test(arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int) throws {
+        for life in 0... {
+            let cluster = try afterFirstNode(method, size: size)
+            _ = try cluster.driver().apply()
+            cluster.life = life
+            _ = try? cluster.driver().rollBack(nil)
+            guard cluster.life < 0 else { return #expect(life > 50) }
+            cluster.life = .max
+            cluster.rebootOldNodes()
+            let outcome = try cluster.driver().rollBack(nil)
+            try #require(
+                outcome.outcome == .rolledBack && cluster.active(onNew: false) == all,
+                "\(life): \(outcome.text)"
+            )
+            #expect(cluster.nodes.allSatisfy { $0.hasCman && $0.file == .init(version: cluster.nodes[0].file.version) })
+        }
+    }
+
+    @Test func stopsNothingThatIsInvalid() throws {
+        let cluster = try afterFirstNode()
+        cluster.isValid = false
+        #expect(try cluster.driver().apply().seen.first?.check == .validation)
+        #expect(cluster.active(onNew: false) == all)
+    }
+
+    @Test func believesTheResourceRatherThanClustat() throws {
+        let cluster = try afterFirstNode()
+        cluster.ignoresStop = ["db"]
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.gate == .release && cluster.started.isEmpty)
+        #expect(outcome.outages.map(\.resource) == ["db", "app"])
+        #expect(try cluster.driver().status(isRunning: false).problems.first?.isOf(.outage) == true)
+        cluster["n2"].active.remove("db")
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
+    @Test func returnsAllOfASetIfOneFailsToStart() throws {
+        let cluster = try afterFirstNode()
+        cluster.failsToStart = ["app"]
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.gate == .trial && outcome.outages.isEmpty)
+        #expect(cluster.active(onNew: false) == all && cluster.started.isEmpty)
+        cluster.failsToStart = []
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
+    @Test func aSilentOldNodeBlocksUntilItIsFenced() throws {
+        let cluster = try afterFirstNode()
+        #expect(try cluster.driver(fenced: "n2").apply().outcome == .failed)
+        cluster["n2"].isOn = false
+        #expect(try cluster.driver().apply().remedy?.contains("--confirm-fenced n2") == true)
+        #expect(cluster.started.isEmpty)
+        #expect(try cluster.driver(fenced: "n2").apply().reason == .pointOfNoReturn)
+        #expect(cluster.active(onNew: true) == all)
+        #expect(try cluster.driver().rollBack(nil).outcome == .failed)
+        #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
+    }
+
+    @Test func aSilentNewNodeBlocksTheWayBack() throws {
+        let cluster = try afterFirstNode(size: 3)
+        _ = try cluster.driver().apply()
+        cluster["n2"].isOn = false
+        #expect(try cluster.driver().rollBack(nil).outcome == .failed)
+        #expect(cluster.active(onNew: true) == all)
+        #expect(try cluster.driver(fenced: "n2").apply().reason == .alone)
+        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack)
+        #expect(cluster.active(onNew: false) == all)
+    }
+
+    @Test func neverStopsTheOnlyBridge() throws {
+        let cluster = try afterFirstNode(.bridge, size: 3)
+        _ = try cluster.driver().apply()
+        cluster.bridges = ["n2"]
+        #expect(try cluster.driver().rollBack("n2").seen.map(\.check) == [.bridgeSpared])
+        cluster.bridges.append("n1")
+        #expect(try cluster.driver().rollBack("n2").outcome == .rolledBack)
+        #expect(cluster.bridges == ["n1"])
+        #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
+    }
+}

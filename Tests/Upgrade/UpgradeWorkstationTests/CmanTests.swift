@@ -1,0 +1,136 @@
+import CmanConversion
+import EngineKit
+import LinuxRuntime
+import Reporting
+import TestSupport
+import Testing
+import UpgradeAgent
+import UpgradeDriver
+
+@testable import UpgradeWorkstation
+
+@Suite struct CmanTests {
+    private static let conf = """
+        <cluster name="lab" config_version="7"><!-- rack 4 -->
+        <cman two_node="1" expected_votes="1"/>
+        <clusternodes><clusternode name="a"/><clusternode name="b"/></clusternodes>
+        <fencedevices><fencedevice name="p" passwd="it's $(secret) &amp; \\n"/></fencedevices>
+        <rm><resources><fs name="data" device="/dev/vg/data" mountpoint="/proc/"/></resources>
+        <service name="app" depend="service:db"><script name="s" file="/bin/false"/></service>
+        <service name="db"><fs ref="data"/><script name="gone" file="/no/such/script"/></service>
+        <service name="log"><fs name="log" device="/dev/vg/log" mountpoint="/no/such/mount"/></service>
+        <service name="web"><apache name="none"/></service></rm></cluster>
+        """
+
+    private let planned = PlannedClusterConf(Array(conf.utf8), nodes: [])
+
+    /// This host's `sh`.
+    private let shell = NodeShell { script, _, timeout in
+        var output = AgentOutput()
+        let text = (try? ClusterTool.output(of: "sh", ["-c", script], timeout: timeout)) ?? ""
+        try? Array(text.utf8).withUnsafeBytes { try output.append($0) }
+        return if case .response(let response) = output.next() { response.reply } else { .done }
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>) func anyOutputComesBackUnchanged(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let parts = ["'", "\"", "\\", "\n", "$(x)", "`", ":", ",", "é", "%s", "}", ")", AgentProtocol.marker]
+        let answers = (0..<4).map { _ in
+            let text = (0..<20).compactMap { _ in parts.randomElement(using: &random) }.joined()
+            return NodeShell.Answer(status: .random(in: 0...255, using: &random), output: text + ".")
+        }
+        #expect(try shell.run(answers.map { "printf %s \(Shell.quoted($0.output)); exit \($0.status)" }) == answers)
+    }
+
+    @Test func writesUnderTheLockAndLogsNoPassword() throws {
+        let folder = try TemporaryFolder()
+        let path = "\(folder.path)/cluster.conf"
+        func write(as driver: String) -> AgentReply {
+            var tools = CmanTools(
+                shell: shell,
+                node: "a",
+                host: nil,
+                owner: .init(plan: "", driver: driver),
+                clusterConf: planned
+            )
+            tools.lockDirectory = "\(folder.path)/lock"
+            tools.logPath = "\(folder.path)/log"
+            return tools.answer(.change(.write(.init(version: 8), path: path))).reply
+        }
+        _ = write(as: "first")
+        #expect(try SmallFile.read(path) == Array(Self.conf.replacing("\"7\"", with: "\"8\"").utf8))
+        let record = try JSON.read(CommandRecord.self, from: SmallFile.read("\(folder.path)/log"))
+        #expect(record.command == "write \(path), version 8" && record.status == 0)
+        let isRefused = if case .failure(let obstacle) = write(as: "second") { obstacle.isOf(.locked) } else { false }
+        #expect(isRefused)
+    }
+
+    @Test func probesTellStoppedFromUnknown() throws {
+        let probes = try ClusterConfDocument(Self.conf, file: "").services.flatMap(\.resources).compactMap(\.probe)
+        #expect(try shell.run(probes).map(\.status) == [7, 0, 127, 7, 7])
+    }
+
+    @Test(arguments: 0..<20 as Range<UInt64>) func recognisesOnlyItsOwnEdits(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let names = ["app", "db", "log", "web"].map { "service:\($0)" }
+        var revision = ClusterConfRevision(version: .random(in: 7...999, using: &random))
+        revision.removedServices = Set(names.filter { _ in .random(using: &random) })
+        revision.isBridged = .random(using: &random)
+        if !revision.isBridged { revision.removedNodes = ["a"] }
+        let text = try planned.text(of: revision)
+        let file = try #require(planned.compare(text))
+        #expect(file.isAsPlanned && file.version == revision.version)
+        #expect(file.services == Set(names).subtracting(revision.removedServices))
+        #expect(
+            text.contains("two_node") == revision.isBridged && text.contains("post_join_delay") == revision.isBridged
+        )
+        #expect(planned.compare(text.replacing("secret", with: "other"))?.isAsPlanned == false)
+        #expect(planned.compare(String(text.prefix(.random(in: 0..<text.count - 2, using: &random)))) == nil)
+    }
+
+    @Test func schedulesLinkedServicesTogetherAndWithinTheirDomains() throws {
+        var services = try ClusterConfDocument(Self.conf, file: "").services
+        let order = ["a", "b", "c", "d"]
+        for index in services.indices.dropLast() { services[index].nodes = order }
+        let schedule = HandoverSchedule(services, order: order, isBridged: false)
+        #expect(schedule.handovers.map(\.names) == ["service:db, service:app and service:log", "service:web"])
+        #expect(schedule.handovers.map(\.position) == [2, 1])
+        #expect(schedule.costs.contains("service:web: no failover during the upgrade of a and b"))
+        services[3].nodes = ["c"]
+        #expect(HandoverSchedule(services, order: order, isBridged: false).downtime(as: .critical).count == 1)
+    }
+
+    @Test func readsTheToolsOfBothGenerations() {
+        let kernel = CmanStatus(
+            "Protocol version: 5.0.1\nMembership state: Cluster-Member\nTotal_votes: 1\nQuorum: 2  Activity blocked\n"
+        )
+        let alone = kernel.membership(
+            nodes: "Node  Votes Exp Sts  Name\n   1    1    3   M   a\n   2    1    3   X   M\n"
+        )
+        #expect(kernel.isKernel && alone?.isQuorate == false && alone?.votes == 1 && alone?.members == ["a": 1])
+        let daemon = CmanStatus("Version: 6.2.0\nConfig Version: 9\nMembership state: Cluster-Member\nQuorum: 1  \n")
+        let quorate = daemon.membership(nodes: "   2   M     12   2026-01-01 10:00:00  b\n")
+        #expect(!daemon.isKernel && quorate?.isQuorate == true && quorate?.version == 9 && quorate?.members == ["b": 2])
+        #expect(CmanStatus("Membership state: Not-in-Cluster").membership(nodes: "") == nil)
+        #expect(CmanOutput.services(clustat: #"<clustat><quorum quorate="0"/></clustat>"#) == nil)
+        let groups =
+            #"<group name="db" state_str="stopping"/><group name="vm:x" state_str="started" flags_str="frozen"/>"#
+        let services = CmanOutput.services(clustat: "<clustat><groups>\(groups)</groups></clustat>")
+        #expect(services?.mapValues(\.state) == ["service:db": .changing, "vm:x": .frozen])
+    }
+
+    @Test func namesAllOptionsForAnOldSSHD() {
+        var errors = [
+            "no matching key exchange method found. Their offer: weak,diffie-hellman-group14-sha1\r\n",
+            "no matching host key type found. Their offer: $(x),ssh-rsa\r\n", "Permission denied",
+        ]
+        let known = "weak\ndiffie-hellman-group14-sha1\nssh-rsa\n"
+        let options = OldSSHD.options(supported: { _ in known }, connect: { _ in errors.removeFirst() })
+        #expect(
+            options == [
+                "KexAlgorithms +diffie-hellman-group14-sha1", "HostKeyAlgorithms +ssh-rsa",
+                "PubkeyAcceptedKeyTypes +ssh-rsa",
+            ]
+        )
+    }
+}
