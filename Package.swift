@@ -34,7 +34,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
         .library(
             name: "RingbridgeInternals",
             targets: [
-                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs",
+                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "Sides",
                 "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight", "CmanConversion",
             ]
         )
@@ -524,7 +524,7 @@ Part.command.testSupport(
     "FuzzSupport",
     [
         "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire",
-        "CmanConversion", "DaemonQueries", "Dissection",
+        "CmanConversion", "DaemonQueries", "Dissection", "Sides",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],

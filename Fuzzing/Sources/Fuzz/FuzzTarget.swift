@@ -7,13 +7,14 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
-        "cman-node", "totem-node", "pacemaker-xml",
+        "cman-node", "totem-node", "pacemaker-xml", "resume",
         "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
         switch name {
         case "cman": CmanTarget()
+        case "resume": ResumeTarget()
         case "totem": TotemTarget()
         case "services": ServicesTarget()
         case "security": SecurityTarget()

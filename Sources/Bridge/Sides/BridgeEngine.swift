@@ -1,5 +1,6 @@
 import Bridging
 import CmanNode
+import CmanWire
 import EngineKit
 import WireFormat
 
@@ -32,6 +33,9 @@ public struct BridgeEngine: Sendable {
     private var actions: [BridgeAction] = []
     private var reports: [SideReport] = []
     private var hasReportedStop = false
+    private var predecessor: ResumeState?
+    /// Counts the core's actions, except those for messages.
+    private var revision: UInt64 = 0
 
     /// A bridge that does nothing until `start`. `seed` feeds the proxies' random numbers.
     public init(configuration: BridgeEngineConfiguration, seed: UInt64) {
@@ -43,14 +47,18 @@ public struct BridgeEngine: Sendable {
         )
         core.limits = configuration.limits
         bridge = Bridge(configuration: core)
+        if configuration.predecessor?.cluster == cmanClusterNumber(configuration.clusterName.utf8) {
+            predecessor = configuration.predecessor
+        }
     }
 
-    /// Starts the bridge. Nothing is sent before a native member is heard.
+    /// Starts the bridge. Unless it resumes, nothing is sent before a native member is heard.
     ///
     /// If the previous process was killed while a proxy was joining, the addresses of `heirs` are requested at once: a
     /// member may be waiting for an answer from them, and a few seconds later it would wait for ever.
     public mutating func start(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].beginSuccession(at: now, into: &effects) }
+        if let predecessor { resume(predecessor, at: now, into: &effects) }
         settle(at: now, into: &effects)
     }
 
@@ -195,6 +203,58 @@ public struct BridgeEngine: Sendable {
     /// The token rotation times of all Totem proxies together.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 
+    // MARK: Resuming
+
+    /// What a successor needs if this engine gets no further input.
+    package var resumeState: ResumeState {
+        var state = ResumeState()
+        let status = bridge.status(at: .zero)
+        if !status.isStopping {
+            state.legacyMembers = ResumeState.Member.all(on: status.sides.legacy)
+            state.ringMembers = ResumeState.Member.all(on: status.sides.totem)
+        }
+        for side in SideID.allCases { sides[side][0].record(in: &state) }
+        return state
+    }
+
+    /// Changes whenever `resumeState` does, apart from its sequence numbers.
+    package var resumeRevision: UInt64 { revision + sides.legacy[0].revision }
+
+    /// Whether a successor could continue the legacy proxies from `resumeState` without a transition.
+    package var isResumable: Bool {
+        let state = resumeState
+        return !isResuming && (state.membership != nil || state.legacyMembers.isEmpty || state.ringMembers.isEmpty)
+    }
+
+    /// Whether some members are known only from the predecessor. `resumeState` is then as old as the predecessor's.
+    package var isResuming: Bool { predecessor != nil }
+
+    /// Nil until it is known, and if there were no legacy proxies to resume.
+    package var resumeOutcome: ResumeOutcome? { sides.legacy[0].resumeOutcome }
+
+    /// The `config_version` with which legacy proxies join.
+    package var legacyConfigVersion: UInt32 { (sides.legacy[0] as? LegacySide)?.configVersion ?? 0 }
+
+    /// Without a legacy membership to continue, the ring's members are left to be found as usual.
+    private mutating func resume(_ state: ResumeState, at now: Instant, into effects: inout BridgeEffects) {
+        // After a handover, this host has not stored them yet.
+        for (sender, sequence) in resumeState.reliableSequences.sorted(by: <) {
+            effects.report(.storeReliableSequence(sender: sender, sequence))
+        }
+        sides.legacy[0].presumeMembers(of: state, at: now)
+        if resumeOutcome == nil { sides.totem[0].presumeMembers(of: state, at: now) }
+    }
+
+    /// A presumed member of the ring may keep its vote among the kernels, but must not gain one by a join.
+    private mutating func followResumption(at now: Instant) {
+        if let resumeOutcome, resumeOutcome != .resumed, sides.totem[0].presumption != nil {
+            sides.totem[0].endPresumption(at: now)
+        }
+        if sides.legacy[0].presumption == nil, sides.totem[0].presumption == nil { predecessor = nil }
+    }
+
+    // MARK: Settling
+
     /// Carries actions to the sides and their reports back to the core until nothing is left.
     private mutating func settle(at now: Instant, into effects: inout BridgeEffects) {
         repeat {
@@ -206,6 +266,7 @@ public struct BridgeEngine: Sendable {
                 position += 1
             }
             actions.removeAll(keepingCapacity: true)
+            if isResuming { followResumption(at: now) }
             for side in SideID.allCases { forwardReports(of: side, at: now) }
         } while !actions.isEmpty
         if isStopped, !hasReportedStop {
@@ -226,6 +287,10 @@ public struct BridgeEngine: Sendable {
     }
 
     private mutating func carryOut(_ action: BridgeAction, at now: Instant, into effects: inout BridgeEffects) {
+        switch action {
+        case .order(.send, _), .order(.acknowledge, _): break
+        default: revision += 1
+        }
         switch action {
         case .order(let order, let side): sides[side][0].carryOut(order, at: now, into: &effects)
         case .acquireAddress(let node, let side) where sides[side][0].reserves(node, isWanted: true): break

@@ -118,6 +118,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     public var reliableSequences: [UInt32: UInt16] = [:]
     /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
     public var unfinishedJoin: UnfinishedJoin?
+    /// The recent state of the process whose proxies this one continues.
+    var predecessor: ResumeState?
 
     /// A bridge for `nodes` of cluster `clusterName`; expected votes are those of all nodes, the rest has the
     /// protocols' defaults.

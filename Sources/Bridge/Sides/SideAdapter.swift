@@ -3,7 +3,7 @@ import EngineKit
 import WireFormat
 
 /// The interface of a side for `BridgeEngine`, which tests for abilities, never for a particular side.
-protocol SideAdapter: SideSuccession {
+protocol SideAdapter: SideSuccession, SideResumption {
     /// The side's abilities, and the properties of its protocol that the core depends on.
     var traits: SideTraits { get }
 

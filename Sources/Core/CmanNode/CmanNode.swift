@@ -28,6 +28,8 @@ public struct CmanNode: NodeEngine {
     var scratchSlot: Int
     var queues: OutgoingQueues
     var outstanding: OutstandingMessage?
+    /// How many of the queued and outstanding messages are `OutgoingMessage.isAwaited`.
+    var awaitedMessages = 0
     var currentInterface = 0
     var nextTag: UInt64 = 0
     /// The thread that receives and retransmits has crashed (`CmanProfileRules.overrunsOnReceive`). The other threads

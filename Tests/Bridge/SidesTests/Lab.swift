@@ -36,6 +36,8 @@ final class Lab {
         /// The highest configuration version that its member has seen.
         var newestConfiguration: UInt32 = 0
         var ended = false
+        /// How often its member has reported that it lacks quorum.
+        var quorumLosses = 0
 
         mutating func noteDeparture(of node: UInt32) { notices[inbox.count, default: []].insert(node) }
     }
@@ -174,6 +176,9 @@ final class Lab {
     }
 
     func startBridge(seed: UInt64 = 7) { bridgeHost.start(seed: seed) }
+
+    /// From now on, a killed process leaves its `ResumeState` to the next.
+    func keepResumeState() { bridgeHost.keepsResumeState = true }
 
     /// The process dies: nothing more is sent.
     func killBridge() { bridgeHost.crash() }
@@ -361,6 +366,11 @@ final class Lab {
     /// A program of legacy member `id` listens on `port`.
     func listen(_ id: UInt32, on port: UInt8) { command(legacy: id) { node, _, _ in node.openPort(port) } }
 
+    /// A program of legacy member `id` asks whether `node` listens.
+    func probe(_ node: UInt32, fromLegacy id: UInt32) {
+        command(legacy: id) { $0.probeListener(node: node, port: Self.port, at: $1, into: &$2) }
+    }
+
     /// A program of legacy member `id` sends one byte to `port`, to all or to one node.
     func sendFromLegacy(_ id: UInt32, port: UInt8, to target: UInt32 = 0) {
         command(legacy: id) { node, now, effects in
@@ -520,6 +530,7 @@ final class Lab {
             legacy[id]?.lost.append(member.id)
             legacy[id]?.noteDeparture(of: member.id)
         case .portClosed(let node, Self.port): legacy[id]?.noteDeparture(of: node)
+        case .quorum(let quorum) where !quorum.isQuorate: legacy[id]?.quorumLosses += 1
         case .left: legacy[id]?.ended = true
         case .barrier(let name, .completed): legacy[id]?.barriers.append(name)
         default: break
@@ -543,6 +554,7 @@ final class Lab {
         case .group(let group): for change in group.left { totem[id]?.noteDeparture(of: change.process.node) }
         case .cman(.portClosed(let node, Self.port)), .cman(.memberDown(let node, _)):
             totem[id]?.noteDeparture(of: node)
+        case .quorum(let quorum) where !quorum.isQuorate: totem[id]?.quorumLosses += 1
         case .cman(.barrier(let name)): totem[id]?.barriers.append(name)
         case .cman(.newerConfiguration(let version, _)): totem[id]?.newestConfiguration = version
         case .cman(.leaving(_, let reason)): totem[id]?.reasons.append(reason)

@@ -1,6 +1,7 @@
 import BridgeConfiguration
 import Bridging
 import Configuration
+import Sides
 import WireFormat
 
 /// The log messages for the bridge's events.
@@ -106,6 +107,19 @@ enum BridgeLogText {
         case .expelled(let reason): "expelled: \(reason)"
         case .killed: "killed"
         case .doubleIdentity: "the real node has joined this side"
+        }
+    }
+}
+
+extension BridgeLogText {
+    static func describe(_ outcome: ResumeOutcome) -> String {
+        let rejoin = "the legacy proxies cannot resume, and will join again"
+        return switch outcome {
+        case .resumed: "the legacy proxies have resumed without a transition"
+        case .unsettled: "\(rejoin): the previous process ended during a membership change or an unanswered request"
+        case .reconfigured: "\(rejoin): their names or addresses have changed in the configuration"
+        case .viewChanged: "\(rejoin): the membership has changed"
+        case .unconfirmed: "\(rejoin): an address is unavailable, or no legacy member has answered"
         }
     }
 }

@@ -30,6 +30,9 @@ public struct BridgeProcess: LoopParticipant {
     private let sockets: BridgeSockets
     private let addresses: AddressManager
     private let state: StateFile
+    private let resumeRecord: ResumeRecord
+    private var hasLoggedResumption = false
+    private var watchdog = ServiceWatchdog()
     private let admin: AdminEndpoint
     private let flight: FlightRecorder?
     private var snapshots: SnapshotSchedule
@@ -92,6 +95,7 @@ public struct BridgeProcess: LoopParticipant {
         try process.begin()
         defer { process.releaseAllAddresses() }
         try loop.run(&process)
+        process.resumeRecord.discard()
         logger.info("stopped")
         return process.isInterrupted ? 1 : 0
     }
@@ -133,10 +137,12 @@ public struct BridgeProcess: LoopParticipant {
                 .present
             }
         addresses = AddressManager(policy: policy, registry: registry, firstToken: Self.firstAddressToken)
-        engine = BridgeEngine(
-            configuration: settings.engineConfiguration(state: state),
-            seed: UInt64.random(in: 0 ... .max)
-        )
+        resumeRecord = ResumeRecord(in: state)
+        var configuration = settings.engineConfiguration(state: state)
+        if let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
+            configuration.resumeMembers(of: stored, age: age)
+        }
+        engine = BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max))
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
@@ -158,6 +164,7 @@ public struct BridgeProcess: LoopParticipant {
             """
         )
         engine.start(at: now, into: &effects)
+        if engine.isResuming { logger.notice("resuming with the members that the previous bridge process knew") }
         for side in SideID.allCases {
             for node in settings.nodes {
                 for (address, interface) in sockets.addresses(of: node.id, on: side) where !inUse.contains(address) {
@@ -228,7 +235,7 @@ public struct BridgeProcess: LoopParticipant {
         var earliest = snapshots.nextDeadline
         for deadline in [
             sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, flight?.nextDeadline,
-            reload.map { _ in nextReloadPoll },
+            reload.map { _ in nextReloadPoll }, watchdog?.nextDeadline,
         ] {
             if let deadline, deadline < earliest { earliest = deadline }
         }
@@ -273,7 +280,9 @@ public struct BridgeProcess: LoopParticipant {
         engine.advance(to: now, into: &effects)
         settle(at: now)
         flight?.advance(to: now)
+        watchdog?.advance(to: now)
         if snapshots.isDue(at: now) {
+            followResumption(at: now)
             advanceFencing(to: now)
             publish(at: now)
         }
@@ -316,6 +325,14 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     public mutating func recordingRequested(at now: Instant) { flight?.record("request", at: now) }
+
+    private mutating func followResumption(at now: Instant) {
+        // Otherwise a bridge that keeps crashing would vote for members that no process has seen for a long time.
+        if !engine.isResuming { resumeRecord.confirm(at: now) }
+        guard !hasLoggedResumption, let outcome = engine.resumeOutcome else { return }
+        hasLoggedResumption = true
+        logger.log(level: outcome == .resumed ? .notice : .warning, "\(BridgeLogText.describe(outcome))")
+    }
 
     private mutating func advanceFencing(to now: Instant) {
         let evidence = FencingMachine.Evidence(
@@ -368,6 +385,9 @@ public struct BridgeProcess: LoopParticipant {
             circumstances.hostProblems.append(SendFailureWatch.describe(error))
         }
         circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
+        if engine.isResuming {
+            circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
+        }
         return circumstances
     }
 
@@ -438,6 +458,7 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     private mutating func carryOut(at now: Instant) {
+        resumeRecord.store(engine.resumeState, revision: engine.resumeRevision)
         guard !effects.isEmpty else { return }
         for effect in effects.effects {
             switch effect {
@@ -519,7 +540,7 @@ public struct BridgeProcess: LoopParticipant {
         case .acquireAddress(let node, let side):
             for (address, interface) in sockets.addresses(of: node, on: side) {
                 awaitedAddresses.insert(address)
-                addresses.acquire(address, on: interface, at: now)
+                addresses.acquire(address, on: interface, isUrgent: engine.isResuming, at: now)
             }
         case .releaseAddress(let node, let side):
             sockets.close(node, on: side)

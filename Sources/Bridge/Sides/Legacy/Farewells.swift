@@ -74,6 +74,7 @@ extension LegacySide {
     /// Another host is using the address of `node`. Its proxy sends LEAVE unless it already has, and nothing more.
     mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) {
         guard let index = index(of: node) else { return }
+        endResumption(.unconfirmed, at: now, into: &effects)
         let reason = proxies[index].farewell?.reason ?? proxies[index].departure ?? .down
         proxies[index].isLeaving = true
         proxies[index].farewell = nil

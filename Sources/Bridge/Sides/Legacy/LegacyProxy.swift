@@ -34,6 +34,8 @@ struct LegacyProxy: Sendable {
     var obstacle: String?
     /// Whether its vote waits for a `LinkTest`.
     private(set) var awaitsLinkTest = false
+    /// `CmanNode.isSettled`, as of the last call.
+    private(set) var isSettled = false
     /// The native member whose administrator killed it.
     var killer: UInt32?
     /// The messages that it was given to send.
@@ -71,6 +73,7 @@ struct LegacyProxy: Sendable {
         body(&node, &effects)
         nextDeadline = node.nextDeadline
         awaitsLinkTest = node.awaitsLinkTest
+        isSettled = node.isSettled
     }
 }
 

@@ -40,6 +40,10 @@ struct LegacySide: EngineSide {
     /// The last join of a proxy, until all proxies have answered its ENDTRANS.
     var join: UnfinishedJoin?
     var succession: Succession?
+    var presumption: Presumption?
+    var pendingMembership: PendingMembership?
+    var resumeOutcome: ResumeOutcome?
+    var revision: UInt64 = 0
     /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that
     /// join.
     var joiner: UInt32?
@@ -148,6 +152,7 @@ struct LegacySide: EngineSide {
 
     /// Runs after every input: proxies leave and join in turn, and changes are reported.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
+        advanceResumption(at: now, into: &effects)
         sendDueLeaves(at: now, into: &effects)
         advanceLinkTest(at: now, into: &effects)
         inviteNext(at: now, into: &effects)
@@ -183,6 +188,7 @@ struct LegacySide: EngineSide {
         if let end = proxyEnds[sender], now < end + Self.echoes { return }
         // The node's own host is sending again.
         if former.remove(sender) != nil { isStale = true }
+        reviewResumption(packet.body, from: sender, at: now, into: &effects)
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)
         case .barrier(let message): noteBarrier(message, packet.header, at: now, into: &effects)
@@ -283,6 +289,7 @@ struct LegacySide: EngineSide {
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
         if let rivals = rivalry.deadline { earliest = earliest.map { min($0, rivals) } ?? rivals }
+        if let resumption = resumptionDeadline { earliest = earliest.map { min($0, resumption) } ?? resumption }
         if let succession, succession.isWaiting {
             earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline
         }
@@ -299,6 +306,7 @@ struct LegacySide: EngineSide {
         guard let position = add(identity, at: now) else { return }
         prober.add(identity.openPorts)
         reports.append(.proxy(identity.id, .joining))
+        guard pendingMembership == nil else { return }
         run(position, at: now, into: &effects) { $0.join(at: now, into: &$1) }
         invitation.isOpen = true
     }
@@ -351,7 +359,9 @@ struct LegacySide: EngineSide {
     }
 
     mutating func call(_ index: Int, _ body: (inout CmanNode, inout CmanEffects) -> Void) {
+        let wasSettled = proxies[index].isSettled
         proxies[index].call(&engineEffects, body)
+        if proxies[index].isSettled != wasSettled { revision += 1 }
     }
 
     func destination(_ destination: CmanDestination, of index: Int) -> BridgeDestination {
@@ -363,6 +373,13 @@ struct LegacySide: EngineSide {
     @discardableResult
     func sendFromHost(_ body: CmanBody, to node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
         let timers = configuration.legacy.timers
+        guard observer.hasHeard(node, since: now - timers.hello - timers.retransmit) else { return false }
+        transmitFromHost(body, to: node, into: &effects)
+        return true
+    }
+
+    /// The same, whether or not `node` has been heard.
+    func transmitFromHost(_ body: CmanBody, to node: UInt32, into effects: inout BridgeEffects) {
         var packet = CmanPacket()
         packet.header.sourcePort = CmanPort.membership
         packet.header.targetPort = CmanPort.membership
@@ -370,12 +387,9 @@ struct LegacySide: EngineSide {
         packet.header.sequence = 1
         packet.header.flags = .noAck
         packet.body = body
-        guard observer.hasHeard(node, since: now - timers.hello - timers.retransmit),
-            let endpoint = observer.addresses[node]?.first, let datagram = try? packet.bytes()
-        else { return false }
+        guard let endpoint = observer.addresses[node]?.first, let datagram = try? packet.bytes() else { return }
         let bytes = datagram.withUnsafeBytes { effects.keep($0) }
         effects.transmit(bytes, to: .legacy(proxy: BridgeDestination.host, to: .endpoint(endpoint, interface: 0)))
-        return true
     }
 
     /// Queries the native members for their open ports.
@@ -426,6 +440,7 @@ struct LegacySide: EngineSide {
     mutating func reportChanges(at now: Instant) {
         guard isStale else { return }
         isStale = false
+        revision += 1
         compareProxies(at: now)
         reportMembers()
         noteSilence(at: now)
@@ -493,6 +508,7 @@ struct LegacySide: EngineSide {
         } else {
             // Keep the votes and names that the proxies knew.
             for id in observer.members where index(of: id) == nil { present[id] = natives[id] ?? NativeMember(id: id) }
+            for id in presumption?.members ?? [] { present[id] = natives[id] }
         }
         return present
     }

@@ -17,7 +17,8 @@ extension LegacySide {
                 proxies[index].farewell = (.down, now)
                 return
             }
-            received.forgetOldMessages(at: now)
+            // A proxy that resumes has passed no barrier, so its predecessor's last message may still be repeated.
+            if pendingMembership == nil { received.forgetOldMessages(at: now) }
             for sender in continuity.keys { continuity[sender]?.forgetNumber() }
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.probeNow(at: now) }

@@ -11,6 +11,7 @@ extension LegacySide {
         case .admit(let identity):
             admit(identity, at: now, into: &effects)
         case .withdraw(let node, let departure):
+            endResumption(.viewChanged, at: now, into: &effects)
             guard let index = index(of: node) else { return gone(node) }
             proxies[index].isLeaving = true
             // Its last acknowledgements must not be overtaken: those of a node that has left do not count.
@@ -68,7 +69,7 @@ extension LegacySide {
     private mutating func gone(_ node: UInt32) { reports.append(.proxy(node, .gone(.withdrawn))) }
 
     /// Sends PORTCLOSED, and keeps listening. cman has no message for an opened port, so the next data ends the gap.
-    private mutating func announceGap(
+    mutating func announceGap(
         on ports: Set<UInt8>,
         _ index: Int,
         at now: Instant,
@@ -104,7 +105,7 @@ extension LegacySide {
             reports.append(.sendFailed(from: message.source, tag, .proxyLost))
             return
         }
-        proxies[index].sentPorts.insert(message.targetPort)
+        if proxies[index].sentPorts.insert(message.targetPort).inserted { revision += 1 }
         proxies[index].announcedPorts.remove(message.targetPort)
         var failure: CmanSendError?
         var engineTag: CmanTag?

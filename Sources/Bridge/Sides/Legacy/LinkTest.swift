@@ -120,7 +120,7 @@ extension LegacySide {
                 case .joinConf(let list) = packet.body
             else { return false }
             var parts = [Array(datagram)]
-            var members = list.entries.compactMap { CmanMember(ifMember: $0) }
+            var members = list.entries.compactMap { CmanMember($0) }.filter { $0.state == .member }
             if isTester, case .confirmation(let earlier, source, _, let listed)? = linkTest?.purpose {
                 guard earlier.count < configuration.legacy.timers.maxNodes else { return true }
                 parts = earlier + parts
@@ -261,14 +261,14 @@ extension LegacySide {
 }
 
 extension CmanMember {
-    fileprivate init?(ifMember entry: CmanNodeEntry) {
-        guard entry.state == State.member.rawValue else { return nil }
+    init?(_ entry: CmanNodeEntry) {
+        guard let state = State(rawValue: entry.state) else { return nil }
         self.init(
             id: entry.nodeID,
             name: String(decoding: entry.name, as: UTF8.self),
             votes: entry.votes,
             expectedVotes: entry.expectedVotes,
-            state: .member,
+            state: state,
             addresses: entry.addresses.map(\.endpoint)
         )
     }

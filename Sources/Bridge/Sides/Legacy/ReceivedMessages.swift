@@ -53,6 +53,9 @@ package struct ReceivedMessages: Sendable {
     /// The restored sequence numbers of the senders that have sent nothing since.
     package var restored: [UInt32: UInt16] { reliable.compactMapValues { $0.arrival == nil ? $0.sequence : nil } }
 
+    /// The number of the last reliable message that was accepted from each sender.
+    var lastSequences: [UInt32: UInt16] { reliable.mapValues(\.sequence) }
+
     /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join.
     /// A sender may have restarted while no proxy was a member, and a new message could have the old one's number.
     package mutating func forgetOldMessages(at now: Instant) {

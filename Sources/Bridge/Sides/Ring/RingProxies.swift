@@ -19,6 +19,7 @@ struct RingProxies: Sendable {
     var farewells: [UInt32: Departure] = [:]
     /// Native members whose last witness among the proxies was withdrawn, and how long others may take to find them.
     var unwitnessed: [UInt32: Instant] = [:]
+    var presumption: Presumption?
     /// Native members that a proxy has lost from its ring, until one finds them again or they are reported as gone.
     var parted: Set<UInt32> = []
     /// Proxies that have left and are not reported as gone yet (`RingSide.lingering`), with the time at which to look
@@ -55,6 +56,7 @@ struct RingProxies: Sendable {
     /// When a proxy or a wait needs attention next.
     var nextDeadline: Instant? {
         var earliest = unwitnessed.values.min()
+        if let end = presumption?.deadline { earliest = min(end, earliest ?? end) }
         if let end = departed.values.min() { earliest = min(end, earliest ?? end) }
         for index in all.indices {
             guard let deadline = all[index].nextDeadline else { continue }

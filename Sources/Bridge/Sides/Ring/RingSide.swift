@@ -263,10 +263,13 @@ extension RingSide {
     mutating func reportChanges(at now: Instant) {
         if !ring.departed.isEmpty { reportDeparted(at: now) }
         if let end = ring.unwitnessed.values.min(), end <= now { ring.isStale = true }
+        if let end = ring.presumption?.deadline, end <= now { ring.isStale = true }
         guard ring.isStale else { return }
         ring.isStale = false
         removeProxies(at: now) { $0.end != nil }
         reportMembers(at: now)
+        // A ring of only proxies would swallow the messages for the presumed members, and knows nothing of them.
+        guard ring.presumption == nil else { return }
         let isOperational = isOperational
         if let authority { reportServices(of: authority, isOperational: isOperational) }
         if isOperational != ring.wasOperational {
@@ -304,6 +307,8 @@ extension RingSide {
         if !ring.former.isEmpty { ring.former = ring.former.filter { present.contains($0) && !isSucceeded($0) } }
         present.subtract(ring.former)
         for proxy in ring.all { present.remove(proxy.id) }
+        reviewPresumption(among: present, at: now)
+        present.formUnion(ring.presumption?.members ?? [])
         if !ring.unwitnessed.isEmpty {
             ring.unwitnessed = ring.unwitnessed.filter { ring.natives[$0.key] != nil && !present.contains($0.key) }
         }

@@ -21,6 +21,8 @@ struct AddressClaim {
     /// a late proxy costs the cluster more. Three probes still tolerate the loss of two.
     static let probes = 3
     static let probeInterval = Interval.milliseconds(200)
+    /// For an address whose peers are already waiting for an answer. A host on the same link replies well within it.
+    static let urgentProbeInterval = Interval.milliseconds(30)
     /// The maximum random delay before each probe. It breaks the tie between two hosts that start together.
     static let spread = Interval.milliseconds(100)
     /// The first announcement is sent when the address is added; two more follow in case it is lost.
@@ -32,12 +34,19 @@ struct AddressClaim {
     private(set) var nextDeadline: Instant?
 
     private var random: RandomSource?
+    private var probeInterval = Self.probeInterval
 
     /// `random` adds jitter to the probes (RFC 5227 section 2.1.1); without it they are evenly spaced.
     init(at now: Instant, random: RandomSource? = nil) {
         self.random = random
         nextDeadline = now
         nextDeadline = now + wait()
+    }
+
+    /// Probes at once, and in quick succession.
+    init(urgentlyAt now: Instant) {
+        probeInterval = Self.urgentProbeInterval
+        nextDeadline = now
     }
 
     /// Skips probing and only announces an address that is already held.
@@ -59,7 +68,7 @@ struct AddressClaim {
         switch state {
         case .probing(let sent) where sent < Self.probes:
             state = .probing(sent + 1)
-            nextDeadline = now + Self.probeInterval + wait()
+            nextDeadline = now + probeInterval + wait()
             return [.probe]
         case .probing:
             state = .held(1)

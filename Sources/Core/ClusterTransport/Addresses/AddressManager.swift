@@ -126,8 +126,9 @@ package final class AddressManager {
     }
 
     /// Starts to acquire `address` on `interface` (nil: the interface that already has it). `takeOutcomes` reports the
-    /// result.
-    package func acquire(_ address: IPAddress, on interface: NetworkInterface?, at now: Instant) {
+    /// result. `isUrgent` shortens the probing to a tenth of a second.
+    package func acquire(_ address: IPAddress, on interface: NetworkInterface?, isUrgent: Bool = false, at now: Instant)
+    {
         guard entries[address] == nil else { return outcomes.append((address, .held)) }
         do throws(SystemCallError) {
             if address.isLoopback {
@@ -154,7 +155,9 @@ package final class AddressManager {
                 entries[address] = Entry(interface: interface, stage: .asking(child), token: token())
                 polls = now + Self.hookPoll
             case .managed:
-                try claim(address, on: interface, at: now)
+                let jitter = RandomSource(seed: random.next())
+                let claim = isUrgent ? AddressClaim(urgentlyAt: now) : AddressClaim(at: now, random: jitter)
+                try begin(claim, address, on: interface)
             }
         } catch {
             outcomes.append((address, .refused(advice(error))))
@@ -184,8 +187,9 @@ package final class AddressManager {
         }
     }
 
-    private func claim(_ address: IPAddress, on interface: NetworkInterface?, at now: Instant) throws(SystemCallError) {
-        let claim = AddressClaim(at: now, random: RandomSource(seed: random.next()))
+    private func begin(_ claim: AddressClaim, _ address: IPAddress, on interface: NetworkInterface?)
+        throws(SystemCallError)
+    {
         guard let interface, let stage = try claiming(claim, address, on: interface) else {
             return outcomes.append((address, .refused("no Ethernet interface is configured for it")))
         }

@@ -41,6 +41,8 @@ struct OutgoingMessage: Sendable {
     /// It goes to the address of its target node instead of the group.
     var isDirect = false
     var expiry = MessageExpiry.never
+    /// Other members depend on it: it is an answer, or changes their state.
+    var isAwaited = false
     /// Counts up over both queues, to keep the order between them.
     var number: UInt64 = 0
 }

@@ -51,7 +51,8 @@ extension CmanNode {
             isLivenessProbe: isLivenessProbe,
             blocksThread: blocksThread(body),
             isDirect: goesDirectly(body),
-            expiry: expiry ?? self.expiry(of: body)
+            expiry: expiry ?? self.expiry(of: body),
+            isAwaited: !flags.contains(.noAck) && kind != .listenReq && kind != .portClosed
         )
         guard flags.contains(.noAck) else { return sendOrQueue(message, into: &effects) }
         launch(message, into: &effects)
@@ -63,6 +64,7 @@ extension CmanNode {
 
     /// Sends a reliable message or queues it; false when the queue is full and the message is dropped.
     mutating func sendOrQueue(_ message: OutgoingMessage, into effects: inout CmanEffects) -> Bool {
+        if message.isAwaited { awaitedMessages += 1 }
         let mustWait = message.targetPort > CmanPort.highestProtected && isBlocked
         if outstanding == nil, !mustWait {
             var message = message
@@ -78,7 +80,7 @@ extension CmanNode {
             return true
         }
         guard queues.append(message) else {
-            slots.release(message.slot)
+            release(message)
             effects.report(
                 .refused(
                     .unexpected(message: "queue", detail: "full, a message is dropped", from: configuration.ownEndpoint)
@@ -234,9 +236,14 @@ extension CmanNode {
 
     /// Called when all remaining recipients have acknowledged a message.
     mutating func complete(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        slots.release(message.slot)
+        release(message)
         if let tag = message.tag { effects.report(.sent(tag)) }
         if case .withRollCall(let node) = message.expiry { noteRollCallAnswered(for: node) }
+    }
+
+    private mutating func release(_ message: OutgoingMessage) {
+        slots.release(message.slot)
+        if message.isAwaited { awaitedMessages -= 1 }
     }
 
     // MARK: Missing acknowledgements
@@ -292,7 +299,7 @@ extension CmanNode {
     }
 
     private mutating func fail(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        slots.release(message.slot)
+        release(message)
         if let tag = message.tag { effects.report(.sendFailed(tag, .notMember)) }
     }
 }

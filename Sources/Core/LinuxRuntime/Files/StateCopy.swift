@@ -26,6 +26,7 @@ final class StateCopy: Sendable {
     private let done: WakeUp
     private let isClosing = Atomic<Bool>(false)
 
+    private static let memorySize = StateFile.size + StateFile.annexSize
     /// How stale the file can be when the host crashes.
     private static let period = Interval.milliseconds(100)
     /// How long the process waits for the file system when it exits.
@@ -73,7 +74,7 @@ final class StateCopy: Sendable {
     }
 
     deinit {
-        munmap(memory.start, StateFile.size)
+        munmap(memory.start, Self.memorySize)
     }
 
     /// Whether the file is empty, was only partly created, or has this format.
@@ -108,14 +109,14 @@ final class StateCopy: Sendable {
         defer { close(number) }
         var found = stat()
         guard fstat(number, &found) == 0, found.st_mode & S_IFMT == S_IFREG, found.st_uid == geteuid(),
-            posix_fallocate(number, 0, off_t(StateFile.size)) == 0,
-            let start = mmap(nil, StateFile.size, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0), start != MAP_FAILED
+            posix_fallocate(number, 0, off_t(memorySize)) == 0,
+            let start = mmap(nil, memorySize, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0), start != MAP_FAILED
         else { return nil }
         return (name, start)
     }
 
     private static func privateMemory() throws(SystemCallError) -> UnsafeMutableRawPointer {
-        guard let start = mmap(nil, StateFile.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
+        guard let start = mmap(nil, memorySize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
             start != MAP_FAILED
         else {
             throw SystemCallError("allocate memory for the state", code: errno)

@@ -39,6 +39,8 @@ public final class StateFile {
     private static let capacity = 8192
     /// The size of the slots, including the header slot, in bytes.
     static var size: Int { MemoryLayout<Slot>.stride * (capacity + 1) }
+    /// The size of `annex`, in bytes.
+    package static var annexSize: Int { 1 << 16 }
 
     private let slots: UnsafeMutableBufferPointer<Slot>
     private let copy: StateCopy
@@ -83,6 +85,10 @@ public final class StateFile {
         copy.used.store(places.count, ordering: .releasing)
         return true
     }
+
+    /// Memory that survives a crash of the process, but is never copied to the file. After a clean exit or a reboot it
+    /// is zero.
+    package var annex: UnsafeMutableRawPointer { copy.memory.start + Self.size }
 
     /// Every number of `kind`, by node.
     public func all(_ kind: Kind) -> [UInt32: UInt64] {

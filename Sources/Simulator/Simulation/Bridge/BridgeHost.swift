@@ -11,6 +11,7 @@ import WireFormat
 package final class BridgeHost: SimulatedHost {
     /// How long it takes to probe for an address and to announce it.
     private static let probing = Interval.milliseconds(600)
+    private static let urgentProbing = Interval.milliseconds(90)
 
     /// Its number on the network.
     package let number: Int
@@ -33,6 +34,9 @@ package final class BridgeHost: SimulatedHost {
     /// Schedules the answer to `acquireAddress`, which `finishProbing` gives: node, side, and how long probing takes.
     package var answer: (UInt32, SideID, Interval) -> Void = { _, _, _ in }
 
+    /// Whether a crash kills only the process, so that the next one finds its `ResumeState`. Otherwise the host reboots.
+    package var keepsResumeState = false
+
     /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
     private let transport: RingTransport
@@ -41,6 +45,9 @@ package final class BridgeHost: SimulatedHost {
     private var engineDeadline: Instant?
     /// Set once kernels have replaced the bridge for good.
     private var standIns: StandIns?
+    private var resumeBytes: [UInt8] = []
+    private var resumeRevision: UInt64?
+    private var resumeTime = Instant.zero
     private var effects = BridgeEffects(capacity: 4096)
 
     /// A host on `network` whose process does not run yet.
@@ -60,6 +67,11 @@ package final class BridgeHost: SimulatedHost {
     /// Starts a process of the bridge.
     package func start(seed: UInt64) {
         guard standIns == nil else { return }
+        var configuration = configuration
+        if let state = ResumeState(bytes: resumeBytes) {
+            configuration.resumeMembers(of: state, age: network.now - resumeTime)
+        }
+        resumeRevision = nil
         engine = BridgeEngine(configuration: configuration, seed: seed)
         lastHellos = [:]
         network.bringUp(number)
@@ -109,10 +121,17 @@ package final class BridgeHost: SimulatedHost {
         guard var engine else { return }
         self.engine = nil
         body(&engine, network.now, &effects)
+        if keepsResumeState { storeResumeState(of: engine) }
         guard carryOut(by: engine) else { return crash() }
         engineDeadline = ask(&engine) { $0.nextDeadline }
         self.engine = engine
         network.rearm(number)
+    }
+
+    private func storeResumeState(of engine: BridgeEngine) {
+        if resumeRevision != engine.resumeRevision { resumeBytes = engine.resumeState.bytes }
+        resumeRevision = engine.resumeRevision
+        if !engine.isResuming { resumeTime = network.now }
     }
 
     package func receive(
@@ -164,7 +183,7 @@ package final class BridgeHost: SimulatedHost {
                     transport.transmit($0, to: destination, from: proxy, members: members, host: number, on: network)
                 }
             case .event(let event):
-                carryOut(event)
+                carryOut(event, isUrgent: engine.isResuming)
                 observer(event)
             }
         }
@@ -185,11 +204,11 @@ package final class BridgeHost: SimulatedHost {
         return rest.datagrams == 0
     }
 
-    private func carryOut(_ event: BridgeEvent) {
+    private func carryOut(_ event: BridgeEvent, isUrgent: Bool) {
         switch event {
         case .acquireAddress(let node, let side):
             pending[side]?.insert(node)
-            answer(node, side, Self.probing)
+            answer(node, side, isUrgent ? Self.urgentProbing : Self.probing)
         case .releaseAddress(let node, let side):
             pending[side]?.remove(node)
             held[side]?.remove(node)

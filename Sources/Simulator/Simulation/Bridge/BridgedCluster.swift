@@ -219,6 +219,9 @@ package final class BridgedCluster {
         parts?.totem.timers = bridgeHost?.configuration.totem.timers
     }
 
+    /// Makes a crash of the bridge kill only its process, so that the next one can resume.
+    func keepResumeState() { bridgeHost?.keepsResumeState = true }
+
     private func schedule(_ task: Task, at time: Instant) {
         tasks.append(task)
         network.schedule(step: tasks.count - 1, at: time)

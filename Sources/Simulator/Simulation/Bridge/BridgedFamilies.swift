@@ -10,7 +10,31 @@ public enum BridgedFamilies {
         return mix
     }
 
-    public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels + [withStreams]
+    public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels + [withStreams] + withRestarts
+
+    /// Kills of the bridge's process under steady traffic: first alone, at two and two, and then among other faults.
+    private static let withRestarts: [BridgedScenario] = {
+        var mix = FaultMix(count: 0, span: .seconds(40), duration: .seconds(1)...(.seconds(10)))
+        var alone = BridgedScenario(name: "bridge-kernel-resumes", legacy: 2, totem: 2, profile: .kernel, mix: mix)
+        alone.bridgeFaults = mix
+        alone.restarts = .unnoticed
+        alone.streamPeriod = .milliseconds(500)
+        mix.count = 1
+        mix.crashes = true
+        var mixed = BridgedScenario(
+            name: "bridge-kernel-kills",
+            legacy: 3,
+            totem: 2,
+            profile: .kernel,
+            mix: mix,
+            moves: 1
+        )
+        mixed.bridgeFaults = withStreams.bridgeFaults
+        mixed.bridgeFaults?.count = 1
+        mixed.restarts = .any
+        mixed.streamPeriod = .seconds(2)
+        return [alone, mixed]
+    }()
 
     /// Steady traffic through short faults of the bridge, which one side often survives while the other does not.
     private static let withStreams: BridgedScenario = {

@@ -254,6 +254,7 @@ final class TotemPart: EngineEnvironment {
             }
             cluster.groupJoins[process] = cluster.network.now
         case .cman(.disallowed(let node)): cluster.note(.state("disallows node \(node)"), of: process)
+        case .quorum(let quorum) where !quorum.isQuorate: cluster.note(.state(BridgedCluster.inquorate), of: process)
         case .quorum, .unheard, .configuration, .storeExpectedVotes, .cman: break
         }
     }

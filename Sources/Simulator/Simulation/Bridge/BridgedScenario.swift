@@ -32,6 +32,8 @@ public struct BridgedScenario: Scenario {
     public var messages: Int
     /// If set, every node also broadcasts with this period, so that any fault hits a stream of messages.
     var streamPeriod: Interval?
+    /// Kills of the bridge's process, after which it may resume.
+    var restarts: BridgeRestarts?
     /// If set, a run fails when this calls the bridge healthy although it is not.
     package var healthVerdict: HealthVerdict?
 
@@ -100,6 +102,7 @@ public struct BridgedScenario: Scenario {
             mix.victim = nodes
             script.add(mix.schedule(hosts: 0..<nodes + 1, from: begin, random: &faults))
         }
+        if let restarts { script.add(restarts.schedule(of: nodes, from: begin, over: span, random: &faults)) }
         if let streamPeriod {
             for node in 0..<nodes {
                 var time = begin + random.interval(upTo: streamPeriod)
@@ -129,6 +132,7 @@ public struct BridgedScenario: Scenario {
         )
         cluster.network.tap = tap
         if bridgeFaults != nil { cluster.quietenRing() }
+        if restarts != nil { cluster.keepResumeState() }
         if let (control, time) = control { cluster.schedule(control, at: time) }
         if control == nil, healthVerdict != nil { cluster.sampleStatus() }
         cluster.schedule(script)
@@ -161,6 +165,7 @@ public struct BridgedScenario: Scenario {
         violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
         violations += cluster.gapViolations(isWhole: isWhole)
         violations += cluster.membershipViolations()
+        if restarts == .unnoticed { violations += cluster.restartViolations(in: script) }
         if let healthVerdict { violations += cluster.healthViolations(healthVerdict) }
         if bridgeFaults != nil, let loss = cluster.ringLosses.first {
             violations.append(Violation("no healthy ring member is lost", loss))

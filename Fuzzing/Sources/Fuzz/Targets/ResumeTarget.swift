@@ -1,0 +1,16 @@
+import Sides
+
+/// The state that a bridge leaves for its successor.
+struct ResumeTarget: FuzzTarget {
+    /// A state without native members, whose view has only the proxy of node 1.
+    static var seed: [UInt8] {
+        func zeros(_ count: Int) -> [UInt8] { Array(repeating: 0, count: count) }
+        let proxies: [UInt8] = [1, 0, 1] + zeros(13)
+        let nodes: [UInt8] = [1, 0, 1, UInt8(ascii: "a"), 2, 0, 0, 1, 1, 0, 0, 0, 1, 0, 0, 0]
+        return Array([[1], zeros(11), proxies, nodes, zeros(24)].joined())
+    }
+
+    func run(_ input: UnsafeRawBufferPointer) {
+        if let state = ResumeState(bytes: Array(input)) { expectSame(state.bytes, input, "resume state") }
+    }
+}

@@ -1,0 +1,59 @@
+import CmanNode
+import EngineKit
+
+/// What another process needs to continue a bridge's proxies, on the same host or on another
+/// (docs/internals/bridge-design.md#resuming-after-a-restart).
+public struct ResumeState: Sendable, Hashable {
+    /// A native member of one side.
+    struct Member: Sendable, Hashable {
+        var id: UInt32 = 0
+        var votes: UInt32?
+        /// The ports on which its programs listen.
+        var ports: Set<UInt8> = []
+    }
+
+    /// The legacy cluster as its proxies knew it.
+    struct Membership: Sendable, Hashable {
+        var view = SettledView()
+        /// The member proxies, each with the ports to which it has sent.
+        var proxies: [UInt32: Set<UInt8>] = [:]
+    }
+
+    /// The oldest state whose members a bridge presumes to be up. Idle kernels miss a proxy after 16 s at the earliest.
+    package static let lifetime = Interval.seconds(10)
+
+    var cluster: UInt16 = 0
+    var legacyMembers: [Member] = []
+    var ringMembers: [Member] = []
+    /// Nil if the legacy proxies have to join again.
+    var membership: Membership?
+    var ringSequences: [UInt32: UInt64] = [:]
+    var reliableSequences: [UInt32: UInt16] = [:]
+}
+
+/// What became of the legacy proxies of the previous process.
+package enum ResumeOutcome: Sendable, Hashable {
+    case resumed
+    /// They join again, because that process ended in a transition, or while it owed a member an answer.
+    case unsettled
+    /// They join again, because the configuration has other nodes or addresses now.
+    case reconfigured
+    /// They join again, because the members have another view now.
+    case viewChanged
+    /// They join again, because an address could not be acquired or no member answered.
+    case unconfirmed
+}
+
+extension BridgeEngineConfiguration {
+    /// Continues from the last `state` of a bridge that has handed over, `age` ago.
+    package mutating func resume(from state: ResumeState, age: Interval) {
+        totem.storedRingSequences.merge(state.ringSequences, uniquingKeysWith: max)
+        reliableSequences = state.reliableSequences
+        resumeMembers(of: state, age: age)
+    }
+
+    /// The same after a kill. The sequence numbers of `state` are ignored, because the stored ones are newer.
+    package mutating func resumeMembers(of state: ResumeState, age: Interval) {
+        predecessor = (.zero...ResumeState.lifetime).contains(age) ? state : nil
+    }
+}

@@ -1,0 +1,194 @@
+import Bridging
+import CmanNode
+import EngineKit
+import Sides
+import Testing
+import TotemNode
+import TotemWire
+import VirtualNetworking
+
+/// A restarted bridge continues its proxies (docs/internals/bridge-design.md#resuming-after-a-restart).
+@Suite struct ResumeTests {
+    /// Kernels 1 and 2, and ring nodes 3 and 4, so that neither side has quorum without the proxies.
+    private final class Halves {
+        let lab: Lab
+        private var sent: UInt32 = 0
+        private var before: [Int?] = []
+
+        init(_ generation: TotemGeneration = .corosync3, resumes: Bool = true) {
+            lab = Lab(nodes: [1, 2, 3, 4], isUDPU: false, generation: generation)
+            lab.configuration.totem.timers.sequenceUnchanged = 2
+            if resumes { lab.keepResumeState() }
+            for id: UInt32 in 1...2 { lab.startLegacy(id) }
+            lab.run(for: .seconds(70))
+            for id: UInt32 in 3...4 { lab.startTotem(id) }
+            lab.startBridge()
+            expectAgreement(on: lab.nodes)
+            stream(for: .seconds(2))
+            before = disturbances
+        }
+
+        private var disturbances: [Int?] {
+            [lab.node(1).map { Int($0.generation) }, lab.legacy[1]?.quorumLosses, lab.totem[3]?.quorumLosses]
+        }
+
+        /// Whether there has been neither a transition nor a loss of quorum.
+        var isUndisturbed: Bool { disturbances == before }
+
+        func expectAgreement(on nodes: [UInt32]) {
+            #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: nodes) }, "\(lab.description)")
+        }
+
+        /// Nodes 1 and 3 broadcast four times a second.
+        func stream(for time: Interval) {
+            let end = lab.now + time
+            while lab.now < end {
+                sent += 1
+                lab.sendFromLegacy(1, numbers: sent...sent)
+                lab.sendFromTotem(3, numbers: sent...sent)
+                lab.run(for: .milliseconds(250))
+            }
+        }
+
+        func restart(during body: () -> Void) {
+            lab.killBridge()
+            body()
+            lab.startBridge(seed: UInt64(lab.now.nanoseconds))
+        }
+
+        /// Both streams have recovered, without a duplicate or a hole that was not announced.
+        func expectStreams() throws {
+            for (sender, program) in [(UInt32(1), try #require(lab.totem[4])), (3, try #require(lab.legacy[2]))] {
+                let stream = program.inbox.enumerated().filter { $0.element.source == sender }
+                #expect(stream.last?.element.number == sent, "\(lab.description)")
+                for (last, next) in zip(stream, stream.dropFirst()) where last.element.number + 1 != next.element.number
+                {
+                    #expect(last.element.number < next.element.number)
+                    #expect((last.offset + 1...next.offset).contains { program.notices[$0]?.contains(sender) == true })
+                }
+            }
+        }
+    }
+
+    @Test(arguments: [TotemGeneration.corosync3, .corosync2], SideID.allCases)
+    func aKillAmidAMessageGoesUnnoticed(generation: TotemGeneration, side: SideID) throws {
+        let halves = Halves(generation)
+        for datagrams in 0..<6 {
+            halves.lab.killBridge(afterSending: datagrams, on: side)
+            halves.stream(for: .seconds(2))
+            try #require(halves.lab.held.legacy.isEmpty, "the bridge is still running")
+            halves.restart {}
+            halves.stream(for: .seconds(3))
+            #expect(halves.lab.bridge?.resumeOutcome == .resumed)
+        }
+        #expect(halves.isUndisturbed, "\(halves.lab.description)")
+        #expect(halves.lab.bridge?.status(at: halves.lab.now).counters.gaps == PerSide(both: 2))
+        try halves.expectStreams()
+    }
+
+    @Test func withoutTheStateTheKernelsNotice() {
+        let halves = Halves(resumes: false)
+        halves.restart {}
+        halves.stream(for: .seconds(15))
+        #expect(!halves.isUndisturbed)
+    }
+
+    @Test func anotherHostContinuesFromTheBytes() throws {
+        let halves = Halves(resumes: false)
+        let lab = halves.lab
+        // The kernel repeats a message that has already crossed.
+        lab.cutLegacy(true, [1], toBridge: false)
+        halves.stream(for: .milliseconds(250))
+        #expect(lab.bridge?.isResumable == true)
+        let state = try #require(ResumeState(bytes: lab.bridge?.resumeState.bytes ?? []))
+        halves.restart {
+            lab.cutLegacy(false)
+            lab.configuration.reliableSequences = [:]
+            lab.configuration.totem.storedRingSequences = [:]
+            lab.configuration.resume(from: state, age: .zero)
+        }
+        halves.stream(for: .seconds(6))
+        #expect(halves.isUndisturbed)
+        try halves.expectStreams()
+    }
+
+    /// The view vote compares dead nodes too, and a joiner needs the version that the cluster has now.
+    @Test func resumedProxiesTakePartInTransitions() {
+        let halves = Halves()
+        let lab = halves.lab
+        lab.setConfigurationVersion(2, onLegacy: 1)
+        lab.leaveTotem(4)
+        halves.expectAgreement(on: [1, 2, 3])
+        lab.run(for: .seconds(3))
+        halves.restart {}
+        lab.run(for: .seconds(6))
+        lab.leaveLegacy(2)
+        lab.run(for: .seconds(6))
+        lab.startTotem(4)
+        halves.expectAgreement(on: [1, 3, 4])
+        #expect(lab.legacy[1]?.lost == [4, 2])
+    }
+
+    @Test func proxiesThatWereDroppedJoinAgain() throws {
+        let halves = Halves()
+        halves.restart { halves.stream(for: .seconds(6)) }
+        halves.expectAgreement(on: halves.lab.nodes)
+        halves.stream(for: .seconds(3))
+        #expect(halves.lab.bridge?.resumeOutcome == .viewChanged)
+        #expect(halves.lab.totem[3]?.quorumLosses == Halves().lab.totem[3]?.quorumLosses)
+        try halves.expectStreams()
+    }
+
+    @Test(arguments: [2, 4] as [UInt32]) func aNodeThatDiedMeanwhileLosesItsProxy(node: UInt32) {
+        let halves = Halves()
+        halves.restart { halves.lab.crash(node) }
+        halves.expectAgreement(on: halves.lab.nodes.filter { $0 != node })
+        #expect(halves.lab.legacy[1]?.lost == [node])
+    }
+
+    /// The kernel would wait for the answer as long as the proxy stays a member.
+    @Test func aProxyThatOwesAnAnswerDoesNotResume() {
+        let halves = Halves()
+        halves.lab.killBridge(afterSending: 0, on: .legacy)
+        halves.lab.probe(3, fromLegacy: 1)
+        halves.lab.run(for: .milliseconds(10))
+        halves.restart {}
+        #expect(halves.lab.bridge?.resumeOutcome == .unsettled)
+    }
+
+    @Test func aProxyWithAnotherNameDoesNotResume() {
+        let halves = Halves()
+        halves.restart { halves.lab.configuration.nodes[3].name = "renamed" }
+        #expect(halves.lab.bridge?.resumeOutcome == .reconfigured)
+    }
+
+    @Test(arguments: SideID.allCases, [1, 20] as [Int64])
+    func unheardMembersLoseTheirVotesHoweverOftenTheBridgeRestarts(side: SideID, restarts: Int64) {
+        let halves = Halves()
+        let lab = halves.lab
+        if side == .totem { lab.cutTotem(true) } else { lab.cutLegacy(true) }
+        for _ in 0..<restarts {
+            halves.restart {}
+            halves.stream(for: .seconds(30) / restarts)
+        }
+        #expect(side == .totem ? lab.legacyMembers(1) == [1, 2] : lab.totemMembers(3) == [3, 4], "\(lab.description)")
+    }
+
+    @Test func damagedBytesAreRefusedOrSurvived() throws {
+        let halves = Halves(resumes: false)
+        let state = try #require(halves.lab.bridge?.resumeState)
+        let bytes = state.bytes
+        #expect(ResumeState(bytes: bytes) == state)
+        #expect(ResumeState(bytes: bytes + [0]) == nil && ResumeState(bytes: [2] + bytes.dropFirst()) == nil)
+        #expect(bytes.indices.allSatisfy { ResumeState(bytes: Array(bytes[..<$0])) == nil })
+        var random = RandomSource(seed: 66)
+        for _ in 0..<30 {
+            var damaged = bytes
+            damaged[random.below(bytes.count)] = UInt8(random.below(256))
+            guard let read = ResumeState(bytes: damaged) else { continue }
+            #expect(read.bytes == damaged)
+            halves.restart { halves.lab.configuration.resume(from: read, age: .zero) }
+            halves.lab.run(for: .milliseconds(1))
+        }
+    }
+}
