@@ -36,6 +36,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "Sides",
                 "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight", "CmanConversion",
+                "BridgeStandby",
             ]
         )
     )
@@ -163,12 +164,13 @@ Part.core.tests("WireFormat", ["WireFormat"])
 
 // MARK: Bridge
 
+Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
+Part.bridge.module("BridgeStandby", ["Bridging", "EngineKit"], isHot: true)
 Part.bridge.module(
     "BridgeConfiguration",
     [
-        "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TotemNode",
-        "TotemWire",
-        "WireFormat",
+        "BridgeStandby", "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting",
+        "TotemNode", "TotemWire", "WireFormat",
     ]
 )
 Part.bridge.module(
@@ -178,10 +180,9 @@ Part.bridge.module(
         "WireFormat",
     ]
 )
-Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
 Part.bridge.module(
     "BridgeStatusAPI",
-    ["Bridging", "ClusterServices", "EngineKit", "Reporting", "StatusAPI", "UpgradeModel"]
+    ["BridgeStandby", "Bridging", "ClusterServices", "EngineKit", "Reporting", "StatusAPI", "UpgradeModel"]
 )
 Part.bridge.module(
     "BridgePreflight",
@@ -198,9 +199,10 @@ Part.bridge.module(
 Part.bridge.module(
     "BridgeProgram",
     [
-        "BridgeConfiguration", "BridgeStatusAPI", "Bridging", "CLinuxNet", "ClusterServices", "ClusterTransport",
-        "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting",
-        "Sides", "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat", logging,
+        "BridgeConfiguration", "BridgeStandby", "BridgeStatusAPI", "Bridging", "CLinuxNet", "ClusterServices",
+        "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime",
+        "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel",
+        "WireFormat", logging,
     ],
     isHot: true
 )
@@ -219,12 +221,13 @@ Part.bridge.tests(
 Part.bridge.tests(
     "BridgeProgram",
     [
-        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures",
-        "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime", "PreflightKit",
-        "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat",
-        logging,
+        "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging",
+        "Captures", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime",
+        "PreflightKit", "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire",
+        "WireFormat", logging,
     ]
 )
+Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit"])
 Part.bridge.tests("CmanConversion", ["CmanConversion", "Configuration", "EngineKit", "WireFormat"])
 Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
 Part.bridge.tests(
@@ -301,8 +304,8 @@ Part.relay.tests(
 Part.simulator.module(
     "Simulation",
     [
-        "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "KnetNode", "RingRelay",
-        "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "KnetNode",
+        "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ],
     isHot: true
 )
@@ -524,7 +527,7 @@ Part.command.testSupport(
     "FuzzSupport",
     [
         "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire",
-        "CmanConversion", "DaemonQueries", "Dissection", "Sides",
+        "BridgeStandby", "CmanConversion", "DaemonQueries", "Dissection", "Sides",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],
@@ -549,7 +552,7 @@ Part.command.tests(
 Part.command.tests(
     "MonitorProgram",
     [
-        "BridgeStatusAPI", "Bridging", "EngineKit", "LinuxRuntime", "MonitorProgram", "RelayStatusAPI",
+        "BridgeStandby", "BridgeStatusAPI", "Bridging", "EngineKit", "LinuxRuntime", "MonitorProgram", "RelayStatusAPI",
         "RelayTestSupport", "StatusAPI", "StatusQueries", "TestSupport", "UpgradeModel", "WireFormat",
     ]
 )

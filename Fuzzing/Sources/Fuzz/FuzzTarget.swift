@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
-        "cman-node", "totem-node", "pacemaker-xml", "resume",
+        "cman-node", "totem-node", "pacemaker-xml", "resume", "standby",
         "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf",
     ]
 
@@ -29,6 +29,7 @@ enum FuzzTargets {
         case "cman-node": CmanNodeTarget()
         case "totem-node": TotemNodeTarget()
         case "knet-node": KnetNodeTarget()
+        case "standby": StandbyTarget()
         case "relay": RelayTarget()
         case "agent": AgentTarget()
         case "tools": ToolsTarget()

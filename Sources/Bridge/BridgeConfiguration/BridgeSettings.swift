@@ -77,6 +77,8 @@ public struct BridgeSettings: Sendable {
     public var addressHook: String?
     /// How the bridge fences a node whose side has no member left.
     package var fencing = FencingSettings()
+    /// The two hosts that take turns as the bridge; nil if there is only one.
+    package var standby: StandbySettings?
     /// The path of the bridge's state file.
     public var stateFile: String
     /// The Unix socket that `ringbridge status` connects to.

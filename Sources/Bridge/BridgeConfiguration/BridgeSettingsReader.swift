@@ -20,7 +20,7 @@ struct BridgeSettingsReader {
         try root.allowOnly([
             "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture",
             "captureDirection",
-            "recordings", "fencing",
+            "recordings", "fencing", "standby",
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
@@ -92,6 +92,9 @@ struct BridgeSettingsReader {
         result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: directory) }
         if let fencing = try root.section("fencing") {
             result.fencing = try FencingSettings(fencing, directory: directory)
+        }
+        if let standby = try root.section("standby") {
+            result.standby = try StandbySettings(standby, of: result, directory: directory)
         }
         result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? result.stateFile
         result.recordings = "\(FilePaths.directory(of: result.stateFile))/recordings"

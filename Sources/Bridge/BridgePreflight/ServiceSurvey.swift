@@ -14,6 +14,10 @@ extension StatusDocument {
     /// Checks the CIB in `file`, or else that of this host's Pacemaker. Throws only if `file` cannot be used.
     package mutating func checkServices(cibFile file: String?) throws(ConfigurationError) {
         let given = try file.map(BridgedCIB.init(contentsOf:))
+        guard !isOfStandby else {
+            services = .notChecked("this bridge is the standby")
+            return
+        }
         guard let clusterConf else {
             services = .notChecked("the running bridge is of an earlier version; restart it")
             return

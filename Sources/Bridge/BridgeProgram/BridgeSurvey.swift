@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import Bridging
 import ClusterTransport
 import CmanNode
@@ -13,12 +14,22 @@ import WireFormat
 public struct BridgeSurvey {
     private let settings: BridgeSettings
     private let interfaces: PerSide<NetworkInterface>
+    /// The nodes that must still run cman.
+    private let legacyNodes: [BridgeSettings.Node]
 
     /// Listens and probes, which takes two HELLO periods and a few seconds.
     public static func run(_ settings: BridgeSettings) -> [Finding] {
         do {
-            let survey = BridgeSurvey(settings: settings, interfaces: try settings.interfaces())
-            return try survey.members() + survey.freeAddresses() + survey.hosts()
+            let local = LocalHost(settings)
+            let isStandby = local.seat == .second
+            let upgraded = [local.node?.id, isStandby ? settings.standby?.first.node : nil]
+            let survey = BridgeSurvey(
+                settings: settings,
+                interfaces: try settings.interfaces(),
+                legacyNodes: settings.nodes.filter { !upgraded.contains($0.id) }
+            )
+            // The first bridge holds the Totem addresses by the time that its standby is set up.
+            return try survey.members() + (isStandby ? [] : survey.freeAddresses()) + survey.hosts()
         } catch {
             return [
                 .warn(
@@ -41,7 +52,7 @@ public struct BridgeSurvey {
         ) {
             sightings.observe($0, from: $1, on: .legacy, at: now) { _, _ in false }
         }
-        var results: [Finding] = settings.nodes.compactMap { node in
+        var results: [Finding] = legacyNodes.compactMap { node in
             if let fault = sightings.fault(of: node.id, on: .legacy, at: now) {
                 return .fail(
                     UpgradeCircumstances.describe(fault, of: node, on: .legacy, settings),
@@ -52,24 +63,26 @@ public struct BridgeSurvey {
             guard sightings.silence(of: node.id, at: now) == nil else { return nil }
             return .fail(
                 "no legacy cman traffic from \(node.name) (\(node.legacyAddress))",
-                remedy: "start cman on that node, or open UDP port \(settings.clusterConf.port) on this host",
+                remedy: "start cman on that node, or open UDP port \(settings.clusterConf.port) on this host, "
+                    + "which needs an address in that subnet",
                 about: subject
             )
         }
         if sightings.isLegacyQuorate(at: now) == false {
             results.append(.fail("the nodes report no quorum", remedy: "check `cman_tool status`", about: subject))
         }
-        return results.isEmpty
-            ? [.ok("all \(settings.nodes.count) run legacy cman with the configured ids, quorate", about: subject)]
-            : results
+        let count = legacyNodes.count
+        let nodes = count == settings.nodes.count ? "all \(count)" : Phrase.shortList(legacyNodes.map(\.name))
+        let summary = "\(nodes) \(count == 1 ? "runs" : "run") legacy cman with the configured ids, quorate"
+        return results.isEmpty ? [.ok(summary, about: subject)] : results
     }
 
     /// Checks that the ring addresses are free for the proxies.
     private func freeAddresses() throws -> [Finding] {
         let subject = "totem addresses"
-        var networks = [(settings.nodes.map(\.totemAddress), interfaces.totem)]
+        var networks = [(legacyNodes.map(\.totemAddress), interfaces.totem)]
         if let second = try settings.interfaceOfSecondNetwork() {
-            networks.append((settings.nodes.compactMap { settings.secondAddresses[$0.id] }, second))
+            networks.append((legacyNodes.compactMap { settings.secondAddresses[$0.id] }, second))
         }
         let local = try NetworkInterface.localAddresses()
         let taken = "run only one bridge, and assign this address to its node only when you upgrade the node"
@@ -99,10 +112,10 @@ public struct BridgeSurvey {
 
     /// Probes the nodes' hosts at their legacy addresses.
     private func hosts() throws -> [Finding] {
-        let addresses = settings.nodes.map(\.legacyAddress)
+        let addresses = legacyNodes.map(\.legacyAddress)
         var findings = NetworkFindings(
             own: AddressedNode(id: 0, name: "the bridge", addresses: [], links: [], votes: 0),
-            others: settings.nodes.map {
+            others: legacyNodes.map {
                 .init(id: $0.id, name: $0.name, addresses: [$0.legacyAddress], links: [], votes: $0.totemVotes)
             }
         )

@@ -285,6 +285,13 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     package var services: ServiceStatus?
     /// Nil if the next step needs no change to the CIB.
     package var pacemakerStep: PacemakerStep?
+    /// The id of the node on which this bridge runs; nil for a separate host.
+    package var hostNode: UInt32?
+    /// Nil if bridge.yaml has no standby.
+    package var standby: StandbyStatus?
+
+    /// A standby has no proxies, so its document says nothing about the nodes and the sides.
+    package var isOfStandby: Bool { standby?.role == .standby }
 
     package init(
         cluster: String,
@@ -331,7 +338,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         // See `StatusCoding`.
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
-        case clusterConf, fencing, services, pacemakerStep
+        case clusterConf, fencing, services, pacemakerStep, hostNode, standby
     }
 
     /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's

@@ -6,8 +6,7 @@ package enum StatusText {
     /// The addresses are omitted if the node table does not fit into `width` columns.
     package static func render(_ status: StatusDocument, width: Int = .max) -> String {
         var lines: [String] = []
-        let verdict = status.isFinished == true ? "finished on the legacy side" : "needs attention"
-        let health = status.isStopping ? "stopping" : status.problems.isEmpty ? "healthy" : verdict
+        guard !status.isOfStandby else { return text(status, table: [], lines: hosts(status)) }
         let titles = ["node", "id", "votes", "native on", "proxy on", "legacy address", "totem address"]
         // The columns that show each node's side are always kept.
         let table = TextTable.lines([titles] + status.nodes.map { columns($0, status) }, width: width, keeping: 5)
@@ -22,17 +21,43 @@ package enum StatusText {
             )
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }
+        lines += hosts(status)
         if let fencing = status.fencing { lines += describe(fencing) }
         if let services = status.services { lines.append("services: \(describe(services))") }
-        for problem in status.problems { lines.append("problem: \(problem)") }
+        return text(status, table: table + [""], lines: lines)
+    }
+
+    private static func text(_ status: StatusDocument, table: [String], lines details: [String]) -> String {
+        var lines = details + status.problems.map { "problem: \($0)" }
         lines.append("next step: \(status.nextStep)")
         if let step = status.pacemakerStep {
             lines += ["  with Pacemaker: \(step.summary):"] + step.commands.map { "    \($0)" }
         }
         // Escape the lines: names come from files, and address holders from the network.
-        return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(
-            separator: "\n"
-        ) + "\n"
+        let headline = "cluster \(status.cluster.visible): \(verdict(status))"
+        return ([headline, ""] + table + lines.map(\.visible)).joined(separator: "\n") + "\n"
+    }
+
+    private static func verdict(_ status: StatusDocument) -> String {
+        if status.isStopping { return "stopping" }
+        if status.isFinished == true { return "finished on the legacy side" }
+        guard status.problems.isEmpty else { return "needs attention" }
+        if status.isOfStandby { return "standing by" }
+        return status.services?.isChecked == false ? "healthy membership, services not checked" : "healthy"
+    }
+
+    /// Where the bridge runs. A standby that should be ready and is not is among the problems.
+    private static func hosts(_ status: StatusDocument) -> [String] {
+        let node = status.nodes.first { $0.id == status.hostNode }?.name
+        guard let host = status.standby?.host ?? node else { return [] }
+        guard let pair = status.standby, pair.isReady || pair.role == .standby else {
+            let warning = status.legacy.natives.isEmpty ? "" : "; do not stop \(host)"
+            return ["bridge: active on \(host), with no standby ready\(warning)"]
+        }
+        guard pair.role == .active || pair.isPeerActive else { return ["bridge: not active on \(host)"] }
+        return [
+            "bridge: active on \(pair.role == .active ? host : pair.peer)\(pair.isReady ? "; \(pair.summary)" : "")"
+        ]
     }
 
     /// Nodes that are not fenced are among the problems.

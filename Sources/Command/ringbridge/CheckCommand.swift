@@ -16,8 +16,9 @@ struct CheckCommand: ParsableCommand {
         abstract: "Run the preflight checks for a rolling upgrade.",
         discussion: """
             Checks the two corosync.conf files and Pacemaker's configuration for an upgrade with the relay, or \
-            bridge.yaml for one with the bridge. Run it as root before the first node is upgraded: on a node, or with \
-            --config on the bridge's host. It changes nothing, and sends no packets without --network. Exit status: 0 \
+            bridge.yaml for one with the bridge. Run it as root on a node before the first one is upgraded, or \
+            with --config on the bridge's host before the bridge starts. \
+            It changes nothing, and sends no packets without --network. Exit status: 0 \
             the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be used. See \
             \(Documentation.path("docs/reference/preflight.md")).
 
@@ -88,10 +89,13 @@ struct CheckCommand: ParsableCommand {
 
     private func checkBridge(_ config: String) throws -> UpgradeReport {
         let settings = try BridgeSettings(contentsOf: config)
+        let hosts = HostChecks(settings)
+        let first = first ?? hosts.firstNode
         if let first, !settings.nodes.contains(where: { $0.name == first }) {
             throw ValidationError("--first: \(settings.clusterConf.place.file) has no node \(first)".visible)
         }
         var report = UpgradeReport(bridge: settings)
+        report.results += hosts.findings
         report.addServices(of: settings, cib: try pacemaker.cib.map(BridgedCIB.init(contentsOf:)), first: first)
         report.results += try HandoverSchedule.findings(
             for: settings,

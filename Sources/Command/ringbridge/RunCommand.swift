@@ -10,10 +10,11 @@ struct RunCommand: ParsableCommand {
         commandName: "run",
         abstract: "Run the bridge, which joins a cman cluster and a corosync ring into one cluster.",
         discussion: """
-            Runs on a host that reaches both the legacy cman cluster and the Totem ring. Each node gets a proxy on the \
+            Runs on an upgraded node, or on another host that reaches both sides. Each node gets a proxy on the \
             other side, so that both sides see the same members and votes, and exchange messages. It does not carry \
             services, the DLM or GFS. If bridge.yaml enables fencing, it fences a failed node whose side has no \
-            member left. Logs to standard error. SIGTERM withdraws all proxies cleanly and \
+            member left. Logs to standard error. SIGTERM hands over to a standby that is ready, or else \
+            withdraws all proxies cleanly and \
             releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
             before all proxies were withdrawn, 2 a file or an address cannot be used. See \
             \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
@@ -26,6 +27,7 @@ struct RunCommand: ParsableCommand {
             Examples:
               ringbridge bridge --config bridge.yaml
               ringbridge bridge --config bridge.yaml --confirm-fenced node1
+              ringbridge bridge --config bridge.yaml --hand-over
               systemctl enable --now ringbridge-bridge@alpha
             """,
         aliases: ["bridge"]
@@ -49,14 +51,21 @@ struct RunCommand: ParsableCommand {
     )
     var confirmFenced: String?
 
+    @Flag(help: "Tell the running bridge to swap roles with its standby, and exit.")
+    var handOver = false
+
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))
     var untilInputEnds = false
 
+    func validate() throws {
+        if handOver, confirmFenced != nil { throw ValidationError("give either --hand-over or --confirm-fenced") }
+    }
+
     func run() throws {
         let settings = try BridgeSettings(contentsOf: config)
-        if let confirmFenced {
-            return print(try FenceConfirmation.send(confirmFenced, adminSocket: settings.adminSocket))
-        }
+        let control = BridgeControl(adminSocket: settings.adminSocket)
+        if let confirmFenced { return print(try control.confirmFenced(confirmFenced)) }
+        if handOver { return print(try control.handOver()) }
         var options = BridgeProcess.Options()
         options.stopsWithInput = untilInputEnds
         throw ExitCode(try BridgeProcess.run(settings, options: options))

@@ -20,5 +20,7 @@ extension BridgeReport {
         bridged = Set(proxies.filter { $0.phase == .member }.map(\.id))
         proxied = Set(proxies.filter { $0.phase != .absent }.map(\.id))
         problems = status.problems
+        isActive = !status.isOfStandby
+        isStandbyReady = status.standby?.isReady == true
     }
 }

@@ -1,3 +1,4 @@
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import EngineKit

@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import Bridging
 import ClusterTransport
 import EngineKit

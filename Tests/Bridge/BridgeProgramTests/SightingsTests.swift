@@ -24,7 +24,7 @@ import WireFormat
     }
 
     /// Three nodes, `10.0.0.N` on the legacy side and `10.0.1.N` in the ring.
-    static func settings(cman: String = "", quorum: String = "") throws -> BridgeSettings {
+    static func settings(cman: String = "", quorum: String = "", yaml: String = "") throws -> BridgeSettings {
         let folder = try TemporaryFolder()
         let nodes = (1...3).map { "<clusternode name=\"node\($0)\" nodeid=\"\($0)\"/>" }.joined()
         try folder.write(
@@ -40,6 +40,7 @@ import WireFormat
                 cluster: alpha
                 legacy: { clusterConf: cluster.conf, addresses: { node1: 10.0.0.1, node2: 10.0.0.2, node3: 10.0.0.3 } }
                 totem: { corosyncConf: corosync.conf }
+                \(yaml)
                 """
             )
         )

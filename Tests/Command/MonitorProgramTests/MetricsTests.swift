@@ -1,3 +1,4 @@
+import BridgeStandby
 import BridgeStatusAPI
 import EngineKit
 import Foundation
@@ -37,6 +38,14 @@ import UpgradeModel
             .init(id: 2, name: "node2", side: "legacy", state: .confirmed, failures: 0),
         ]
         #expect(Self.text(.bridge(status)).contains(#"ringbridge_bridge_nodes_unfenced{side="legacy"} 1"#))
+    }
+
+    @Test func aStandbyReportsItsReadinessAndNothingAboutTheSides() {
+        var status = SampleStatus.bridge()
+        #expect(Self.text(.bridge(status)).contains("\nringbridge_bridge_standby_ready 0\n"))
+        status.standby = StandbyStatus(role: .standby, host: "node2", peer: "node3", state: .ready)
+        let text = Self.text(.bridge(status))
+        #expect(text.contains("\nringbridge_bridge_standby_ready 1\n") && !text.contains("ringbridge_quorate"))
     }
 
     @Test func values() {

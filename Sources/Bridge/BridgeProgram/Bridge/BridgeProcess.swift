@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import ClusterTransport
@@ -23,31 +24,39 @@ public struct BridgeProcess: LoopParticipant {
         public init() {}
     }
 
-    private var settings: BridgeSettings
-    private let logger: Logger
+    var settings: BridgeSettings
+    let logger: Logger
     private let registry: EventLoop.Registry
     private let interfaces: PerSide<NetworkInterface>
-    private let sockets: BridgeSockets
-    private let addresses: AddressManager
-    private let state: StateFile
-    private let resumeRecord: ResumeRecord
+    let sockets: BridgeSockets
+    let addresses: AddressManager
+    let state: StateFile
+    private var resumeRecord: ResumeRecord
     private var hasLoggedResumption = false
     private var watchdog = ServiceWatchdog()
     private let admin: AdminEndpoint
     private let flight: FlightRecorder?
-    private var snapshots: SnapshotSchedule
+    var snapshots: SnapshotSchedule
     private var refusals = PerSide(both: RefusalLog())
     private var sightings: Sightings
     private var history = MembershipHistory()
-    private var fencer: Fencer
+    var fencer: Fencer
     private var members: BridgedView
-    private var events = StatusEvents()
+    var events = StatusEvents()
     private var sending = SendFailureWatch()
-    private let beginning = MonotonicClock.now()
+    private var beginning = MonotonicClock.now()
+    private let hostNode: UInt32?
+    private var control: ControlSocket?
 
-    private var engine: BridgeEngine
-    private var effects = BridgeEffects()
-    private var hasStopped = false
+    let standby: Standby?
+    /// False while this bridge is the standby.
+    var isActive: Bool
+    /// Set while a handover waits for the proxies to settle.
+    var handOverDeadline: Instant?
+
+    var engine: BridgeEngine
+    var effects = BridgeEffects()
+    var hasStopped = false
     /// The reload in progress.
     private var reload: SettingsReload?
     /// Whether another reload must follow the current one.
@@ -81,6 +90,7 @@ public struct BridgeProcess: LoopParticipant {
         logger[metadataKey: "cluster"] = "\(settings.cluster)"
         if let excess { logger.warning("\(excess)") }
         for warning in settings.warnings { logger.warning("\(warning)") }
+        for finding in HostChecks(settings).transport { logger.warning("\(finding.sentence)") }
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
         // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
@@ -92,6 +102,7 @@ public struct BridgeProcess: LoopParticipant {
             throw SystemCallError("watch the standard input: it is a file", code: 1)
         }
         defer { process.fencer.shutDown() }
+        defer { process.control?.remove() }
         try process.begin()
         defer { process.releaseAllAddresses() }
         try loop.run(&process)
@@ -137,9 +148,13 @@ public struct BridgeProcess: LoopParticipant {
                 .present
             }
         addresses = AddressManager(policy: policy, registry: registry, firstToken: Self.firstAddressToken)
+        let local = LocalHost(settings)
+        hostNode = local.node?.id
+        standby = try Standby(settings, on: local, registry: registry, logger: logger)
+        isActive = standby?.machine.isActive ?? true
         resumeRecord = ResumeRecord(in: state)
         var configuration = settings.engineConfiguration(state: state)
-        if let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
+        if isActive, let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
             configuration.resumeMembers(of: stored, age: age)
         }
         engine = BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max))
@@ -148,7 +163,21 @@ public struct BridgeProcess: LoopParticipant {
         snapshots = SnapshotSchedule()
         fencer = try Fencer(settings, logger: logger)
         admin = try AdminEndpoint(path: settings.adminSocket)
-        fencer.listen(beside: settings.adminSocket)
+        do { control = try ControlSocket(beside: settings.adminSocket) } catch {
+            logger.warning("\(error); --confirm-fenced and --hand-over will not work")
+        }
+    }
+
+    /// Forgets the engine, and everything that was observed through it.
+    mutating func replaceEngine(_ configuration: BridgeEngineConfiguration) {
+        engine = BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max))
+        resumeRecord = ResumeRecord(in: state)
+        resumeRecord.discard()
+        hasLoggedResumption = false
+        members = BridgedView(of: settings.nodes)
+        sightings = Sightings(settings)
+        history = MembershipHistory()
+        beginning = MonotonicClock.now()
     }
 
     private mutating func begin() throws(SystemCallError) {
@@ -163,7 +192,7 @@ public struct BridgeProcess: LoopParticipant {
             totem on \(interfaces.totem.name)
             """
         )
-        engine.start(at: now, into: &effects)
+        if isActive { engine.start(at: now, into: &effects) }
         if engine.isResuming { logger.notice("resuming with the members that the previous bridge process knew") }
         for side in SideID.allCases {
             for node in settings.nodes {
@@ -235,7 +264,7 @@ public struct BridgeProcess: LoopParticipant {
         var earliest = snapshots.nextDeadline
         for deadline in [
             sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, flight?.nextDeadline,
-            reload.map { _ in nextReloadPoll }, watchdog?.nextDeadline,
+            reload.map { _ in nextReloadPoll }, watchdog?.nextDeadline, standby?.nextDeadline,
         ] {
             if let deadline, deadline < earliest { earliest = deadline }
         }
@@ -244,8 +273,11 @@ public struct BridgeProcess: LoopParticipant {
 
     /// A fence method that was cut short could leave its node powered off.
     public var isFinished: Bool {
-        isInterrupted || hasStopped && !addresses.isReleasing && fencer.machine.running == nil
+        isInterrupted
+            || hasStopped && !addresses.isReleasing && fencer.machine.running == nil && standby?.isDone != false
     }
+
+    var isStopping: Bool { deadlineOfStop != nil }
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         if token == Self.inputToken {
@@ -253,9 +285,16 @@ public struct BridgeProcess: LoopParticipant {
             guard input.isAtEnd else { return }
             registry.forgetStandardInput()
             if deadlineOfStop == nil { stopRequested(at: now) }
+        } else if token == PairLink.token {
+            standby?.receive(at: now)
+            advanceStandby(to: now)
         } else if token.rawValue > Self.firstAddressToken {
             addresses.ready(token)
             settle(at: now)
+        } else if !isActive {
+            sockets.receive(token, at: now, refused: { _, _ in }) { _, source, _ in
+                standby?.overhear(legacy: source.address, at: now)
+            }
         } else {
             sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) {
                 datagram,
@@ -271,7 +310,9 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     public mutating func advance(to now: Instant) {
+        advanceStandby(to: now)
         sockets.deliver { datagram, source, arrival in
+            guard isActive else { return }
             engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
             settle(at: now)
         }
@@ -283,12 +324,13 @@ public struct BridgeProcess: LoopParticipant {
         watchdog?.advance(to: now)
         if snapshots.isDue(at: now) {
             followResumption(at: now)
+            obeyCommands(at: now)
             advanceFencing(to: now)
             publish(at: now)
         }
         if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
-        if let rival = addresses.rival, !isInterrupted,
+        if isActive, let rival = addresses.rival, !isInterrupted,
             Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1
         {
             logger.error(
@@ -312,8 +354,19 @@ public struct BridgeProcess: LoopParticipant {
             isInterrupted = true
             return
         }
-        logger.info("stopping: withdrawing the proxies cleanly")
         deadlineOfStop = now + stopLimit
+        if !isActive {
+            hasStopped = true
+        } else if requestHandOver(at: now) {
+            logger.info("stopping: handing over to the standby")
+        } else {
+            withdrawProxies(at: now)
+        }
+    }
+
+    mutating func withdrawProxies(at now: Instant) {
+        logger.info("stopping: withdrawing the proxies cleanly")
+        handOverDeadline = nil
         engine.stop(at: now, into: &effects)
         settle(at: now)
     }
@@ -334,7 +387,18 @@ public struct BridgeProcess: LoopParticipant {
         logger.log(level: outcome == .resumed ? .notice : .warning, "\(BridgeLogText.describe(outcome))")
     }
 
+    private mutating func obeyCommands(at now: Instant) {
+        for command in control?.take(at: now) ?? [] {
+            switch command {
+            case .confirmFenced(let node): fencer.confirm(node)
+            case .confirmPeerFenced: standby?.update { $0.confirm(at: now) }
+            case .handOver: if !isStopping { requestHandOver(at: now) }
+            }
+        }
+    }
+
     private mutating func advanceFencing(to now: Instant) {
+        guard isActive || fencer.machine.running != nil else { return }
         let evidence = FencingMachine.Evidence(
             engine.status(at: now),
             lastHeard: sightings.lastDatagrams.merging(sockets.lastKnetDatagrams, uniquingKeysWith: max),
@@ -354,23 +418,23 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func publish(at now: Instant) {
         snapshots.published(at: now)
         let status = engine.status(at: now)
-        admin.publish(
-            StatusDocument(
-                status,
-                settings: settings,
-                refusedPackets: engine.refusedPackets,
-                tokenRotations: engine.tokenRotations,
-                events: events.list,
-                sockets: sockets.counters,
-                circumstances: circumstances(of: status, at: now),
-                fencing: fencer.status,
-                view: members.view,
-                recording: flight?.latestFile,
-                process: admin.process,
-                time: WallClock.now(),
-                clock: now
-            )
+        let document = StatusDocument(
+            status,
+            settings: settings,
+            refusedPackets: engine.refusedPackets,
+            tokenRotations: engine.tokenRotations,
+            events: events.list,
+            sockets: sockets.counters,
+            circumstances: circumstances(of: status, at: now),
+            fencing: isActive ? fencer.status : nil,
+            view: members.view,
+            recording: flight?.latestFile,
+            process: admin.process,
+            time: WallClock.now(),
+            clock: now
         )
+        admin.publish(document)
+        briefStandby(isHealthy: document.problems.isEmpty)
     }
 
     private mutating func circumstances(of status: BridgeStatus, at now: Instant) -> UpgradeCircumstances {
@@ -380,6 +444,9 @@ public struct BridgeProcess: LoopParticipant {
         circumstances.add(sightings, history, of: settings, at: now) { node, side in
             status.sides[side].natives.contains { $0.id == node }
         }
+        circumstances.hostNode = hostNode
+        circumstances.standby = standby?.status(at: now)
+        circumstances.hostProblems += standby?.problems(at: now) ?? []
         circumstances.ring = engine.ringDoubts(at: now)
         if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
             circumstances.hostProblems.append(SendFailureWatch.describe(error))
@@ -394,7 +461,7 @@ public struct BridgeProcess: LoopParticipant {
     // MARK: Effects
 
     /// Executes effects and passes address outcomes to the engine, until there are none of either.
-    private mutating func settle(at now: Instant) {
+    mutating func settle(at now: Instant) {
         carryOut(at: now)
         while addresses.hasOutcomes {
             for (address, outcome) in addresses.takeOutcomes() {
@@ -440,7 +507,7 @@ public struct BridgeProcess: LoopParticipant {
         }
     }
 
-    private mutating func releaseAddresses(of node: UInt32, on side: SideID, at now: Instant) {
+    mutating func releaseAddresses(of node: UInt32, on side: SideID, at now: Instant) {
         for (address, _) in sockets.addresses(of: node, on: side) {
             addresses.release(address, at: now)
             awaitedAddresses.remove(address)
@@ -512,6 +579,10 @@ public struct BridgeProcess: LoopParticipant {
             settings.fencing = new.fencing
             settings.clusterConf.fencing = new.clusterConf.fencing
             fencer.reconfigure(settings)
+            standby?.reconfigure(settings)
+            if new.standby != settings.standby {
+                logger.error("\(new.place.file): standby has changed; restart the bridge to apply the change")
+            }
             // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
             settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }

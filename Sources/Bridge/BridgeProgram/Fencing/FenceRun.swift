@@ -16,8 +16,8 @@ final class FenceRun: Sendable {
     private let result = Mutex<Outcome?>(nil)
     private static let pollMicroseconds: UInt32 = 20_000
 
-    /// Starts `calls` in order, until one fails or exceeds `timeout`.
-    init(_ calls: [FencePlan.Call], node: String, side: SideID, timeout: Interval) {
+    /// Starts `calls` in order, until one fails or exceeds `timeout`. A bridge's separate host has no `side`.
+    init(_ calls: [FencePlan.Call], node: String, side: SideID?, timeout: Interval) {
         do throws(SystemCallError) {
             try BackgroundThread.start { [self] in
                 var outcome = Outcome.succeeded
@@ -26,7 +26,8 @@ final class FenceRun: Sendable {
                     case .agent(let path, let device, let input):
                         outcome = Self.run(path, [], input: input, as: "\(path) (device \(device))", timeout: timeout)
                     case .hook(let path):
-                        outcome = Self.run(path, ["fence", node, side.name], input: "", as: path, timeout: timeout)
+                        let arguments = ["fence", node, side?.name ?? "bridge"]
+                        outcome = Self.run(path, arguments, input: "", as: path, timeout: timeout)
                     }
                 }
                 result.withLock { [outcome] in $0 = outcome }

@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import Configuration
@@ -7,7 +8,7 @@ import LinuxRuntime
 import Logging
 import Reporting
 
-/// Connects `FencingMachine` to the fence programs, the administrator's confirmations and the disk.
+/// Connects `FencingMachine` to the fence programs and the disk.
 struct Fencer {
     private(set) var machine: FencingMachine
     /// The failed nodes as of the last `advance`.
@@ -18,7 +19,6 @@ struct Fencer {
     private let logger: Logger
     private let file: FencingFile
     private var saved: FencingFile.Records
-    private var confirmations: FenceConfirmation.Listener?
     private var run: FenceRun?
 
     init(_ settings: BridgeSettings, logger: Logger) throws(ConfigurationError) {
@@ -50,15 +50,14 @@ struct Fencer {
         }
     }
 
-    mutating func listen(beside adminSocket: String) {
-        do { confirmations = try FenceConfirmation.Listener(adminSocket: adminSocket) } catch {
-            logger.warning("\(error); --confirm-fenced will not work")
-        }
-    }
+    func shutDown() { file.flush() }
 
-    func shutDown() {
-        confirmations?.removeSocket()
-        file.flush()
+    mutating func confirm(_ node: UInt32) { machine.confirm(node) }
+
+    /// Replaces the records when the bridge changes its role.
+    mutating func adopt(_ records: FencingFile.Records) {
+        machine.adopt(records)
+        saveChanges()
     }
 
     /// Applies reloaded settings, so that a wrong device can be corrected without the partition of a restart.
@@ -83,7 +82,6 @@ struct Fencer {
 
     /// Returns the nodes whose state has changed.
     mutating func advance(to now: Instant, _ evidence: FencingMachine.Evidence) -> [FencingStatus.Node] {
-        for node in confirmations?.take(at: now) ?? [] { machine.confirm(node) }
         if let outcome = run?.outcome, let attempt = machine.running {
             log(outcome, of: attempt)
             machine.finish(succeeded: outcome == .succeeded, at: now)

@@ -1,3 +1,4 @@
+import BridgeStandby
 import Bridging
 import Glibc
 import LinuxRuntime

@@ -5,22 +5,28 @@ import Configuration
 import EngineKit
 import Glibc
 
-extension FencingMachine.Rules {
-    /// Where the files differ, a node counts with its lower votes and the cluster with its higher total. `two_node`
-    /// is ignored, because it gives quorum to both halves.
-    init(_ settings: BridgeSettings, plan: FencePlan) {
-        let legacy = settings.clusterConf
-        let ring = settings.corosyncConf
+/// Where the files differ, a node counts with its lower votes and the cluster with its higher total. `two_node` is
+/// ignored, because it gives quorum to both halves.
+extension BridgeSettings {
+    var certainVotes: [UInt32: UInt32] {
+        Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, min(UInt32($0.legacyVotes), $0.totemVotes)) })
+    }
+
+    var majority: UInt32 {
         let total = max(
-            settings.nodes.reduce(UInt64(legacy.quorumDiskVotes)) { $0 + UInt64($1.legacyVotes) },
-            UInt64(legacy.expectedVotes),
-            ring.nodes.reduce(0) { $0 + UInt64($1.votes) }
+            nodes.reduce(UInt64(clusterConf.quorumDiskVotes)) { $0 + UInt64($1.legacyVotes) },
+            UInt64(clusterConf.expectedVotes),
+            corosyncConf.nodes.reduce(0) { $0 + UInt64($1.votes) }
         )
+        return UInt32(clamping: total / 2 + 1)
+    }
+}
+
+extension FencingMachine.Rules {
+    init(_ settings: BridgeSettings, plan: FencePlan) {
         self.init(
-            votes: Dictionary(
-                uniqueKeysWithValues: settings.nodes.map { ($0.id, min(UInt32($0.legacyVotes), $0.totemVotes)) }
-            ),
-            majority: UInt32(clamping: total / 2 + 1),
+            votes: settings.certainVotes,
+            majority: settings.majority,
             methods: plan.methods.mapValues(\.count),
             delay: settings.fencingDelay
         )

@@ -1,3 +1,4 @@
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import EngineKit
@@ -30,15 +31,7 @@ struct FencingMachine {
         var lastHeard: [UInt32: Instant] = [:]
     }
 
-    /// What must survive a restart. A node that left cleanly, or was never seen, has no record.
-    struct Record: Equatable, Sendable {
-        enum Standing: String, Codable, Sendable {
-            case member, failed, fenced, confirmed
-        }
-
-        var side: SideID
-        var standing: Standing
-    }
+    typealias Record = NodeRecord
 
     /// One fence method to run.
     struct Attempt: Equatable {
@@ -80,6 +73,13 @@ struct FencingMachine {
     }
 
     // MARK: Inputs
+
+    /// Starts over with the records of another bridge. A running attempt still has to `finish`.
+    mutating func adopt(_ records: [UInt32: Record]) {
+        let attempt = running
+        self = FencingMachine(rules, records: records)
+        running = attempt
+    }
 
     mutating func memberUp(_ node: UInt32, on side: SideID) {
         natives[side].insert(node)

@@ -66,6 +66,8 @@ extension StatusDocument {
         tokenTimeout = settings.corosyncConf.timers.token.milliseconds
         clusterConf = settings.clusterConf.place.absolutePath
         self.fencing = fencing
+        hostNode = circumstances.hostNode
+        standby = circumstances.standby
         services = .notChecked("only `ringbridge status` asks Pacemaker")
         let advice = UpgradeAdvice(self, circumstances)
         problems = advice.problems

@@ -28,12 +28,18 @@ struct UpgradeAdvice {
     init(_ status: StatusDocument, _ circumstances: UpgradeCircumstances) {
         self.status = status
         self.circumstances = circumstances
+        if let pair = status.standby, status.isOfStandby {
+            problems = circumstances.hostProblems + (pair.isReady ? [] : [pair.summary])
+            nextStep = pair.remedy(config: circumstances.config)
+            return
+        }
         problems = detectedProblems()
         let missing = absences()
         // A departure explains a stall, and has better advice.
         if missing.isEmpty { problems += stallProblems }
         nextStep = step(missing)
         problems = unfenced.map(\.summary) + problems + missing.map(\.problem)
+        if let pair = status.missingStandby { problems.append(pair.summary) }
         if !circumstances.mayRunPacemaker { pacemakerStep = nil }
     }
 
@@ -267,7 +273,8 @@ struct UpgradeAdvice {
             remedy:
                 """
                 start \(circumstances.totemDaemon) on \(last) if it is not running yet; when `\(circumstances.totemTool)` lists all \
-                \(status.nodes.count) nodes, the upgrade is done: stop the bridge, which cannot detect this itself
+                \(status.nodes.count) nodes, the upgrade is done: stop \
+                \(status.standby == nil ? "" : "the standby and then ")the bridge, which cannot detect this itself
                 """
         )
     }
@@ -335,7 +342,12 @@ struct UpgradeAdvice {
                 both nodes and start both with corosync
                 """
         }
+        if let pair = status.missingStandby { return pair.remedy(config: circumstances.config) }
         let candidates = status.nodes.filter { legacy.contains($0.id) }
+        // The standby's node comes first, which keeps the time without a standby short.
+        if let node = candidates.first(where: { $0.name == status.standby?.peer }), shortage(without: node) == nil {
+            return "\(move(node)); then start the bridge there, as the standby"
+        }
         if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) {
             return move(node)
         }

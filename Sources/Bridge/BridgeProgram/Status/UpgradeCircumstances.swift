@@ -37,6 +37,9 @@ struct UpgradeCircumstances: Sendable {
     var faults: [UInt32: String] = [:]
     /// Other problems of the bridge's host or network.
     var hostProblems: [String] = []
+    /// The node on which the bridge runs.
+    var hostNode: UInt32?
+    var standby: StandbyStatus?
     /// How the former members left.
     var departures: [UInt32: MembershipHistory.LastDeparture] = [:]
     /// How long the bridge has run, in whole seconds.

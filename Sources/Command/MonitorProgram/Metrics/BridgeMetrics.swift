@@ -4,6 +4,13 @@ import Bridging
 /// The metrics specific to a bridge.
 extension ProgramMetrics {
     static func add(_ status: StatusDocument, to metrics: inout MetricsText) {
+        metrics.add("ringbridge_bridge_active", "Whether this bridge runs the proxies.", !status.isOfStandby)
+        metrics.add(
+            "ringbridge_bridge_standby_ready",
+            "Whether a standby can take over.",
+            status.standby?.isReady ?? false
+        )
+        guard !status.isOfStandby else { return }
         let sides = [status.legacy, status.totem]
         add(
             status.nodes.map { ($0.name, $0.id, status.state(of: $0).rawValue) },

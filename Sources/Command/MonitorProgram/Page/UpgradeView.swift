@@ -43,6 +43,12 @@ struct UpgradeView {
     private init(_ status: StatusDocument) {
         cluster = status.cluster
         program = "bridge, process \(status.processID)"
+        if let pair = status.standby, status.isOfStandby {
+            progress = pair.summary
+            self.sides = []
+            nodes = []
+            return
+        }
         let sides = [status.legacy, status.totem]
         let upgraded = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
         progress = "\(upgraded) of \(status.nodes.count) nodes are upgraded"

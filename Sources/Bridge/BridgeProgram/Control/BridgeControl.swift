@@ -1,0 +1,88 @@
+import BridgeStatusAPI
+import EngineKit
+import Glibc
+import LinuxRuntime
+import Reporting
+import StatusAPI
+
+/// Gives commands to the running bridge. Each returns a sentence once the status shows its effect.
+package struct BridgeControl {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+
+        init(_ text: String) {
+            description = text.visible
+        }
+    }
+
+    private let adminSocket: String
+
+    private static let timeout = Interval.seconds(10)
+    private static let pollMicroseconds: UInt32 = 100_000
+
+    package init(adminSocket: String) {
+        self.adminSocket = adminSocket
+    }
+
+    /// Confirms that the node `name`, or the host of the active bridge, is off.
+    package func confirmFenced(_ name: String) throws -> String {
+        let status = try ask()
+        if let pair = status.standby, pair.role == .standby { return try confirm(name, to: pair) }
+        return try send(.confirmFenced(node: try Self.failedNode(name, in: status).id)) {
+            let node = try Self.failedNode(name, in: $0)
+            return node.isFenced ? node.summary : nil
+        }
+    }
+
+    /// Makes the standby the active bridge.
+    package func handOver() throws -> String {
+        guard let pair = try ask().standby else {
+            throw Failure("the bridge has no standby: see \(Documentation.path("docs/upgrade/bridge-standby.md"))")
+        }
+        let roles = "active on \(pair.peer), and \(pair.host) is the standby"
+        if pair.role == .standby, pair.isPeerActive { return "the bridge is already \(roles)".visible }
+        guard pair.role == .active, pair.isReady else {
+            throw Failure("cannot hand over: \(pair.summary); check `ringbridge status`")
+        }
+        return try send(.handOver) {
+            $0.standby?.role == .standby && $0.standby?.isPeerActive == true ? "the bridge is now \(roles)" : nil
+        }
+    }
+
+    private func confirm(_ name: String, to pair: StandbyStatus) throws -> String {
+        guard name == pair.peer else { throw Failure("this bridge is the standby: confirm \(name) on \(pair.peer)") }
+        guard pair.awaitsConfirmation else {
+            throw Failure("\(name) is not waiting to be fenced: \(pair.summary); check `ringbridge status`")
+        }
+        return try send(.confirmPeerFenced) {
+            $0.standby?.term == pair.term ? nil : "\(pair.host) takes over as soon as it hears a majority of the votes"
+        }
+    }
+
+    private func send(_ command: ControlSocket.Command, result: (StatusDocument) throws -> String?) throws -> String {
+        let deadline = MonotonicClock.now() + Self.timeout
+        try ControlSocket.send(command, expires: deadline, beside: adminSocket)
+        while MonotonicClock.now() < deadline {
+            if let text = try result(try ask()) { return text.visible }
+            usleep(Self.pollMicroseconds)
+        }
+        throw Failure("the command took no effect within \(Self.timeout): check `ringbridge status` and the log")
+    }
+
+    private func ask() throws -> StatusDocument {
+        guard let status = try? StatusCoding.decode(StatusEndpoint.ask(adminSocket)) else {
+            throw Failure("no bridge answers at \(adminSocket): start it, and run this as its user")
+        }
+        return status
+    }
+
+    private static func failedNode(_ name: String, in status: StatusDocument) throws -> FencingStatus.Node {
+        if let node = status.fencing?.nodes.first(where: { $0.name == name }) { return node }
+        let names = status.nodes.map(\.name)
+        throw Failure(
+            names.contains(name)
+                ? "\(name) is not waiting to be fenced: check `ringbridge status`"
+                : "there is no node \(name): name one of \(Phrase.list(names))"
+        )
+    }
+}

@@ -1,0 +1,36 @@
+import BridgeStandby
+import BridgeStatusAPI
+import Reporting
+
+extension StandbyStatus {
+    /// The next step for the pair. `config` is the path of bridge.yaml.
+    func remedy(config: String) -> String {
+        let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", peer]))`"
+        let byHand = awaitsConfirmation ? "; if \(peer) has failed, power it off and run \(confirm)" : ""
+        return switch state {
+        case .ready: "run `ringbridge status` on \(peer), where the bridge is active"
+        case .active, .starting: "wait a few seconds"
+        case .waiting, .fencing: "wait until the standby has taken over"
+        case .noContact, .stopped:
+            "start the bridge on \(peer), or check the network and the firewalls between \(host) and \(peer)\(byHand)"
+        case .stillHeard: "check the network and the firewalls between \(host) and \(peer)"
+        case .differentFiles: "give both hosts the same files, and restart the standby"
+        case .noQuorum:
+            """
+            if this lasts, start the nodes that are down, and check that \(role == .active ? peer : host) receives \
+            cman's broadcasts and can ping the upgraded nodes
+            """
+        case .spared, .manual: "start the bridge on \(peer)\(byHand)"
+        case .failed: "fix the error in the bridge's log\(byHand)"
+        }
+    }
+}
+
+extension StatusDocument {
+    /// The pair, if its standby should be ready but is not. A node can run the standby only once it is upgraded.
+    var missingStandby: StandbyStatus? {
+        guard let standby, !standby.isReady, !legacy.natives.isEmpty else { return nil }
+        guard let node = nodes.first(where: { $0.name == standby.peer }) else { return standby }
+        return totem.natives.contains { $0.id == node.id } ? standby : nil
+    }
+}

@@ -1,0 +1,44 @@
+/// The only message between two bridges (docs/internals/standby-design.md#heartbeats).
+public struct PairHeartbeat: Codable, Equatable, Sendable {
+    /// Identifies a process, and a moment on its clock.
+    struct Stamp: Codable, Equatable {
+        var session: UInt64
+        var clock: Int64
+    }
+
+    /// The proxies of a bridge that has just stopped without withdrawing them.
+    struct Parcel: Codable, Equatable {
+        var state: [UInt8]
+        var ageMilliseconds: UInt16
+    }
+
+    var seat: Seat
+    var stamp: Stamp
+    /// The latest stamp of the receiver, which proves that this heartbeat is no replay.
+    var echo: Stamp?
+    var term: UInt64
+    var isPaired: Bool
+    var files: UInt64
+    package var state: StandbyState
+    /// Whether the sender can fence the receiver's host.
+    package var canFence: Bool
+    var briefing: Briefing?
+    var parcel: Parcel?
+}
+
+/// What the active bridge tells the standby, which has none of its files.
+package struct Briefing: Codable, Equatable, Sendable {
+    package var nodes: [UInt32: NodeRecord]
+    /// The legacy members reject a proxy with another `config_version`.
+    package var configVersion: UInt32
+    /// The proxies must not repeat a ring's id.
+    package var ringSequences: [UInt32: UInt64]
+    package var isHealthy: Bool
+
+    package init(nodes: [UInt32: NodeRecord], configVersion: UInt32, ringSequences: [UInt32: UInt64], isHealthy: Bool) {
+        self.nodes = nodes
+        self.configVersion = configVersion
+        self.ringSequences = ringSequences
+        self.isHealthy = isHealthy
+    }
+}

@@ -1,0 +1,267 @@
+import Bridging
+import EngineKit
+
+/// Decides which bridge of a pair is active (docs/internals/standby-design.md).
+///
+/// A value without I/O. The caller calls `advance` once per `period`, and after each heartbeat. After every call it
+/// stores `tenure` if that has changed, or else discards the call; then starts or ends the proxies as `isActive` says;
+/// and only then sends a heartbeat.
+public struct StandbyMachine {
+    /// The work on one silence of the active bridge.
+    private struct Fence {
+        var nextMethod = 0
+        var failures = 0
+        var notBefore = Instant.zero
+        /// When a method reported success.
+        var succeeded: Instant?
+    }
+
+    package static let period = Interval.milliseconds(250)
+    /// For how long a heartbeat counts. A longer gap between two calls means that this process was paused.
+    package static let lifetime = Interval.seconds(2)
+    /// A kernel retransmits for 4 s, and a bridge without the other's state would carry such a message again.
+    private static let retransmissions = Interval.seconds(5)
+    /// How long a fenced host must stay silent, in case its device reports success without cutting the power.
+    private static let verification = Interval.seconds(1)
+    private static let firstRetry = Interval.seconds(10)
+    private static let mostDoublings = 5
+
+    package var rules: StandbyRules
+    package private(set) var tenure: Tenure
+    package private(set) var state: StandbyState
+    /// The caller keeps it current while this bridge is active.
+    package var briefing: Briefing?
+
+    private let session: UInt64
+    private var overheard = Overheard()
+    /// The latest heartbeat that was no replay.
+    private var contact: (heartbeat: PairHeartbeat, time: Instant)?
+    /// The latest heartbeat of any kind. Through a one-way cut, none can prove that it is new.
+    private var sign: (heartbeat: PairHeartbeat, time: Instant)?
+    private var parcel: (state: [UInt8], made: Instant)?
+    private var termBegan: Instant
+    private var earliestStart: Instant
+    private var lastAdvance: Instant
+    private var majoritySince: Instant?
+    private var fence = Fence()
+    /// The term that the running fence method is meant to end.
+    private var fencedTerm: UInt64?
+
+    /// A bridge on a host that has never run one. `session` is a random number.
+    public init(_ rules: StandbyRules, session: UInt64, at now: Instant) {
+        self.init(rules, stored: Tenure(), hasRebooted: false, session: session, at: now)
+    }
+
+    /// `hasRebooted` says whether the host has booted since `stored` was written.
+    package init(_ rules: StandbyRules, stored: Tenure, hasRebooted: Bool, session: UInt64, at now: Instant) {
+        self.rules = rules
+        self.session = session
+        tenure = stored
+        termBegan = now
+        lastAdvance = now
+        // A first host that has lost its disk must hear of later terms before it starts.
+        earliestStart = now + (stored.isPaired ? Self.retransmissions : Self.lifetime)
+        state = stored.holder != rules.seat ? .noContact : stored.hasStarted ? .active : .starting
+        // The reboot may have been a fence, after which the other host began the next term.
+        if holdsTerm, hasRebooted, tenure.isPaired { begin(tenure.term + 1, at: now) }
+    }
+
+    // MARK: Outputs
+
+    public var isActive: Bool { state == .active }
+
+    /// The other bridge's latest heartbeat; nil if that has expired.
+    package func peer(at now: Instant) -> PairHeartbeat? {
+        contact.flatMap { now - $0.time <= Self.lifetime ? $0.heartbeat : nil }
+    }
+
+    /// Whether the other bridge would start at once if this one ended its term.
+    package func canHandOver(at now: Instant) -> Bool {
+        holdsTerm && fencedTerm == nil && peer(at: now).map { $0.state == .ready && $0.term == tenure.term } == true
+    }
+
+    /// Whether the administrator's word that the other host is off would start a takeover.
+    package func awaitsConfirmation(at now: Instant) -> Bool {
+        !holdsTerm && tenure.isPaired && state != .stopped && now - lastSignOfLife > Self.lifetime
+    }
+
+    /// The proxies' state from a handover, with an upper bound of its age; nil once it is too old.
+    package func handedOver(at now: Instant) -> (state: [UInt8], age: Interval)? {
+        parcel.flatMap { now - $0.made <= Self.lifetime ? ($0.state, now - $0.made) : nil }
+    }
+
+    public func heartbeat(at now: Instant) -> PairHeartbeat {
+        let outgoing = holdsTerm || peer(at: now)?.term == tenure.term ? nil : handedOver(at: now)
+        return PairHeartbeat(
+            seat: rules.seat,
+            stamp: PairHeartbeat.Stamp(session: session, clock: now.nanoseconds),
+            echo: sign?.heartbeat.stamp,
+            term: tenure.term,
+            isPaired: tenure.isPaired,
+            files: rules.files,
+            state: state,
+            canFence: rules.methods > 0,
+            briefing: isActive || outgoing != nil ? briefing : nil,
+            parcel: outgoing.map { .init(state: $0.state, ageMilliseconds: UInt16(clamping: $0.age.milliseconds)) }
+        )
+    }
+
+    // MARK: Inputs
+
+    /// The address of `node` on `side` has sent a packet.
+    package mutating func overhear(_ node: UInt32, on side: SideID, at now: Instant) {
+        overheard.times[side][node] = now
+    }
+
+    /// Handles a heartbeat that has passed authentication.
+    public mutating func receive(_ heartbeat: PairHeartbeat, at now: Instant) {
+        guard heartbeat.seat != rules.seat, heartbeat.term < Int64.max else { return }
+        let stamp = heartbeat.stamp
+        if let last = sign?.heartbeat.stamp, last.session == stamp.session, stamp.clock < last.clock { return }
+        sign = (heartbeat, now)
+        guard let echo = heartbeat.echo, echo.session == session,
+            ((now - Self.lifetime).nanoseconds...now.nanoseconds).contains(echo.clock)
+        else { return }
+        contact = (heartbeat, now)
+        // The second host may act on the administrator's word once it is paired, so the first must know by then.
+        if rules.seat == .first || heartbeat.isPaired { tenure.isPaired = true }
+        if heartbeat.term > tenure.term {
+            begin(heartbeat.term, at: now)
+            parcel = heartbeat.parcel.map {
+                ($0.state, Instant(nanoseconds: echo.clock) - .milliseconds(Int64($0.ageMilliseconds)))
+            }
+        }
+        if !isActive, heartbeat.term == tenure.term { briefing = heartbeat.briefing ?? briefing }
+    }
+
+    /// Ends this bridge's term, if the other can take over. `proxies` is their state.
+    package mutating func handOver(_ proxies: [UInt8], at now: Instant) {
+        guard isActive, canHandOver(at: now) else { return }
+        begin(tenure.term + 1, at: now)
+        parcel = (proxies, now)
+    }
+
+    /// The process is about to exit, and has no proxies. It keeps its term if no other bridge runs, so that it can
+    /// start again alone.
+    package mutating func stop(at now: Instant) {
+        if holdsTerm, let peer = peer(at: now), peer.state != .stopped { begin(tenure.term + 1, at: now) }
+        state = .stopped
+    }
+
+    /// The administrator states that the other host is off.
+    package mutating func confirm(at now: Instant) {
+        if awaitsConfirmation(at: now) { seize(.confirmed, at: now) }
+    }
+
+    /// The fence method that `advance` asked for has ended.
+    package mutating func finishFencing(succeeded: Bool, at now: Instant) {
+        guard fencedTerm.take() == tenure.term else { return }
+        if succeeded { fence.succeeded = now } else { noteFailure(at: now) }
+    }
+
+    /// Returns the index of the method with which to fence the other host now, if any.
+    public mutating func advance(to now: Instant) -> Int? {
+        if now - lastAdvance > Self.lifetime { majoritySince = nil }
+        lastAdvance = now
+        guard state != .active, state != .stopped else { return nil }
+        if let succeeded = fence.succeeded, now - succeeded >= Self.verification {
+            if lastSignOfLife > succeeded + Self.period { noteFailure(at: now) } else { seize(.fenced, at: now) }
+        }
+        guard holdsTerm else { return watch(at: now) }
+        start(at: now)
+        return nil
+    }
+
+    // MARK: Terms
+
+    private var holdsTerm: Bool { tenure.holder == rules.seat }
+    private var records: [UInt32: NodeRecord] { briefing?.nodes ?? [:] }
+    private var lastSignOfLife: Instant { max(sign?.time ?? termBegan, overheard.lastProxy(records) ?? termBegan) }
+
+    private mutating func begin(_ term: UInt64, at now: Instant) {
+        tenure.term = term
+        tenure.hasStarted = holdsTerm && isActive
+        if !tenure.hasStarted, state != .stopped { state = holdsTerm ? .starting : .noContact }
+        termBegan = now
+        earliestStart = now + Self.retransmissions
+        parcel = nil
+        majoritySince = nil
+        fence = Fence()
+    }
+
+    private mutating func seize(_ standing: NodeRecord.Standing, at now: Instant) {
+        let silentSince = lastSignOfLife
+        begin(tenure.term + 1, at: now)
+        earliestStart = silentSince + Self.retransmissions
+        if let node = rules.peerNode { briefing?.nodes[node]?.standing = standing }
+    }
+
+    private mutating func start(at now: Instant) {
+        let hasWaited = now >= earliestStart
+        // The first term is no takeover: that bridge starts as one without a standby does.
+        guard tenure.term == 0 || rules.isMajority(natives(.legacy, now).union(natives(.totem, now))) else {
+            state = hasWaited ? .noQuorum : .starting
+            if hasWaited, canHandOver(at: now) { begin(tenure.term + 1, at: now) }
+            return
+        }
+        // A later term that cannot be verified, as through a one-way cut, is still a reason to stay out.
+        let isOutdated = sign.map { $0.heartbeat.term > tenure.term } ?? false
+        tenure.hasStarted = !isOutdated && (hasWaited || handedOver(at: now) != nil)
+        state = tenure.hasStarted ? .active : isOutdated ? .noContact : .starting
+    }
+
+    private func natives(_ side: SideID, _ now: Instant) -> Set<UInt32> {
+        let proxiesEnded = holdsTerm || peer(at: now)?.state == .noQuorum ? termBegan + Self.period : nil
+        return overheard.natives(on: side, records, proxiesEnded: proxiesEnded, helloPeriod: rules.helloPeriod, at: now)
+    }
+
+    // MARK: Fencing
+
+    private mutating func watch(at now: Instant) -> Int? {
+        let heard = PerSide(legacy: natives(.legacy, now), totem: natives(.totem, now))
+        let all = heard.legacy.union(heard.totem)
+        majoritySince = rules.isMajority(all.filter { $0 != rules.peerNode }) ? majoritySince ?? now : nil
+        if fencedTerm != nil || fence.succeeded != nil {
+            state = .fencing
+        } else if let peer = peer(at: now), peer.state != .stopped, tenure.isPaired {
+            // A firewall must show now, and not only when the other host's vote is gone.
+            let hearsAll = records.allSatisfy { $0.value.standing != .member || all.contains($0.key) }
+            let isReady = hearsAll ? rules.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
+            state = peer.files != rules.files ? .differentFiles : isReady ? .ready : .noQuorum
+            fence = Fence()
+        } else if let obstacle = obstacleToFencing(heard, at: now) {
+            state = obstacle
+        } else {
+            state = .fencing
+            fencedTerm = tenure.term
+            return min(fence.nextMethod, rules.methods - 1)
+        }
+        return nil
+    }
+
+    private func obstacleToFencing(_ heard: PerSide<Set<UInt32>>, at now: Instant) -> StandbyState? {
+        // Only a host that has stored this term, and knows of this bridge, gives the term up when it reboots.
+        guard let contact, contact.heartbeat.term == tenure.term, contact.heartbeat.isPaired,
+            sign?.heartbeat.state != .stopped
+        else { return .noContact }
+        guard contact.heartbeat.files == rules.files else { return .differentFiles }
+        let isSilent = now - lastSignOfLife >= rules.delay
+        if !isSilent, lastSignOfLife > contact.time + Self.lifetime { return .stillHeard }
+        guard rules.methods > 0 else { return .manual }
+        guard let majoritySince else { return .noQuorum }
+        // When a cut heals, the members may be heard before the other bridge is.
+        guard isSilent, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
+        let mayRunServices = rules.peerNode.map(heard.totem.contains) == true && rules.isMajority(heard.totem)
+        guard !heard.legacy.isEmpty, !mayRunServices else { return .spared }
+        return now < fence.notBefore ? .failed : nil
+    }
+
+    private mutating func noteFailure(at now: Instant) {
+        fence.succeeded = nil
+        fence.nextMethod += 1
+        guard fence.nextMethod >= rules.methods else { return }
+        fence.nextMethod = 0
+        fence.notBefore = now + Self.firstRetry * (1 << Int64(min(fence.failures, Self.mostDoublings)))
+        fence.failures += 1
+    }
+}

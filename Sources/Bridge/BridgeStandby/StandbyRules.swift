@@ -1,0 +1,31 @@
+import EngineKit
+
+/// The settings of one bridge of a pair.
+public struct StandbyRules: Sendable {
+    package var seat: Seat
+    /// The configured votes of each node.
+    var votes: [UInt32: UInt32]
+    /// More than half of all configured votes.
+    var majority: UInt32
+    /// How long the active bridge and its proxies must be silent before their host is fenced.
+    var delay: Interval
+    var helloPeriod: Interval
+    /// The node on which the other bridge runs; nil for a separate host.
+    package var peerNode: UInt32?
+    /// The number of methods that cut the power of the other host.
+    package var methods = 0
+    /// A digest of the settings in which both bridges must agree.
+    package var files: UInt64 = 0
+
+    public init(seat: Seat, votes: [UInt32: UInt32], majority: UInt32, delay: Interval, helloPeriod: Interval) {
+        self.seat = seat
+        self.votes = votes
+        self.majority = majority
+        self.delay = delay
+        self.helloPeriod = helloPeriod
+    }
+
+    func isMajority(_ nodes: Set<UInt32>) -> Bool {
+        nodes.reduce(0) { $0 + UInt64(votes[$1, default: 0]) } >= majority
+    }
+}

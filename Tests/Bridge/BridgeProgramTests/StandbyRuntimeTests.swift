@@ -1,0 +1,93 @@
+import BridgeConfiguration
+import BridgeStandby
+import BridgeStatusAPI
+import Configuration
+import EngineKit
+import Foundation
+import TestSupport
+import Testing
+import WireFormat
+
+@testable import BridgeProgram
+
+@Suite struct StandbyRuntimeTests {
+    private let machine = StandbyMachine(
+        StandbyRules(seat: .first, votes: [:], majority: 1, delay: .zero, helloPeriod: .zero),
+        session: .max,
+        at: .zero
+    )
+
+    private func settings(second: String = "name: node2, address: 10.0.0.12") throws -> BridgeSettings {
+        let hosts = "first: { name: node3, address: 10.0.0.13 }, second: { \(second) }"
+        return try SightingsTests.settings(yaml: "manageAddresses: true\nstandby: { \(hosts) }")
+    }
+
+    @Test func onlyAnIntactHeartbeatOfThisPairOpens() throws {
+        var random = RandomSource(seed: 5410)
+        let key = (0..<128).map { _ in UInt8.random(in: 0 ... .max, using: &random) }
+        let codec = try PairCodec(key: key, pair: ["a", "b"])
+        let sealed = try codec.seal(machine.heartbeat(at: .zero))
+        #expect(sealed.withUnsafeBytes(codec.open) == machine.heartbeat(at: .zero))
+        for other in [
+            try PairCodec(key: key.reversed(), pair: ["a", "b"]), try PairCodec(key: key, pair: ["b", "a"]),
+        ] {
+            #expect(sealed.withUnsafeBytes(other.open) == nil)
+        }
+        for index in sealed.indices {
+            var damaged = sealed
+            damaged[index] ^= UInt8.random(in: 1 ... .max, using: &random)
+            #expect(damaged.withUnsafeBytes(codec.open) == nil && sealed[..<index].withUnsafeBytes(codec.open) == nil)
+        }
+    }
+
+    @Test func theFileTellsARebootFromARestart() throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write("alpha", "")
+        func file() throws -> TenureFile { try TenureFile(besideState: path, adminSocket: path) }
+        #expect(try file().read()?.tenure == nil)
+        try file().write(machine.tenure)
+        #expect(try file().read()?.hasRebooted == false)
+        try FileManager.default.removeItem(atPath: "\(path).boot")
+        #expect(try file().read()?.hasRebooted == true)
+        try folder.write("alpha.standby", "{")
+        #expect(throws: ConfigurationError.self) { try file().read() }
+    }
+
+    @Test(arguments: ["name: node2", "name: node2, address: 10.0.1.2", "name: node3, address: 10.0.0.12"])
+    func anUnusableHostIsRefused(second: String) {
+        #expect(throws: ConfigurationError.self) { try settings(second: second) }
+    }
+
+    @Test func aHostMustHaveTheAddressThatGoesWithItsName() throws {
+        let settings = try settings()
+        let pair = try #require(settings.standby)
+        func seat(_ addresses: String...) -> Seat? {
+            let proxy: Set = [settings.nodes[0].totemAddress]
+            let host = LocalHost(settings, addresses: proxy.union(addresses.compactMap { IPAddress($0) }), added: proxy)
+            return try? host.seat(in: pair, at: settings.place)
+        }
+        #expect(seat("10.0.1.2", "10.0.0.12") == .second)
+        #expect(seat("10.0.1.2", "10.0.0.13") == nil && seat("10.0.1.2") == nil)
+    }
+
+    @Test func theStandbysNodeIsNextAndThenItsStandby() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [3])
+        let pair = StandbyStatus(role: .active, host: "node3", peer: "node1", state: .noContact)
+        status.standby = pair
+        #expect(StatusTests.advice(status).problems.isEmpty)
+        #expect(StatusTests.advice(status).nextStep.hasPrefix("stop cman on node1"))
+        #expect(StatusText.render(status).contains("do not stop node3"))
+        status = StatusTests.document(legacy: [2], totem: [1, 3])
+        status.standby = pair
+        #expect(StatusTests.advice(status).problems == ["the standby on node1 does not answer"])
+        #expect(StatusTests.advice(status).nextStep.hasPrefix("start the bridge on node1"))
+    }
+
+    @Test func uncheckedServicesAreInTheVerdict() {
+        var status = StatusTests.document(legacy: [1, 2], totem: [3])
+        status.services = .notChecked("no CIB")
+        #expect(StatusText.render(status).hasPrefix("cluster alpha: healthy membership, services not checked\n"))
+        status.services = .checked("cib.xml", problems: [])
+        #expect(StatusText.render(status).hasPrefix("cluster alpha: healthy\n"))
+    }
+}
