@@ -48,6 +48,10 @@ class Administrator:
         self._cluster = cluster
         self._observer = observer
 
+    @property
+    def _is_bridged(self) -> bool:
+        return not self._cluster.shape.standby or self._cluster.bridge.upgraded
+
     def run(self, node: Node, *command: str) -> str:
         """The output of a command, which has to succeed."""
         output = node.host.run(*command, timeout=PATIENCE)
@@ -80,6 +84,11 @@ class Administrator:
 
         self.await_status(f"no proxy for {node.host.name}", is_absent)
 
+    def await_pacemaker_fencing(self) -> None:
+        """Pacemaker does not know that the standby has fenced a node, and fences it again once it has quorum."""
+        if self._cluster.shape.standby:
+            expect("Pacemaker to fence", lambda: 'unclean="true"' not in self._cluster.bridge.crm_mon(), period=1)
+
     def start_pacemaker(self, *nodes: Node) -> None:
         """Returns when each node has joined a DC, or is the DC and has completed a transition."""
         entries = self._cluster.syslog.entries
@@ -101,7 +110,8 @@ class Administrator:
         for node in cluster.nodes.values():
             self.start_stack(node)
         expect("the legacy cluster to form", self._observer.do_messages_flow)
-        self.start(cluster.bridge, BRIDGE_UNIT)
+        if self._is_bridged:
+            self.start(cluster.bridge, BRIDGE_UNIT)
 
     def start_stack(self, node: Node) -> None:
         """Starts the daemons of the node's side."""
@@ -118,6 +128,8 @@ class Administrator:
             return
         self.start(node, "corosync")
         self.start(node, "client")
+        if node in self._cluster.bridge_hosts:
+            self.start(node, BRIDGE_UNIT)
         members = re.compile(rf"Nodes: +{len(self._cluster.healthy)}\n")
         expect("all nodes in the ring", lambda: members.search(node.host.run("corosync-quorumtool").text), period=1)
 
@@ -130,11 +142,13 @@ class Administrator:
         cluster = self._cluster
         began = time.time()
         peers = cluster.side(upgraded=True)
+        was_bridged = self._is_bridged
         node.want(False)
         self.stop(node, "cman")
         node.upgraded = True
         cluster.boot(node)
-        self.await_absence(node)
+        if was_bridged:
+            self.await_absence(node)
         legacy = cluster.side(upgraded=False)
         if not legacy:
             self.await_status("that it has finished", lambda status: status["isFinished"])
@@ -147,7 +161,8 @@ class Administrator:
                 self._change_cib(node, EXCLUSION, about=other)
             self.run(node, "cibadmin", "-M", "-o", "configuration", "-X", configuration.cib(cluster.shape))
         if not legacy:
-            self.stop(cluster.bridge, BRIDGE_UNIT)
+            for host in sorted(cluster.bridge_hosts, key=lambda host: host is cluster.bridge):
+                self.stop(host, BRIDGE_UNIT)
         self.settle()
         cluster.journal.record("upgraded", node=node.number, began=began)
         if legacy:
@@ -172,7 +187,7 @@ class Administrator:
         monitor = (configuration.init_script_path(service), "monitor")
         expect(f"{service} to stop", lambda: all(node.host.run(*monitor).code == OCF_NOT_RUNNING for node in legacy))
         cluster.legacy_services.remove(service)
-        for host in (*legacy, cluster.bridge):
+        for host in (*legacy, *cluster.bridge_hosts):
             cluster.write_cluster_conf(host)
         cluster.journal.record("handed-over", service=service)
         role = ("--meta", "--set-parameter", "target-role", "--parameter-value", "Started")
@@ -184,7 +199,8 @@ class Administrator:
         cluster = self._cluster
         observer = self._observer
         since = time.time()
-        expects_health = len(cluster.healthy) == len(cluster.nodes) and bool(cluster.side(upgraded=False))
+        is_whole = len(cluster.healthy) == len(cluster.nodes)
+        expects_health = is_whole and self._is_bridged and bool(cluster.side(upgraded=False))
 
         def has_settled() -> bool:
             is_healthy = not expects_health or observer.status(since).get("problems") == []

@@ -3,6 +3,7 @@
 from lab.bridged.plan import parse
 
 ONE_LEFT = "upgrade 3; hand-over web; upgrade 2"
+EVEN_SPLIT = "upgrade 4; upgrade 3; hand-over web"
 
 SCRIPTS = {
     "upgrade": f"cluster pacemaker3; {ONE_LEFT}; hand-over mail; upgrade 1",
@@ -15,6 +16,12 @@ SCRIPTS = {
     "bridge-loss": "cluster pacemaker3; upgrade 3; upgrade 2; crash-bridge 30",
     "isolated-bridge": "cluster; upgrade 3; cut-bridge 60; upgrade 2; cut-bridge 60",
     "cold-start": "cluster; upgrade 3; upgrade 2; cold-start",
+    "takeover": "cluster standby; upgrade 3; upgrade 2; crash-active",
+    "handover": f"cluster standby; {ONE_LEFT}; kill-bridge; swap-bridges; hand-over mail; upgrade 1",
+    "even-handovers": f"cluster nodes=4 standby; {EVEN_SPLIT}" + "; swap-bridges; restart-bridge" * 2,
+    "host-deaths": f"cluster nodes=4 standby; {EVEN_SPLIT}" + "; crash-active" * 5,
+    "host-deaths-udpu": f"cluster nodes=4 udpu pacemaker3 standby; {EVEN_SPLIT}" + "; crash-active" * 5,
+    "isolated-hosts": f"cluster nodes=4 standby; {EVEN_SPLIT}; isolate 3; isolate-active",
     "long-cut": "cluster token=10000; upgrade 3; cut-bridge 6",
     "short-cuts": "cluster; upgrade 3" + "; cut-bridge 2.5" * 5,
 }

@@ -21,7 +21,7 @@ SEND_ARP = "/usr/libexec/heartbeat/send_arp"
 
 
 class BridgedCluster(Cluster):
-    """Nodes on either side, and a host for the bridge. No daemon starts at boot."""
+    """Nodes on either side, and a host for the bridge unless two nodes run one. No daemon starts at boot."""
 
     shape: BridgedShape
 
@@ -29,7 +29,10 @@ class BridgedCluster(Cluster):
         self, shape: BridgedShape, installation: Installation, laboratory: Laboratory, journal: Journal
     ) -> None:
         super().__init__(shape, installation, laboratory, journal)
-        self.bridge = self.add_host(BRIDGE, [[f"{shape.legacy_address(BRIDGE)}/24", f"{shape.address(BRIDGE)}/24"]])
+        addresses = [f"{shape.legacy_address(BRIDGE)}/24", f"{shape.address(BRIDGE)}/24"]
+        self.bridge_hosts = [self.nodes[number] for number in shape.pair] or [self.add_host(BRIDGE, [addresses])]
+        self.bridge = self.bridge_hosts[0]
+        """The host whose bridge was last seen to be active."""
         self.legacy_services = list(SERVICES)
         """Those that have not been handed over."""
 
@@ -57,14 +60,14 @@ class BridgedCluster(Cluster):
         node.write_corosync_files(configuration.corosync(self.shape), self.key)
         self.write_cluster_conf(node)
         python = f"python3 -X pycache_prefix={bytecode(self.installation)} -m lab.bridged.guest"
-        if node is self.bridge:
+        if node in self.bridge_hosts:
             node.write(BRIDGE_YAML, configuration.bridge_yaml(self.shape))
             template = node.host.path(f"/{UNITS}/ringbridge-bridge@.service").read_text()
             node.write(f"/{UNITS}/{BRIDGE_UNIT}.service", template.replace("%i", configuration.CLUSTER))
-        elif node.upgraded:
+        if node.upgraded:
             unit = f"Requires=corosync.service\nExecStart={python}.ring_client {node.number}\n"
             node.write(f"/{UNITS}/client.service", unit)
-        else:
+        elif node.number in self.nodes:
             node.write(f"/{UNITS}/cman.service", f"ExecStart={python}.legacy_stack\nKillMode=mixed\n")
 
     def write_cluster_conf(self, node: Node) -> None:
@@ -74,6 +77,11 @@ class BridgedCluster(Cluster):
     def add_address(self, node: Node) -> None:
         """Gives a node the address of its side, and announces it."""
         address = self.shape.address(node.number) if node.upgraded else self.shape.legacy_address(node.number)
+        self._announce(node, address)
+        if node.upgraded and node in self.bridge_hosts:
+            self._announce(node, self.shape.spare_address(node.number))
+
+    def _announce(self, node: Node, address: str) -> None:
         node.host.configure_network("ip", "address", "replace", f"{address}/24", "broadcast", "+", "dev", "eth0")
         must(*node.host.enter, SEND_ARP, "-i", "100", "-r", "1", "eth0", address, "auto", "unused", "unused")
 

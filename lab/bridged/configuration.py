@@ -61,6 +61,10 @@ def bridge_yaml(shape: BridgedShape) -> str:
     ]
     if not shape.careless:
         lines.append("fencing: { method: agents }")
+    if shape.pair:
+        lines.append("standby:")
+        for seat, host in zip(("first", "second"), shape.pair, strict=True):
+            lines.append(f"  {seat}: {{ name: {shape.name(host)}, address: {shape.spare_address(host)} }}")
     return "\n".join(lines) + "\n"
 
 

@@ -33,6 +33,22 @@ class Faults:
         self._cluster.connect(node, False)
         self._await_fencing(node, times_fenced)
 
+    def lose_active_host(self, is_crash: bool) -> None:
+        """The node with the active bridge stops dead, or runs on without a network."""
+        self._cluster.journal.record("takeover", node=self._bridge.number)
+        (self.crash if is_crash else self.isolate)(self._bridge)
+
+    def swap_bridges(self, by_restart: bool) -> None:
+        """A planned handover, with the command or with `systemctl restart`."""
+        administrator = self._administrator
+        self._cluster.journal.record("swap", node=self._bridge.number)
+        if by_restart:
+            administrator.stop(self._bridge, BRIDGE_UNIT)
+            administrator.start(self._bridge, BRIDGE_UNIT)
+        else:
+            administrator.run(self._bridge, "ringbridge", "bridge", "--config", BRIDGE_YAML, "--hand-over")
+        self._recover()
+
     def crash_unfenced(self, node: Node) -> None:
         """A node stops dead while the bridge's fence agent fails, so the administrator has to confirm it."""
         agent = self._bridge.host.path("/usr/sbin/fence_lab")
@@ -64,6 +80,7 @@ class Faults:
         # The services have to fail over before the node returns.
         self._administrator.settle()
         self._administrator.await_absence(node)
+        self._administrator.await_pacemaker_fencing()
         self._cluster.await_boots()
         if not node.host.is_on:
             self._cluster.boot(node)

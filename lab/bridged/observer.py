@@ -37,19 +37,30 @@ class Observer:
         self._thread.join()
 
     def _watch(self) -> None:
-        """Reads the socket itself, because starting `ringbridge status` would cost more than the whole cluster."""
         while not self._is_over.wait(PERIOD):
-            asked = time.time()
-            # A bridge that is down, or is killed while it answers, gives no answer.
-            with contextlib.suppress(OSError, ValueError), socket.socket(socket.AF_UNIX) as connection:
-                connection.settimeout(STATUS_TIMEOUT)
-                connection.connect(str(self._cluster.bridge.host.path(STATUS_SOCKET)))
-                with connection.makefile() as answer:
-                    self._latest = json.load(answer)
-                self._cluster.journal.record("status", asked=asked, document=self._latest)
+            for host in self._cluster.bridge_hosts:
+                # A bridge that is down, or is killed while it answers, gives no answer.
+                with contextlib.suppress(OSError, ValueError):
+                    if host.host.is_on:
+                        self._ask(host)
+
+    def _ask(self, host: Node) -> None:
+        """Reads the socket itself, because starting `ringbridge status` would cost more than the whole cluster."""
+        asked = time.time()
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(STATUS_TIMEOUT)
+            connection.connect(str(host.host.path(STATUS_SOCKET)))
+            with connection.makefile() as answer:
+                document = json.load(answer)
+        is_active = document.get("standby", {}).get("role") != "standby"
+        if is_active:
+            self._cluster.bridge = host
+            self._latest = document
+        kind = "status" if is_active else "standby-status"
+        self._cluster.journal.record(kind, asked=asked, host=host.number, document=document)
 
     def status(self, since: float) -> dict[str, Any]:
-        """The latest answer, or an empty one if it describes a time before `since`."""
+        """The active bridge's latest answer, or an empty one if it describes a time before `since`."""
         return self._latest if self._latest.get("time", 0) > since else {}
 
     def do_services_run(self) -> bool:

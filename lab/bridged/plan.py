@@ -24,6 +24,8 @@ class BridgedShape(Shape):
     """The ring uses udpu instead of encrypted knet."""
     pacemaker3: bool = False
     """Upgraded nodes boot Debian 13 instead of Debian 12, which has Pacemaker 2.1."""
+    standby: bool = False
+    """The bridge runs on the highest node, and its standby on the next, instead of on a host of its own."""
     careless: bool = False
     """The administrator skips the guide's precautions for Pacemaker and fencing."""
 
@@ -34,6 +36,15 @@ class BridgedShape(Shape):
     def ring_name(self, host: int, network: int) -> str:
         """The name of a host's address on the ring."""
         return f"{self.name(host)}-ring"
+
+    @property
+    def pair(self) -> tuple[int, ...]:
+        """The nodes that run a bridge once they are upgraded, in that order."""
+        return (self.nodes, self.nodes - 1) if self.standby else ()
+
+    def spare_address(self, host: int) -> str:
+        """The address on the legacy side of a node that runs a bridge."""
+        return self.legacy_address(100 + host)
 
     def legacy_address(self, host: int) -> str:
         """A host's address on the legacy side."""
@@ -53,10 +64,16 @@ class Action(StrEnum):
     KILL_BRIDGE = "kill-bridge"
     CRASH_BRIDGE = "crash-bridge"
     COLD_START = "cold-start"
+    SWAP_BRIDGES = "swap-bridges"
+    RESTART_BRIDGE = "restart-bridge"
+    CRASH_ACTIVE = "crash-active"
+    ISOLATE_ACTIVE = "isolate-active"
 
 
 ON_A_NODE = (Action.UPGRADE, Action.CRASH, Action.CRASH_UNFENCED, Action.ISOLATE)
 FOR_A_TIME = (Action.CUT_BRIDGE, Action.DEAFEN_BRIDGE, Action.CRASH_BRIDGE)
+WITH_A_STANDBY = (Action.SWAP_BRIDGES, Action.RESTART_BRIDGE, Action.CRASH_ACTIVE, Action.ISOLATE_ACTIVE)
+WITH_A_SEPARATE_HOST = (Action.CRASH_BRIDGE, Action.COLD_START)
 
 
 @dataclass(frozen=True)
@@ -72,7 +89,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Plan:
-    """The steps begin when cman, its services and the bridge run."""
+    """The steps begin when cman and its services run, and the bridge if it has a host of its own."""
 
     shape: BridgedShape
     steps: tuple[Step, ...]
@@ -96,8 +113,8 @@ def _shape(words: list[str]) -> BridgedShape:
         key, _, value = word.partition("=")
         if key in numbers and value.isdecimal():
             numbers[key] = int(value)
-        elif word not in ("udpu", "pacemaker3", "careless"):
-            raise ValueError(f"`{word}` is none of nodes=N, token=MILLISECONDS, udpu, pacemaker3 and careless")
+        elif word not in ("udpu", "pacemaker3", "standby", "careless"):
+            raise ValueError(f"`{word}` is none of nodes=N, token=MILLISECONDS, udpu, pacemaker3, standby and careless")
     if not 3 <= numbers["nodes"] <= 9:
         raise ValueError("the cluster needs 3 to 9 nodes")
     return BridgedShape(
@@ -105,6 +122,7 @@ def _shape(words: list[str]) -> BridgedShape:
         token=numbers["token"],
         udpu="udpu" in words,
         pacemaker3="pacemaker3" in words,
+        standby="standby" in words,
         careless="careless" in words,
     )
 
@@ -113,6 +131,8 @@ def _step(words: list[str], shape: BridgedShape) -> Step:
     if words[0] not in list(Action):
         raise ValueError(f"`{words[0]}` is none of {', '.join(Action)}")
     step = Step(Action(words[0]), " ".join(words[1:]))
+    if step.action in (WITH_A_SEPARATE_HOST if shape.standby else WITH_A_STANDBY):
+        raise ValueError(f"`{step.action}` needs a cluster {'without' if shape.standby else 'with'} `standby`")
     if step.action in ON_A_NODE:
         if step.argument not in map(str, shape.members):
             raise ValueError(f"`{step}` needs a node from 1 to {shape.nodes}")

@@ -44,6 +44,10 @@ def _perform(step: Step, cluster: BridgedCluster, administrator: Administrator) 
             faults.crash_bridge(float(step.argument))
         case Action.COLD_START:
             faults.cold_start()
+        case Action.SWAP_BRIDGES | Action.RESTART_BRIDGE:
+            faults.swap_bridges(by_restart=step.action is Action.RESTART_BRIDGE)
+        case Action.CRASH_ACTIVE | Action.ISOLATE_ACTIVE:
+            faults.lose_active_host(is_crash=step.action is Action.CRASH_ACTIVE)
         case _:
             assert_never(step.action)
 

@@ -230,3 +230,34 @@ class StatusTests(JudgeTestCase):
         self.assert_finds()
         self.given.answer(72)
         self.assert_finds(Check.WRONG_STATUS)
+
+
+class StandbyTests(JudgeTestCase):
+    def active(self, time, host, is_quorate=True):
+        side = {"natives": [{}], "quorum": {"isQuorate": is_quorate}}
+        document = {"problems": [], "legacy": side, "totem": side}
+        self.given.record(time, "status", asked=time, host=host, document=document)
+
+    def test_each_change_of_host_needs_its_own_cause(self):
+        self.active(30, 3)
+        self.active(41, 2)
+        self.assert_finds(Check.TWO_BRIDGES)
+        self.given.record(40, "swap", node=3)
+        self.assert_finds()
+        self.active(42, 3)
+        self.assert_finds(Check.TWO_BRIDGES)
+
+    def test_a_takeover_has_to_restore_quorum(self):
+        self.active(30, 3)
+        for time, event in ((31, "takeover"), (31, "failed"), (50, "fence")):
+            self.given.record(time, event, node=3)
+        self.active(52, 2, is_quorate=False)
+        self.assert_finds(Check.NO_TAKEOVER)
+        self.active(58, 2)
+        self.assert_finds()
+
+    def test_a_service_restarts_in_a_handover(self):
+        self.given.record(40, "swap", node=3)
+        self.active(41, 2)
+        self.given.instances[1:] = [(3, 21, 42), (3, 45, END)]
+        self.assert_finds(Check.SERVICE_INTERRUPTED)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from lab.bridged.judge import fencing, messages, services, status
+from lab.bridged.judge import fencing, messages, services, standby, status
 from lab.bridged.judge.evidence import Check, Evidence, Finding
 
 
@@ -34,6 +34,9 @@ RULES = (
     messages.arrive_in_order,
     messages.flow_at_checkpoints,
     messages.outlast_short_cuts,
+    standby.waits_for_its_turn,
+    standby.restores_quorum,
+    standby.swaps_without_interruption,
     status.is_healthy_only_with_traffic,
     status.names_unfenced_nodes,
     status.reviews_the_cib,
@@ -49,7 +52,7 @@ def judge(evidence: Evidence) -> Verdict:
     for time, check, text in findings:
         step = next((step for step in reversed(steps) if step["time"] <= time), steps[0])
         lines.setdefault((step["time"], check), f"{check}, {time - step['time']:.1f} s into `{step['text']}`: {text}")
-    return Verdict(findings, [*lines.values(), _extent(evidence)])
+    return Verdict(findings, [*lines.values(), *standby.timings(evidence), _extent(evidence)])
 
 
 def _extent(evidence: Evidence) -> str:

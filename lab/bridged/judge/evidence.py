@@ -31,6 +31,8 @@ class Check(StrEnum):
     NO_TRAFFIC = "no-traffic"
     PROXY_EXPELLED = "proxy-expelled"
     WRONG_STATUS = "wrong-status"
+    TWO_BRIDGES = "two-bridges"
+    NO_TAKEOVER = "no-takeover"
 
 
 class Finding(NamedTuple):
@@ -84,7 +86,8 @@ class Evidence:
             ]
             for path in directory.glob("shared/records-*")
         }
-        logs = [path.read_text(errors="replace") for path in directory.glob("bridge/var/log/*log")]
+        paths = [*directory.glob("bridge/var/log/*log"), *directory.glob("node*/var/log/ringbridge-bridge*")]
+        logs = [path.read_text(errors="replace") for path in paths]
         return cls(journal, traffic, writes, "".join(logs))
 
     def events(self, *kinds: str) -> list[Event]:

@@ -40,6 +40,6 @@ def spares_healthy_nodes(evidence: Evidence) -> Iterator[Finding]:
 def hides_the_password(evidence: Evidence) -> Iterator[Finding]:
     """The fence device's password is neither in the bridge's log nor in its status."""
     for plan in evidence.events("plan"):
-        for place, text in (("log", evidence.bridge_log), ("status", str(evidence.events("status")))):
+        for place, text in (("log", evidence.bridge_log), ("status", str(evidence.events("status", "standby-status")))):
             if plan["password"] in text:
                 yield Finding(plan["time"], Check.PASSWORD_SHOWN, f"the bridge's {place} contains the password")
