@@ -128,6 +128,8 @@ package final class BridgeHost: SimulatedHost {
         network.rearm(number)
     }
 
+    func forgetResumeState() { resumeBytes = [] }
+
     private func storeResumeState(of engine: BridgeEngine) {
         if resumeRevision != engine.resumeRevision { resumeBytes = engine.resumeState.bytes }
         resumeRevision = engine.resumeRevision
@@ -148,8 +150,10 @@ package final class BridgeHost: SimulatedHost {
         {
             lastHellos[source.address] = (hello, network.now)
         }
+        // With two bridges, each proxy's address is a group of the network too.
+        let isForAll = destination == BridgedCluster.legacyGroup || destination == RingTransport.group
         let arrival: BridgeArrival =
-            viaGroup ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)
+            isForAll ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)
         command { engine, now, effects in
             engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
         }

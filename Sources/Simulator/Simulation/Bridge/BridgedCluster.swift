@@ -91,7 +91,7 @@ package final class BridgedCluster {
     private var tasks: [Task] = []
     private var sent: [ProcessID: Int] = [:]
     private(set) var parts: (legacy: LegacyPart, totem: TotemPart)?
-    private var bridgeHost: BridgeHost?
+    private(set) var bridgeHost: BridgeHost?
 
     init(
         legacy: Int,
