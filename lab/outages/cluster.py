@@ -112,6 +112,14 @@ class RecordedCluster(Cluster):
         if plan.cause in ON_THE_SERVICE:
             preference = {"rsc": "writer", "node": plan.name(plan.victim), "score": "1000"}
             SubElement(cib.constraints, "rsc_location", preference, id="writer-on-victim")
+        if plan.cause is Cause.UPLINK_LOST:
+            location = SubElement(cib.constraints, "rsc_location", id="uplink", rsc="writer")
+            rule = SubElement(location, "rule", id="uplink-rule", score="-INFINITY")
+            SubElement(rule, "expression", id="uplink-lost", attribute="pingd", operation="eq", value="0")
+        if plan.cause is Cause.FORGOTTEN_BAN:
+            for name in (plan.name(node) for node in plan.members if node != plan.victim):
+                ban = {"rsc": "writer", "node": name, "score": "-INFINITY"}
+                SubElement(cib.constraints, "rsc_location", ban, id=f"cli-ban-writer-on-{name}")
         if plan.cause is Cause.MONITOR_HANGS:
             for monitor in cib.resources.iterfind("primitive[@id='writer']//op"):
                 monitor.set("timeout", f"{MONITOR_TIMEOUT}s")
@@ -204,6 +212,14 @@ class RecordedCluster(Cluster):
             if entry.host == number and entry.time >= started and (found := MEMBERS.search(entry.text)):
                 return set(map(int, found[1].split()))
         return set()
+
+    def absent(self) -> list[int]:
+        """The nodes that do not run both daemons, or that a running node lacks in its ring."""
+        running = {number for number, node in self.nodes.items() if node.runs("corosync")}
+        present = running.intersection(*map(self.members, running))
+        return sorted(
+            number for number, node in self.nodes.items() if not (number in present and node.runs("pacemaker"))
+        )
 
     def _is_ring(self, ring: set[int]) -> bool:
         return all(self.members(node) == ring for node in ring)

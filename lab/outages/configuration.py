@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 
 from lab.cluster.corosync_conf import DEFAULT_PORT, NO_REAL_TIME, CorosyncConf, Member, Options, reference
 from lab.cluster.shape import TOKEN_COEFFICIENT
-from lab.outages.plan import COROSYNC2, DEBIAN12, Cause, Plan
+from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, Cause, Plan
 
 STRANGERS = (21, 22, 23)
 """The numbers of hosts that are no nodes of the cluster."""
@@ -110,7 +110,19 @@ def mistaken(plan: Plan) -> Settings:
             return _without(settings, plan.victims[1])
         case Cause.TIMEOUTS:
             return replace(settings, plan=replace(plan, token=1000 * round(plan.between(20, 24))))
+        case Cause.SHORT_TOKEN:
+            return replace(settings, plan=replace(plan, token=1000))
     return settings
+
+
+def reinstalled(plan: Plan) -> Settings:
+    """What the victim of an upgrade, or of a rollback, boots with."""
+    plan = replace(plan, daemon=DEBIAN13 if plan.daemon == DEBIAN12 else DEBIAN12)
+    rejected = (
+        replace(plan, cipher="aes256", hash="sha1", transport="udpu"),
+        replace(plan, cipher="aes256", hash="none"),
+    )
+    return _complete(rejected[plan.variant % len(rejected)] if plan.cause is Cause.REJECTED_CONFIG else plan)
 
 
 def second_cluster(plan: Plan) -> Settings:

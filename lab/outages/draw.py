@@ -1,12 +1,23 @@
 """Draws a plan from a seed. The cause comes first, and then a cluster in which it can happen."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import TypeVar
 
 from lab.cluster.shape import TOKEN_COEFFICIENT, TOKENS
-from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, HEALTHY, MISMATCHES, Cause, LogStyle, Plan, SecondFault
+from lab.outages.plan import (
+    COROSYNC2,
+    DEBIAN12,
+    DEBIAN13,
+    HEALTHY,
+    MISMATCHES,
+    UPGRADES,
+    Cause,
+    LogStyle,
+    Plan,
+    SecondFault,
+)
 
 Choice = TypeVar("Choice")
 
@@ -57,6 +68,8 @@ NEEDS = {
     Cause.PLANNED_MOVE: Needs(2, starts=EARLY),
     Cause.MAINTENANCE: Needs(1, starts=EARLY),
     Cause.PLANNED_REBOOT: Needs(2, starts=EARLY),
+    Cause.UPGRADE: Needs(6, starts=EARLY),
+    Cause.DISABLED: Needs(2, starts=EARLY),
     Cause.POWER_LOSS: Needs(7),
     Cause.REBOOT: Needs(2, starts=PASSING),
     Cause.CRASH: Needs(5),
@@ -87,6 +100,7 @@ NEEDS = {
     Cause.UNLISTED_NODE: Needs(1, range(3, 6), ("knet", "udpu")),
     Cause.SHORT_NODELIST: Needs(1, range(3, 6), ("knet", "udpu")),
     Cause.TIMEOUTS: Needs(1.5, starts=EARLY, traffic=False),
+    Cause.SHORT_TOKEN: Needs(1.5, range(3, 6), starts=EARLY, traffic=False),
     Cause.SECOND_CLUSTER: Needs(1.5, transports=("udp",), links=1),
     Cause.DUPLICATE_ADDRESS: Needs(1.5, links=1),
     Cause.DUPLICATE_ID: Needs(1, range(2, 4), ("udp",), EARLY, links=1),
@@ -100,8 +114,16 @@ NEEDS = {
     Cause.PACEMAKER_CRASH: Needs(3, starts=EARLY),
     Cause.FENCE_RACE: Needs(2, range(2, 3), starts=EARLY),
     Cause.FENCING_FAILS: Needs(2, starts=EARLY),
+    Cause.UPLINK_LOST: Needs(3, starts=EARLY),
+    Cause.FORGOTTEN_BAN: Needs(3, starts=EARLY),
+    Cause.REJECTED_CONFIG: Needs(5, starts=EARLY),
+    Cause.OLD_FEATURE_SET: Needs(5, starts=EARLY),
+    Cause.OLD_SCHEMA: Needs(4, starts=EARLY),
+    Cause.NEWER_CIB: Needs(4, starts=EARLY),
+    Cause.MISSING_AGENT: Needs(5, starts=EARLY),
+    Cause.STARTED_AT_BOOT: Needs(4, starts=EARLY),
 }
-LOSING_POWER = (Cause.POWER_LOSS, Cause.REBOOT, Cause.PLANNED_REBOOT, Cause.FENCING_FAILS)
+LOSING_POWER = (Cause.POWER_LOSS, Cause.REBOOT, Cause.PLANNED_REBOOT, Cause.FENCING_FAILS, *UPGRADES)
 WITH_QDEVICE = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.CRASH, Cause.HANG}
 RETRANSMITTING = {Cause.MTU, Cause.MULTICAST}
 """A ring that misses messages never rests. Only a delay in its path keeps it from taking a whole core."""
@@ -122,6 +144,8 @@ def _wire(random: Random, cause: Cause) -> tuple[str, str]:
         is_plain = daemon != COROSYNC2 and transport != "knet"
         if is_plain and (needs.encryption or needs.links == 2):
             return False
+        if cause in UPGRADES and daemon != (DEBIAN13 if cause is Cause.OLD_FEATURE_SET else DEBIAN12):
+            return False
         return transport in needs.transports and not (daemon == COROSYNC2 and cause in (Cause.TRANSPORT, Cause.QDEVICE))
 
     return _pick(random, {wire: weight for wire, weight in WIRES.items() if fits(*wire)})
@@ -131,6 +155,8 @@ def _victims(random: Random, cause: Cause, nodes: int) -> tuple[int, ...]:
     if cause is Cause.TIMEOUTS:
         # Only the ring's representative holds the token, so only its timeout can surprise the other nodes.
         return (1,)
+    if cause is Cause.SHORT_TOKEN:
+        return (random.randint(2, nodes),)
     counts = {Cause.PARTITION: random.randint(2, max(2, nodes // 2)), Cause.PAIR: 2, Cause.SHORT_NODELIST: 2}
     counts |= {Cause.ROLLING_RESTART: nodes, Cause.TOO_MANY_STOPPED: (nodes + 1) // 2}
     return tuple(random.sample(range(1, nodes + 1), counts.get(cause, 1)))
@@ -154,9 +180,21 @@ def _logs(random: Random, nodes: int, recorder: int) -> tuple[LogStyle, ...]:
 
 
 def _second_fault(random: Random, cause: Cause, bystanders: set[int]) -> SecondFault | None:
-    if cause in HEALTHY or not bystanders or random.random() >= SECOND_SHARE:
+    if cause in HEALTHY or cause is Cause.NEWER_CIB or not bystanders or random.random() >= SECOND_SHARE:
         return None
     return SecondFault(random.choice(SECOND_CAUSES), random.choice(sorted(bystanders)))
+
+
+def _fitted(plan: Plan) -> Plan:
+    """Overrides what a cause cannot leave to chance."""
+    if plan.cause in UPGRADES:
+        return replace(plan, postgresql=False, starts_at_boot=False)
+    if plan.cause is Cause.SHORT_TOKEN:
+        return replace(plan, token=10_000, coefficient=0)
+    if plan.cause is Cause.DISABLED:
+        # Syslog does not show a change of target-role, so it cannot tell this from an outage.
+        return replace(plan, logs=tuple(replace(style, form="file") for style in plan.logs))
+    return plan
 
 
 def draw(seed: int) -> Plan:
@@ -184,7 +222,7 @@ def draw(seed: int) -> Plan:
     loses_power = cause in LOSING_POWER or (start == "after" and cause not in MISMATCHES)
     recorder = random.choice([node for node in range(1, nodes + 1) if not (loses_power and node in victims)])
     ipv6 = transport == "knet" and cause is not Cause.DUPLICATE_ADDRESS and random.random() < 0.12
-    return Plan(
+    plan = Plan(
         seed=seed,
         cause=cause,
         victims=victims,
@@ -221,3 +259,4 @@ def draw(seed: int) -> Plan:
         archive=_pick(random, {"": 7.0, "sosreport": 1.5, "crm_report": 1.5}),
         second=_second_fault(random, cause, set(range(1, nodes + 1)) - {recorder, *victims}),
     )
+    return _fitted(plan)

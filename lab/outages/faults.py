@@ -1,5 +1,6 @@
 """Makes each cause happen, and lets the cluster react to it."""
 
+import re
 import signal
 import time
 from collections.abc import Callable, Iterable
@@ -10,7 +11,7 @@ from random import Random
 from lab.cluster.shape import QUORUM_SERVER
 from lab.cluster.waiting import wait_until
 from lab.outages import configuration
-from lab.outages.cluster import MONITOR_TIMEOUT, RecordedCluster, SpoiledError
+from lab.outages.cluster import AGENTS, MONITOR_TIMEOUT, RecordedCluster, SpoiledError
 from lab.outages.configuration import DEFAULT_TOKEN, STRANGERS
 from lab.outages.plan import MISMATCHES, Cause, Plan, SecondFault
 
@@ -18,6 +19,8 @@ AFTERMATH = 6
 """For how many seconds a recording goes on after the cluster has reacted."""
 MONITOR_INTERVAL = 10
 """Of the service, in seconds."""
+ELECTION_LOOP = 2
+"""For how many seconds a loop of elections is recorded. It takes a whole core, and never rests."""
 SUBDAEMONS = ("controld", "schedulerd", "based", "execd", "fenced", "attrd")
 
 
@@ -53,7 +56,8 @@ class Fault:
         cause = self._plan.cause
         course: Callable[[], None] = self._mismatch if cause in MISMATCHES else getattr(self, f"_{cause.name.lower()}")
         course()
-        self._cluster.settle()
+        if cause is not Cause.NEWER_CIB:
+            self._cluster.settle()
         if self._plan.second:
             self._hit_bystander(self._plan.second)
 
@@ -367,7 +371,7 @@ class Fault:
         if self._plan.variant % 2:
             self._administer("crm_resource", "--ban", "--resource", "writer", "--node", name)
         else:
-            self._administer("crm_standby", "--node", name, "--update", "on")
+            self._standby(self._plan.victim)
 
     def _await_fencing(self) -> None:
         if not wait_until(lambda: self._cluster.nodes[self._plan.victim].times_fenced > 0, self._cluster.patience):
@@ -450,3 +454,101 @@ class Fault:
     def _fencing_fails(self) -> None:
         self._cluster.break_agent(self._plan.members, "fence_lab.any", "the power switch does not answer")
         self._power_loss()
+
+    def _standby(self, node: int) -> None:
+        self._administer("crm_standby", "--node", self._plan.name(node), "--update", "on")
+
+    def _disabled(self) -> None:
+        self._begin()
+        self._administer("crm_resource", "--resource=writer", "--meta", "-p", "target-role", "-v", "Stopped")
+        time.sleep(AFTERMATH)
+
+    def _uplink_lost(self) -> None:
+        """Sets the attribute as the ping agent does."""
+        update = ("attrd_updater", "--node", self._plan.name(self._plan.victim), "--name", "pingd", "--update")
+        self._administer(*update, "1000")
+        time.sleep(AFTERMATH)
+        self._begin_on_the_service()
+        self._administer(*update, "0")
+        time.sleep(AFTERMATH)
+
+    def _forgotten_ban(self) -> None:
+        self._begin_on_the_service()
+        self._standby(self._plan.victim)
+        time.sleep(AFTERMATH)
+
+    # Upgrades
+
+    def _reinstall(self) -> None:
+        """Stops the victim, and boots its other system."""
+        cluster, plan = self._cluster, self._plan
+        cluster.stop_stack(plan.victim)
+        cluster.await_ring(self._others)
+        cluster.nodes[plan.victim].power_off()
+        time.sleep(cluster.boot_time)
+        cluster.settings[plan.victim] = configuration.reinstalled(plan)
+        cluster.boot(cluster.nodes[plan.victim])
+        self._begin()
+
+    def _edit_cib(self, attributes: dict[str, str]) -> None:
+        """Changes the root element of the victim's CIB, and removes its signature and backups."""
+        path = self._cluster.nodes[self._plan.victim].host.path("/var/lib/pacemaker/cib/cib.xml")
+        text = path.read_text()
+        for name, value in attributes.items():
+            text = re.sub(f' {name}="[^"]*"', f' {name}="{value}"', text, count=1)
+        path.write_text(text)
+        for other in set(path.parent.iterdir()) - {path}:
+            other.unlink()
+
+    def _start_until(self, message: str) -> None:
+        """Starts the victim, and waits until a node logs that the fault has taken effect."""
+        cluster = self._cluster
+        known = len(cluster.syslog.entries)
+        cluster.start_stack(self._plan.victim)
+
+        def is_logged() -> bool:
+            return any(re.search(message, entry.text) for entry in cluster.syslog.entries[known:])
+
+        if not wait_until(is_logged, cluster.patience, period=0.5):
+            raise SpoiledError(f"no node logs {message!r}")
+
+    def _upgrade(self) -> None:
+        self._reinstall()
+        self._start_until("Result of probe operation for writer")
+
+    def _rejected_config(self) -> None:
+        self._reinstall()
+        self._start_until("exiting with status")
+        time.sleep(AFTERMATH)
+
+    def _old_feature_set(self) -> None:
+        """The victim is restored from a backup of the time before the upgrade."""
+        self._reinstall()
+        self._edit_cib({"crm_feature_set": "3.16.1", "validate-with": "pacemaker-3.9", "epoch": "1"})
+        self._start_until("staying down")
+
+    def _old_schema(self) -> None:
+        self._reinstall()
+        self._edit_cib({"validate-with": ("pacemaker-next", "pacemaker-0.7")[self._plan.variant % 2]})
+        self._start_until("staying down")
+
+    def _newer_cib(self) -> None:
+        self._reinstall()
+        self._edit_cib({"crm_feature_set": "3.20.0", "validate-with": "pacemaker-4.0", "epoch": "1000"})
+        self._start_until("Discarding update with feature set")
+        time.sleep(ELECTION_LOOP)
+
+    def _missing_agent(self) -> None:
+        """The upgrade goes on with the other nodes, which leaves the service no place."""
+        self._reinstall()
+        self._cluster.nodes[self._plan.victim].host.path(AGENTS[0]).unlink()
+        self._start_until("Result of probe operation for writer")
+        for node in self._others:
+            self._standby(node)
+        time.sleep(AFTERMATH)
+
+    def _started_at_boot(self) -> None:
+        """The upgrade has enabled the service's own unit."""
+        self._reinstall()
+        self._cluster.nodes[self._plan.victim].host.run(AGENTS[0], "start")
+        self._start_until("active on 2 nodes")

@@ -22,6 +22,8 @@ class Cause(StrEnum):
     PLANNED_MOVE = "planned-move"
     MAINTENANCE = "maintenance"
     PLANNED_REBOOT = "planned-reboot"
+    UPGRADE = "upgrade"
+    DISABLED = "disabled"
 
     POWER_LOSS = "power-loss"
     REBOOT = "reboot"
@@ -55,6 +57,7 @@ class Cause(StrEnum):
     UNLISTED_NODE = "unlisted-node"
     SHORT_NODELIST = "short-nodelist"
     TIMEOUTS = "timeouts"
+    SHORT_TOKEN = "short-token"
 
     SECOND_CLUSTER = "second-cluster"
     DUPLICATE_ADDRESS = "duplicate-address"
@@ -70,19 +73,34 @@ class Cause(StrEnum):
     PACEMAKER_CRASH = "pacemaker-crash"
     FENCE_RACE = "fence-race"
     FENCING_FAILS = "fencing-fails"
+    UPLINK_LOST = "uplink-lost"
+    FORGOTTEN_BAN = "forgotten-ban"
+
+    REJECTED_CONFIG = "rejected-config"
+    OLD_FEATURE_SET = "old-feature-set"
+    OLD_SCHEMA = "old-schema"
+    NEWER_CIB = "newer-cib"
+    MISSING_AGENT = "missing-agent"
+    STARTED_AT_BOOT = "started-at-boot"
 
 
 HEALTHY = frozenset(
     {Cause.NOTHING, Cause.PLANNED_STOP, Cause.PLANNED_RESTART, Cause.ROLLING_RESTART, Cause.JOIN, Cause.RELOAD}
-    | {Cause.PLANNED_MOVE, Cause.MAINTENANCE, Cause.PLANNED_REBOOT}
+    | {Cause.PLANNED_MOVE, Cause.MAINTENANCE, Cause.PLANNED_REBOOT, Cause.UPGRADE, Cause.DISABLED}
 )
+UPGRADES = frozenset(
+    {Cause.UPGRADE, Cause.REJECTED_CONFIG, Cause.OLD_FEATURE_SET, Cause.OLD_SCHEMA, Cause.NEWER_CIB}
+    | {Cause.MISSING_AGENT, Cause.STARTED_AT_BOOT}
+)
+"""The victim is stopped, and boots the other Debian release."""
 ON_THE_SERVICE = frozenset(
     {Cause.PLANNED_MOVE, Cause.MONITOR_FAILS, Cause.MONITOR_HANGS, Cause.STARTS_NOWHERE, Cause.STOP_FAILS}
+    | {Cause.UPLINK_LOST, Cause.FORGOTTEN_BAN}
 )
 """The victim is the node that runs the service."""
 MISMATCHES = frozenset(
     {Cause.KEY, Cause.CIPHER, Cause.HASH, Cause.TRANSPORT, Cause.VERSION, Cause.PORT}
-    | {Cause.CONFIG_VERSION, Cause.UNLISTED_NODE, Cause.SHORT_NODELIST, Cause.TIMEOUTS}
+    | {Cause.CONFIG_VERSION, Cause.UNLISTED_NODE, Cause.SHORT_NODELIST, Cause.TIMEOUTS, Cause.SHORT_TOKEN}
 )
 """The victim starts with a configuration or a daemon of its own."""
 

@@ -22,7 +22,7 @@ from lab.outages import logs
 from lab.outages.cluster import PATIENCE, RecordedCluster, SpoiledError
 from lab.outages.configuration import LOG_FILE
 from lab.outages.faults import Fault
-from lab.outages.plan import HEALTHY, Cause, Plan
+from lab.outages.plan import HEALTHY, UPGRADES, Cause, Plan
 
 LOG_FILES = (LOG_FILE, "/var/log/pacemaker/pacemaker.log")
 ROLES = {QUORUM_SERVER: "qnetd", CLIENT: "client"}
@@ -30,7 +30,7 @@ LATENESS_LIMIT = 0.4
 """A machine that keeps a thread waiting for more seconds than this makes stalls of its own."""
 FILE_HEADER, PACKET_HEADER = 24, struct.Struct("=IIII")
 
-NO_NODE_FAILS = HEALTHY | {Cause.QDEVICE, Cause.TOO_MANY_STOPPED}
+NO_NODE_FAILS = HEALTHY | UPGRADES | {Cause.QDEVICE, Cause.TOO_MANY_STOPPED, Cause.UPLINK_LOST, Cause.FORGOTTEN_BAN}
 NO_NODE_FAILS |= {Cause.MONITOR_FAILS, Cause.MONITOR_HANGS, Cause.STARTS_NOWHERE, Cause.STOP_FAILS, Cause.FENCE_REQUEST}
 ONLY_VICTIMS_FAIL = {
     Cause.POWER_LOSS,
@@ -55,7 +55,8 @@ def unplanned(plan: Plan, entries: Sequence[Entry], fault: float, fenced: float 
     for entry in (entry for entry in entries if entry.time < fenced):
         is_victim, is_calm = entry.host in plan.victims, entry.time < fault or plan.cause in NO_NODE_FAILS
         failed = {int(node) for found in FAILED.findall(entry.text) for node in found.split()}
-        is_starved = bool(STARVED.search(entry.text)) and not (is_victim and plan.cause in VICTIM_LOGS_PAUSES)
+        may_log_pauses = plan.cause in VICTIM_LOGS_PAUSES if is_victim else plan.cause is Cause.SHORT_TOKEN
+        is_starved = bool(STARVED.search(entry.text)) and not may_log_pauses
         has_timed_out = is_calm and (bool(failed) or "A processor failed" in entry.text)
         has_lost_bystander = plan.cause in ONLY_VICTIMS_FAIL and not is_victim and not failed <= set(plan.victims)
         if entry.host in plan.members and (is_starved or has_timed_out or has_lost_bystander):
@@ -138,6 +139,7 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
             entries = sorted(cluster.syslog.entries, key=lambda entry: entry.time)
             lateness = cluster.lateness
             service = cluster.service_runs()
+            absent = cluster.absent()
             nodes = [_node_logs(cluster, entries, node) for node in plan.members]
     fault = _first(cluster, "fault")
     fences = [fence for fence in _fences(scratch / "journal.ndjson") if fence["time"] <= end]
@@ -179,6 +181,7 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
         "lateness": lateness,
         "fences": fences,
         "service": service,
+        "absent": absent,
         "discarded": list(discarded),
     }
     truth |= {"events": list(map(dataclasses.asdict, cluster.events)), "log": list(map(dataclasses.asdict, entries))}

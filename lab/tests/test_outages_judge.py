@@ -49,6 +49,7 @@ def truth(cause, traffic=(PING,), log=(), stopped=(), fenced=(), service=((1, -5
             str(host): {"addresses": [f"10.0.0.{host}"], "role": "node" if host < 20 else "stranger"}
             for host in (1, 2, 3, 4, 21)
         },
+        "absent": changes.get("absent", []),
         "fault": FAULT,
         "end": FAULT + 60,
         "service": [{"node": node, "first": FAULT + first, "last": FAULT + last} for node, first, last in service],
@@ -319,6 +320,29 @@ class PacemakersLayer(unittest.TestCase):
         self.assertEqual(judge([finding("host-down")], case, "packets"), Verdict(Outcome.INVISIBLE))
         for wrong in (finding("host-down", [2]), finding("mtu")):
             self.assertEqual(judge([wrong], case, "packets").false_criticals, (wrong,))
+
+
+class Outcomes(unittest.TestCase):
+    def test_calm_is_false_only_if_something_stays_down(self):
+        notice = [finding("planned-leave", severity="notice")]
+        lines = [(3, "exiting with status 8")]
+        self.assertTrue(judge(notice, truth("rejected-config", log=lines, absent=[3]), "logs").is_falsely_calm)
+        self.assertTrue(judge([], truth("forgotten-ban", log=lines, service=[(3, -9, 1)]), "logs").is_falsely_calm)
+        self.assertFalse(judge(notice, truth("planned-stop", log=lines, absent=[3]), "logs").is_falsely_calm)
+        self.assertFalse(judge(notice, truth("rejected-config", absent=[3]), "packets").is_falsely_calm)
+        self.assertFalse(Figures(false_calms=1).meets_targets)
+
+    def test_an_outcome_without_a_cause_is_not_right_and_must_be_true(self):
+        case = truth("old-schema", absent=[3])
+        self.assertEqual(judge([finding("unknown")], case, "logs"), Verdict(Outcome.VAGUE))
+        self.assertEqual(judge([finding("version-lockout")], case, "logs"), Verdict(Outcome.NAMED))
+        down = dataclasses.replace(finding("unknown", []), is_service_down=True)
+        for wrong in (finding("unknown", [2]), down, finding("version-lockout", [1]), finding("election-loop")):
+            self.assertEqual(judge([wrong], case, "logs").false_criticals, (wrong,))
+
+    def test_a_readable_capture_must_show_a_lockout(self):
+        self.assertEqual(outcome(truth("old-feature-set")), Outcome.MISSED)
+        self.assertEqual(outcome(truth("old-feature-set", has_key=False)), Outcome.INVISIBLE)
 
 
 class Sums(unittest.TestCase):

@@ -25,6 +25,7 @@ def _options() -> argparse.Namespace:
         "--program", type=Path, default=program, help="the build to judge (default: RINGBRIDGE, or the test build)"
     )
     parser.add_argument("--only", choices=SOURCES, help="judge one source of evidence")
+    parser.add_argument("--outcome-only", action="store_true", help="switch off the rules, and count only false calm")
     parser.add_argument("--all", action="store_true", help="also print the recordings that were diagnosed rightly")
     parser.add_argument("--keep", type=Path, metavar="DIRECTORY", help="keep the program's reports there")
     return parser.parse_args()
@@ -59,6 +60,10 @@ def _judge(analyser: Analyser, directory: Path, truth: Truth, source: str, optio
         print(f"{head}: {Outcome.FAILED} ({truth})\n    {error}")
         return Verdict(Outcome.FAILED)
     verdict = judge(findings, truth, source)
+    if verdict.is_falsely_calm:
+        print(f"{head}: FALSE CALM ({truth})")
+    if options.outcome_only:
+        return verdict
     if options.all or verdict.false_criticals or verdict.outcome not in (*RIGHT, Outcome.QUIET, Outcome.INVISIBLE):
         print(f"{head}: {verdict.outcome} ({truth})")
         for finding in dict.fromkeys([*findings[: 2 if truth.second else 1], *verdict.false_criticals]):
@@ -73,22 +78,29 @@ def main() -> int:
     options = _options()
     try:
         recordings = [recording for directory in options.directories for recording in _recordings(directory)]
-        analyser = Analyser(options.program)
+        analyser = Analyser(options.program, *["--outcome-only"] * options.outcome_only)
         figures = {source: Figures(RIGHT_PERCENT[source]) for source in SOURCES if options.only in (None, source)}
         if set(figures) != {"packets"} and not analyser.reads_logs:
             raise ValueError(f"{options.program} reads no logs: pass `--only packets`")
         if options.keep:
             options.keep.mkdir(parents=True, exist_ok=True)
+        damaged = 0
         for directory in recordings:
             try:
                 truth = read(directory)
             except (ValueError, KeyError, TypeError, EOFError) as error:
                 raise ValueError(f"{directory} is damaged ({error!r}): remove it, and record its seed again") from error
+            damaged += truth.leaves_damage
             for source in figures:
                 figures[source].add(_judge(analyser, directory, truth, source, options), truth.is_healthy)
     except (AnalysisError, OSError, ValueError) as error:
         print(f"judge: {error}", file=sys.stderr)
         return 2
+    print(f"{damaged} of {len(recordings)} recordings end with a node or the service down")
+    if options.outcome_only:
+        for source, each in figures.items():
+            print(f"{source}: {each.false_calms} of them are calm")
+        return 1 if any(each.false_calms or each.outages[Outcome.FAILED] for each in figures.values()) else 0
     for source, each in figures.items():
         print(f"{source}:\n{each}")
     return 0 if all(each.meets_targets for each in figures.values()) else 1

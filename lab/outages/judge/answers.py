@@ -104,7 +104,8 @@ def parse(text: str) -> list[Finding]:
 class Analyser:
     """A build of the program. It is given only the options that it has."""
 
-    def __init__(self, program: Path) -> None:
+    def __init__(self, program: Path, *options: str) -> None:
+        self._options = options
         self._program = program
         usage = self._run("--help")
         self.reads_logs = "--log" in usage
@@ -124,7 +125,7 @@ class Analyser:
 
     def report(self, directory: Path, source: str) -> str:
         """What it prints about the `packets`, the `logs` or `both` of a recording. It is never told which node recorded."""
-        arguments: list[str | Path] = ["--json"]
+        arguments: list[str | Path] = ["--json", *self._options]
         if self._reads_config and (directory / "corosync.conf").exists():
             arguments += ["--config", directory / "corosync.conf"]
         if source != "packets":

@@ -25,6 +25,7 @@ class Figures:
     reports: int = 0
     false_criticals: int = 0
     """The number of reports that have one."""
+    false_calms: int = 0
 
     def add(self, verdict: Verdict, is_healthy: bool) -> None:
         """Counts one recording."""
@@ -32,6 +33,7 @@ class Figures:
             (self.healthy if is_healthy else self.outages)[verdict.outcome] += 1
         self.reports += 1
         self.false_criticals += bool(verdict.false_criticals)
+        self.false_calms += verdict.is_falsely_calm
 
     @property
     def _right(self) -> int:
@@ -45,7 +47,7 @@ class Figures:
     def meets_targets(self) -> bool:
         """Whether enough answers are right, and few enough reports raise a false alarm."""
         is_right = 100 * self._right >= self.target * self.outages.total()
-        is_true = 100 * self.false_criticals <= FALSE_PERCENT * self.reports
+        is_true = 100 * self.false_criticals <= FALSE_PERCENT * self.reports and not self.false_calms
         return is_right and is_true and 100 * self._alarms <= ALARM_PERCENT * self.healthy.total()
 
     def __str__(self) -> str:
@@ -55,6 +57,7 @@ class Figures:
             f"        {outcomes or 'no outages'}\n"
             f"    one cause only: {_share(self.outages[Outcome.NAMED], self.outages.total())}\n"
             f"    {Outcome.FENCE_AS_CAUSE}: {self.outages[Outcome.FENCE_AS_CAUSE]}\n"
+            f"    calm although a node or the service stayed down: {self.false_calms}\n"
             f"    with a false critical finding: {_share(self.false_criticals, self.reports)}; the limit is {FALSE_PERCENT} %\n"
             f"    healthy recordings that warn: {_share(self._alarms, self.healthy.total())}; the limit is {ALARM_PERCENT} %"
         )

@@ -12,11 +12,15 @@ from typing import Any
 from lab.outages.judge.traffic import Packet, packets
 
 HEALTHY = {"nothing", "planned-stop", "planned-restart", "rolling-restart", "join", "reload"}
-HEALTHY |= {"planned-move", "maintenance", "planned-reboot"}
-IN_PACEMAKER = {"monitor-fails", "monitor-hangs", "starts-nowhere", "stop-fails", "fence-request", "pacemaker-crash"}
-"""The faults that corosync has no part in, and that its packets therefore cannot show."""
-COMPLICATIONS = {"fence-race": "isolation", "fencing-fails": "power-loss"}
-"""Troubles of fencing, and the faults that call for that fencing."""
+HEALTHY |= {"planned-move", "maintenance", "planned-reboot", "upgrade", "disabled"}
+IN_MESSAGES = {"monitor-fails", "monitor-hangs", "starts-nowhere", "stop-fails", "old-feature-set", "newer-cib"}
+IN_MESSAGES |= {"missing-agent"}
+"""The faults that Pacemaker's messages state, if the capture is readable."""
+IN_PACEMAKER = IN_MESSAGES | {"fence-request", "pacemaker-crash", "uplink-lost", "forgotten-ban", "rejected-config"}
+IN_PACEMAKER |= {"old-schema", "started-at-boot"}
+"""The faults that the ring has no part in."""
+COMPLICATIONS = {"fence-race": "isolation", "fencing-fails": "power-loss", "short-token": "timeouts"}
+"""Scenarios that are a form of another fault."""
 SERVICE_PERIOD = 2
 """A service that has written nothing for this many seconds is down."""
 SECOND_FAULT = "second-fault"
@@ -139,6 +143,8 @@ class Truth:
         """The nodes on which the service was started after the fault."""
         self.is_service_down = all(run["last"] < document["end"] - SERVICE_PERIOD for run in runs)
         """When the recording ends."""
+        self.absent: set[int] = set(document["absent"])
+        """The nodes that are no working members when the recording ends."""
         log = [entry for entry in document["log"] if entry["host"] in self.nodes]
         self.quorum = quorum(
             log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")])
@@ -175,6 +181,17 @@ class Truth:
     def is_opaque(self) -> bool:
         """Whether the capture shows only addresses, sizes and times."""
         return self.is_encrypted and not self.has_key
+
+    def is_hidden(self, source: str) -> bool:
+        """Whether the fault is above the ring, and `source` cannot show it."""
+        is_stated = self.cause in IN_MESSAGES and not self.is_opaque
+        return source == "packets" and self.cause in IN_PACEMAKER and not is_stated
+
+    @property
+    def leaves_damage(self) -> bool:
+        """Whether the service is down in the end, or a node that was not left stopped on purpose."""
+        intended = self.stopped if self.cause in ("too-many-stopped", "qdevice") else set()
+        return not self.is_healthy and (self.is_service_down or bool(self.absent - intended))
 
     def logged(self, text: str) -> bool:
         """Whether a node has logged `text` since the fault."""

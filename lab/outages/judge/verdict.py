@@ -41,6 +41,13 @@ NAMES = {
     "stop-failed": "stop-fails",
     "fence-requested": "fence-request",
     "pacemaker-died": "pacemaker-crash",
+    "attribute-changed": "uplink-lost",
+    "config-rejected": "rejected-config",
+    "version-lockout": "old-feature-set old-schema",
+    "election-loop": "newer-cib",
+    "agent-missing": "missing-agent",
+    "active-twice": "started-at-boot",
+    "unknown": "forgotten-ban",
 }
 """For each of the analyser's causes, the laboratory's causes that it is the name of."""
 
@@ -92,6 +99,7 @@ class Verdict:
 
     outcome: Outcome
     false_criticals: tuple[Finding, ...] = ()
+    is_falsely_calm: bool = False
 
 
 def true_names(truth: Truth) -> set[str]:
@@ -115,7 +123,9 @@ def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
     is_pair = len(truth.nodes) == 2
     if cause in ("dead-link", "flapping-link") and not finding.links <= {truth.variant % 2}:
         return False
-    if cause == "qdevice" or (cause == "multicast" and truth.variant % 2 == 0):
+    if cause == "started-at-boot":
+        return truth.victim in blamed and blamed <= truth.service_hosts
+    if cause in ("qdevice", "forgotten-ban") or (cause == "multicast" and truth.variant % 2 == 0):
         return True
     if not blamed:
         is_anonymous = source == "logs" and cause in ANONYMOUS_IN_LOGS and not truth.logged("[KNET  ] link:")
@@ -159,9 +169,9 @@ def _has_whole_chain(finding: Finding, truth: Truth, source: str) -> bool:
     }
     if any(is_needed and kind not in finding.consequences for kind, is_needed in needed.items()):
         return False
-    if truth.cause == "starts-nowhere":
+    if truth.cause in ("starts-nowhere", "missing-agent", "forgotten-ban"):
         return finding.is_service_down
-    is_on_the_service = truth.cause in ("monitor-fails", "monitor-hangs", "stop-fails")
+    is_on_the_service = truth.cause in ("monitor-fails", "monitor-hangs", "stop-fails", "uplink-lost")
     return not is_on_the_service or (
         bool(finding.restarts) == bool(truth.restarts) and finding.restarts <= truth.restarts
     )
@@ -172,9 +182,12 @@ def is_true(finding: Finding, truth: Truth, source: str) -> bool:
     if truth.is_healthy or not _has_true_consequences(finding, truth):
         return False
     blamed = _blamed(finding, truth)
-    if source == "packets" and truth.cause in IN_PACEMAKER:
-        # The fencing is all that the packets show, and to them it is a host that loses power.
-        return bool(finding.causes & {"host-down", *true_names(truth)}) and blamed <= truth.fenced != set()
+    if finding.causes == {"unknown"}:
+        # It claims only an outcome.
+        return blamed <= truth.absent and (bool(blamed) or finding.is_service_down)
+    # If the fencing is all that the packets show, it looks like a host that loses power.
+    if truth.is_hidden(source) and "host-down" in finding.causes:
+        return blamed <= truth.fenced != set()
     is_cause = bool(finding.causes & true_names(truth)) and (not blamed or has_right_nodes(finding, truth, source))
     # The logs of two nodes mirror each other, so "these two lost contact" is true, although it does not find the node at fault.
     is_between = (
@@ -200,12 +213,14 @@ def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
     warns = any(finding.severity != "notice" for finding in findings)
     if truth.is_healthy:
         return Outcome.ALARM if warns else Outcome.QUIET
-    if source == "packets" and truth.cause in IN_PACEMAKER:
+    if truth.is_hidden(source):
         return Outcome.INVISIBLE
     names = true_names(truth)
     if not findings or not findings[0].causes & names:
         if all(finding.severity == "notice" or finding.causes == {"recording"} for finding in findings):
             return Outcome.TRACELESS if is_traceless(truth, source) else Outcome.MISSED
+        if findings[0].causes == {"unknown"} and is_true(findings[0], truth, source):
+            return Outcome.VAGUE
         is_fence = "host-down" in findings[0].causes and bool(_blamed(findings[0], truth) & truth.fenced)
         return Outcome.FENCE_AS_CAUSE if is_fence else Outcome.WRONG
     if not has_right_nodes(findings[0], truth, source):
@@ -214,7 +229,7 @@ def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
         return Outcome.BROKEN_CHAIN
     others = findings[0].causes - names
     if not others:
-        return Outcome.NAMED
+        return Outcome.UNDECIDABLE if names == {"unknown"} else Outcome.NAMED
     return Outcome.UNDECIDABLE if others <= twins(truth, source) else Outcome.VAGUE
 
 
@@ -244,6 +259,9 @@ def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
         for finding in findings
         if finding.severity == "critical" and not any(is_true(finding, fault, source) for fault in faults)
     )
-    if truth.second:
-        return Verdict(_outcome_of_two(findings, truth, truth.second, source), false)
-    return Verdict(_outcome(findings, truth, source), false)
+    is_calm = all(finding.severity == "notice" for finding in findings)
+    is_shown = any(not fault.is_hidden(source) and not is_traceless(fault, source) for fault in faults)
+    outcome = (
+        _outcome_of_two(findings, truth, truth.second, source) if truth.second else _outcome(findings, truth, source)
+    )
+    return Verdict(outcome, false, is_calm and is_shown and truth.leaves_damage)
