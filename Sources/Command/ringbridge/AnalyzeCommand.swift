@@ -67,6 +67,9 @@ struct AnalyzeCommand: ParsableCommand {
     @Flag(name: .customLong("explain"), help: "Print the signs and rules behind each finding.")
     var explains = false
 
+    @Flag(name: .customLong("outcome-only"), help: "Name no causes: report what stayed down, and the errors around it.")
+    var isOutcomeOnly = false
+
     @Flag(name: .customLong("local-time"), help: "Show times in the local time zone instead of UTC.")
     var usesLocalTime = false
 
@@ -119,6 +122,7 @@ struct AnalyzeCommand: ParsableCommand {
         analysis.usesLocalTime = usesLocalTime
         analysis.hidesContent = masksAddresses
         analysis.explains = explains
+        analysis.namesCauses = !isOutcomeOnly
         analysis.timelineFilter = try timeline.filter()
         // If a capture is damaged, still report the packets before the damage.
         let failure = opened.flatMap { first in

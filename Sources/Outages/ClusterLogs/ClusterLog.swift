@@ -10,6 +10,8 @@ public struct ClusterLog: Sendable {
     /// How many early events were dropped at the memory limit.
     public var droppedEvents = 0
     public var lines = LineCounts()
+    /// The cluster's packages that were installed, in order of time. They show nothing of a node's state.
+    public var packages: [LogEvent] = []
     /// Every corosync.conf in the archives and directories.
     public var configurations: [(host: String, text: String)]
 

@@ -10,6 +10,9 @@ public struct LineCounts: Sendable, Hashable {
         case watchdog
         /// The kernel and systemd.
         case system
+        /// fenced, qdiskd, rgmanager and the other daemons around cman.
+        case cman
+        case ringbridge
         case other
     }
 

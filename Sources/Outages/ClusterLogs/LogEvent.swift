@@ -21,6 +21,11 @@ public struct LogEvent: Sendable, Hashable {
         case requested, succeeded, failed
     }
 
+    /// How grave a line is: by its mark, or by its wording where syslog keeps none.
+    public enum Level: Sendable, Comparable {
+        case info, warning, error
+    }
+
     /// The meaning of the line. Unless a case names a peer, it concerns the node that wrote the line.
     public enum Kind: Sendable, Hashable {
         /// corosync started.
@@ -43,7 +48,8 @@ public struct LogEvent: Sendable, Hashable {
         case localAddress(String, port: UInt16?)
         /// An address of the nodelist, with udpu.
         case peerAddress(String)
-        /// A new ring. corosync 2 logs the representative's address, whose node id may be unknown.
+        /// A new ring. corosync 2 logs the representative's address, whose node id may be unknown. corosync 1
+        /// logs no ring id, and has the sequence 0.
         case membership(representative: UInt32?, sequence: UInt64, joined: [UInt32], left: [UInt32])
         /// All members, after synchronisation.
         case members([UInt32])
@@ -94,6 +100,20 @@ public struct LogEvent: Sendable, Hashable {
         case reloaded
         /// systemd began to reboot or power off the host.
         case hostShuttingDown
+        /// corosync or cman cannot use its configuration.
+        case configRejected
+        /// A daemon started with this version, or a package of this version was installed.
+        case version(of: String, String, replacing: String? = nil)
+        /// The last line of any program before a boot.
+        case lastLine
+        /// Ringbridge's guard killed corosync, because the relay had failed.
+        case guardActed
+        /// A departure that is reported by name, and without a ring.
+        case peerLeft(name: String, isClean: Bool)
+        /// A fence agent's own error message.
+        case fenceAgentError
+        case cman(CmanEvent)
+        /// Also stands for rgmanager and fenced, which have the same duties.
         case pacemaker(PacemakerEvent)
         case trouble(HostTrouble)
         /// A warning or an error of a cluster daemon that matches no rule.
@@ -113,6 +133,11 @@ public struct LogEvent: Sendable, Hashable {
     /// The message, not escaped.
     public var text: String
     public var kind: Kind
+    public var level = Level.info
+    /// How many lines it stands for, if repeats were folded into it.
+    public var count = 1
+    /// The frame, for a message that was captured instead of logged.
+    public var frame: Int?
     /// Which of the logs in `file` has the line. Only the files of a supportconfig hold several.
     var section = 0
 

@@ -23,7 +23,7 @@ public struct LogReader: Sendable {
     public init() {}
 
     public func read(_ inputs: [LogInput]) throws(LogError) -> ClusterLog {
-        let collector = LogCollector(limits: limits)
+        let collector = LogCollector(self)
         for input in inputs { try collector.read(input) }
         var builder = TimelineBuilder(collector, settings: self)
         return try builder.build()
@@ -31,7 +31,7 @@ public struct LogReader: Sendable {
 
     /// Reads files that are in memory, and were modified `now`.
     public func read(files: [(name: String, bytes: [UInt8])]) throws(LogError) -> ClusterLog {
-        let collector = LogCollector(limits: limits)
+        let collector = LogCollector(self)
         for file in files { collector.read(file.bytes, at: FilePlace(file.name, label: nil), modified: now) }
         var builder = TimelineBuilder(collector, settings: self)
         return try builder.build()

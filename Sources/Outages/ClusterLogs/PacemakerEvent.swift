@@ -13,6 +13,11 @@ public enum PacemakerEvent: Sendable, Hashable {
         case succeeded, timedOut
         /// Pacemaker's status text, with the agent's exit reason if it gave one.
         case failed(String)
+
+        /// The OCF exit statuses that say more than that the action failed.
+        private static let names = ["5": "not installed", "6": "not configured", "7": "not running"]
+
+        public static func text(ofStatus status: String) -> String { names[status] ?? "exit status \(status)" }
     }
 
     public struct Operation: Sendable, Hashable {
@@ -102,6 +107,26 @@ public enum PacemakerEvent: Sendable, Hashable {
     /// A daemon was killed, or exited with an error. It has the name that pacemakerd gives it.
     case daemonDied(String)
     case started, stopping, stopped
+    /// Pacemaker shuts down after a fatal error, and does not restart.
+    case gaveUp
+    /// A node was asked to shut down. rgmanager does not name it.
+    case shutdownRequested(node: String?)
+    /// An administrator disabled or deleted a resource, or the group or clone that it is part of.
+    case disabled(resource: String?)
+    /// rgmanager leaves the service in the state `failed`.
+    case abandoned(resource: String)
+    /// A probe found that the agent, or the software that it needs, is not installed.
+    case notInstalled(resource: String, node: String?)
+    case activeTwice(resource: String)
+    /// A probe found the resource running.
+    case foundRunning(resource: String, node: String?)
+    /// A node attribute got another value. Pacemaker's own bookkeeping is left out.
+    case attribute(name: String, node: String, hasFallen: Bool)
+    /// The feature set or the schema of a node, by default the writer, keeps it out of the cluster.
+    case incompatible(node: String?)
+    /// The writer discarded a CIB, because a newer Pacemaker had written it.
+    case newerCIB(from: String?)
+    case election
 
     /// The resource that the line is about.
     public var resource: String? {
@@ -109,7 +134,8 @@ public enum PacemakerEvent: Sendable, Hashable {
         case .result(let operation), .recordedFailure(let operation, _): operation.resource
         case .planned(let plan): plan.resource
         case .thresholdReached(let name, _), .cannotRunAnywhere(let name), .agentError(let name): name
-        case .administration(let name): name
+        case .abandoned(let name), .notInstalled(let name, _), .activeTwice(let name), .foundRunning(let name, _): name
+        case .administration(let name), .disabled(let name): name
         case .fenceDecided(_, .resourceFailed(let name)): name
         default: nil
         }

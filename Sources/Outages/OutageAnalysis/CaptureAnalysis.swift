@@ -48,6 +48,8 @@ public struct CaptureAnalysis {
     public var timelineFilter = TimelineFilter()
     /// Whether a report has the rules behind each finding.
     public var explains = false
+    /// If false, no rule for causes applies, and the findings are only what stayed down.
+    public var namesCauses = true
 
     /// The capture points, by file name.
     let inputs: [String]

@@ -101,7 +101,7 @@ struct FileTests {
         }
         .joined()
         let log = try reader().read(["a": text])
-        #expect(log.events.count == 2 * Repeats.floodLimit && log.hasRemark("were skipped (60)"))
+        #expect(log.events.count == 2 * Repeats.floodLimit && log.events.reduce(0) { $0 + $1.count } == 100)
     }
 
     @Test func unusableInputIsExplained() throws {

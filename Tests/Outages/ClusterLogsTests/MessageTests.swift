@@ -211,7 +211,9 @@ struct MessageTests {
             #"{"__REALTIME_TIMESTAMP":"179829360\#($0)000000","_BOOT_ID":"\#($1)","_HOSTNAME":"h","_COMM":"corosync","MESSAGE":[65,255]}"#
         }
         #expect(
-            try reader().read(["journal.json": json.joined(separator: "\n")]).events.map(\.time) == [start + 2 * second]
+            try reader().read(["journal.json": json.joined(separator: "\n")]).events.filter { $0.kind == .booted }.map(
+                \.time
+            ) == [start + 2 * second]
         )
     }
 }

@@ -71,12 +71,15 @@ struct PacemakerMessageTests {
         )
         try expect(result(.monitor, .timedOut), "Result of probe operation for my_db on elm: Timed Out after 20s")
         try expect(
-            nil,
+            .pacemaker(.foundRunning(resource: "db", node: "elm")),
             "Result of probe operation for db on elm: ok",
-            "Result of probe operation for db on elm: not installed",
-            "Transition 3 action 5 (db_monitor_0 on elm): expected 'not running' but got 'ok'",
-            "Action 5 (db_monitor_0) on elm failed (target: 7 vs. rc: 0): Error"
+            "Transition 3 action 5 (db_monitor_0 on elm): expected 'not running' but got 'ok'"
         )
+        try expect(
+            .pacemaker(.notInstalled(resource: "db", node: "elm")),
+            "Result of probe operation for db on elm: not installed"
+        )
+        try expect(nil, "Action 5 (db_monitor_0) on elm failed (target: 7 vs. rc: 0): Error")
     }
 
     @Test func routineResultsAreNoEvents() throws {

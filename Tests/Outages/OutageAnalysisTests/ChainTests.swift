@@ -265,14 +265,14 @@ import Testing
         #expect(try alarms(lines).map(\.cause) == (isOrderly ? [] : ["host-down"]))
     }
 
-    @Test func aPlannedMoveIsANoticeAndCalmSaysWhatWasExamined() throws {
+    @Test func aPlannedMoveIsANotice() throws {
         let report = try Self.analysis([
             "28 elm pacemaker-controld[5]: notice: Result of stop operation for db on elm: ok", Self.start,
             "32 fir pacemaker-controld[5]: warning: Something that no release logs",
         ]).report()
         #expect(report.isCalm && report.findings.first?.cause == "planned-move")
         #expect(report.findings.first?.consequences.last?.downtime == 3)
-        #expect(report.calm.contains("Examined: resources and fencing. Not in the input: the membership"))
+        #expect(report.end.verdict == .good && report.end.services.map(\.summary) == ["on fir"])
         #expect(report.examined?.unknownWarnings == 1 && report.timeline.last?.text == "Something that no release logs")
     }
 

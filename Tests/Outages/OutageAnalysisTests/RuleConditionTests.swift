@@ -11,8 +11,8 @@ import Testing
     @Test(arguments: Rule.Name.allCases.map { "\($0)" }) func aRuleFiresOnlyIfItsConditionHolds(_ name: String) throws {
         let rule = try #require(Rule.Name.allCases.first { "\($0)" == name })
         let (holds, fails) = situations(for: rule)
-        if let holds { #expect(try holds.rules().contains(rule)) }
-        #expect(try !fails.rules().contains(rule))
+        if let holds { #expect(try holds.rules().contains { $0.name == rule }) }
+        #expect(try !fails.rules().contains { $0.name == rule })
     }
 
     /// `holds` is nil where no recording has the condition.
@@ -107,6 +107,10 @@ import Testing
             (.logs(of: 3, over: "udpu", restart(3), rejections), .logs(of: 3, over: "udpu", restart(3)))
         case .rejectedSenderIsNoMember:
             (.logs(of: 3, over: "udp", rejections), .logs(of: 3, over: "udp", restart(3), rejections))
+        case .hostLoggedNoCrash:
+            (.excerpt(TrueCriticalTests.hang(until: 300)), .excerpt(TrueCriticalTests.hang(until: 5)))
+        case .stuckAsALinkFails:
+            (.excerpt(TrueCriticalTests.stuck(linkFailsAt: 12)), .excerpt(TrueCriticalTests.stuck(linkFailsAt: 500)))
         case .systemdWouldLogACrash:
             (
                 .excerpt([member, "2 elm systemd[1]: Started Session 4."], ChainTests.loss),

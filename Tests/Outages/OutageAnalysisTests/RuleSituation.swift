@@ -10,7 +10,7 @@ import WireFormat
 struct RuleSituation {
     typealias Line = LoggedOutageTests.Line
 
-    let rules: () throws -> Set<Rule.Name>
+    let rules: () throws -> Set<Rule>
 
     private static func diagnosing(_ analysis: @escaping () throws -> CaptureAnalysis) -> Self {
         Self {
@@ -179,7 +179,9 @@ struct RuleSituation {
             let analysis = try GeneratedOutageTests.analysis("reboot-of-two")
             let onset = Moment(time: try #require(analysis.recording.first).time + seconds * Span.second)
             var deafness = OutageAnalysis.Observation(.hearsNobody, [.node(3)], from: onset, "").applying(
-                .logsShowNoICMPOrARP
+                .logsShowNoICMPOrARP,
+                .adds(Cause.deafness),
+                ""
             )
             deafness.isOnlyLogged = true
             var evidence = Evidence()

@@ -13,6 +13,15 @@ struct LogsTarget: FuzzTarget {
         Dec 26 15:19:46 beta pengine[7]: warning: Unexpected result (error) was recorded for stop of db on alpha at Dec 26 15:19:45
         Dec 26 15:19:46 beta crmd[8]: notice: Operation db_migrate_to_0: 1 (error) (node=beta, call=1)
         Dec 26 15:19:47 beta stonith-ng[6]: notice: Operation reboot of alpha by beta for stonith_admin.5@beta.1a2b: OK
+        Dec 26 15:19:48 beta kernel: CMAN: removing node alpha from the cluster : Missed too many heartbeats
+        Dec 26 15:19:48 beta openais[2]: [CLM  ] Members Left:
+        Dec 26 15:19:48 beta openais[2]: [CLM  ] #011r(0) ip(10.0.0.1)
+        Dec 26 15:19:48 corosync [TOTEM ] A processor joined or left the membership
+        Dec 26 15:19:49 beta clurgmgrd: [4]: <notice> status on ip "a" returned 1 (generic error)
+        Dec 26 15:19:49 beta ringbridge[5]: alpha (7) is down on the legacy side: died
+        2026-12-26 10:00:01 upgrade corosync:amd64 3.1.7-1 3.1.9-2
+        2026-12-26T10:00:01+0000 SUBDEBUG Upgrade: corosync-3.1.9-2.x86_64
+        2026-12-26 10:00:01|install|corosync|3.1.9-2|x86_64|
         #==[ Configuration File ]===#
         # /etc/corosync/corosync.conf
         -- Boot 1 --

@@ -27,7 +27,7 @@ struct FilePlace: Hashable {
         relativePath = String(name[start...])
     }
 
-    private static let daemonDirectories: Set<Substring> = ["corosync", "cluster", "pacemaker"]
+    private static let daemonDirectories: Set<Substring> = ["corosync", "cluster", "pacemaker", "zypp"]
 
     var fileName: String { String(relativePath.split(separator: "/").last ?? "") }
 
@@ -36,9 +36,7 @@ struct FilePlace: Hashable {
     var hasStandardName: Bool {
         let words: Set<Substring> = [
             "corosync", "qdevice", "pacemaker", "sbd", "messages", "syslog", "daemon", "journal", "cluster", "ha",
-            "warn", "log", "txt", "json",
-            "gz",
-            "xz", "bz", "zst",
+            "warn", "log", "txt", "json", "fenced", "qdiskd", "rgmanager", "gz", "xz", "bz", "zst",
         ]
         let parts = fileName.split { !$0.isLetter }
         return !parts.isEmpty && parts.allSatisfy(words.contains)

@@ -24,7 +24,17 @@ final class LogCollector {
     private var fileCount = 0
     private var otherFileCount = 0
 
-    init(limits: LogLimits) { self.limits = limits }
+    private let period: LogPeriod?
+    /// No event that seemed nearer to the period than this was skipped.
+    private(set) var horizon = Int64.max
+
+    /// Skipping less than one part in so many of the events is not worth a search of all.
+    private static let leastShare = 8
+
+    init(_ settings: LogReader) {
+        limits = settings.limits
+        period = LogPeriod(settings)
+    }
 
     /// Reads an input that the user named, and throws if it cannot be opened. All other failures become remarks.
     func read(_ input: LogInput) throws(LogError) {
@@ -239,10 +249,23 @@ final class LogCollector {
         "the limit of \(limits.keptBytes >> 20) MiB of events was reached; name fewer files"
     }
 
-    /// Accounts for memory. At the limit, drops the older half of the largest log, since an outage is usually at the
-    /// end.
+    /// Drops the farther half of the events outside the period. The nearer half allows for a wrong guess of the zone.
+    private func skipOutsidePeriod() {
+        guard let period else { return }
+        let all = streams.flatMap { $0.entries.map { period.distance(to: $0.time) } }
+        let distances = all.filter { $0 > 0 }.sorted()
+        guard distances.count > all.count / Self.leastShare else { return }
+        horizon = min(horizon, distances[distances.count / 2])
+        for index in streams.indices {
+            keptBytes -= streams[index].skip { [horizon] in period.distance(to: $0) >= horizon }
+        }
+    }
+
+    /// Accounts for memory. At the limit, drops events outside the period, and else older ones of the largest log,
+    /// since an outage is usually at the end.
     private func reserve(_ count: Int) -> Bool {
         keptBytes += count
+        if keptBytes > limits.keptBytes { skipOutsidePeriod() }
         while keptBytes > limits.keptBytes {
             let largest = streams.indices.max { streams[$0].entries.count < streams[$1].entries.count }
             // Halving small logs would search all of them for every line.

@@ -1,6 +1,6 @@
 extension MessageRule {
-    /// corosync 2 and 3, and knet, which logs through corosync. The most frequent messages come first.
-    static let corosync: [MessageRule] = totem + knet + rejections + services
+    /// openais, corosync, and knet, which logs through corosync. The most frequent messages come first.
+    static let corosync: [MessageRule] = totem + knet + rejections + services + cmanOnTotem
 
     /// totemsrp.c, the transports, and totemrrp.c of corosync 2.
     private static let totem: [MessageRule] = [
@@ -138,6 +138,8 @@ extension MessageRule {
             guard let highest = UInt64(values[0]), let own = UInt64(values[1]) else { return nil }
             return .configVersion(own: own, highest: highest)
         },
+        MessageRule("parse error in config", .configRejected),
+        MessageRule("parser error", .configRejected),
         MessageRule("Config reload requested", .reloaded),
         MessageRule("{}: Assertion {} failed", .crashed),
     ]

@@ -11,6 +11,8 @@ struct LogFileReader {
         let stream: Int
         var boot: String?
         var repeats = Repeats()
+        /// corosync's previous line, if it is from its main program and was not kept.
+        var lastWords: LogStream.Entry?
     }
 
     private let place: FilePlace
@@ -31,7 +33,6 @@ struct LogFileReader {
     private var heldWidth = 0
     private var undatedLines = 0
     private var damagedRecords = 0
-    private var floodLines = 0
     private(set) var lineNumber: Int
     private(set) var counts = LineCounts()
 
@@ -57,12 +58,6 @@ struct LogFileReader {
         }
         if damagedRecords > 0, hasLines {
             remarks.append("\(place.name): damaged or overlong JSON entries were skipped (\(damagedRecords))")
-        }
-        if floodLines > 0 {
-            remarks.append(
-                "\(place.name): repeats beyond \(Repeats.floodLimit) a second of the same message were skipped "
-                    + "(\(floodLines))"
-            )
         }
         return remarks
     }
@@ -159,7 +154,7 @@ struct LogFileReader {
             let host = Array(line.host.bytes)
             if writerOfHost[host] == nil {
                 // Logs of other programs would only be mistaken for hosts.
-                guard line.program.source != .other else { return 0 }
+                if case .other = line.program { return 0 }
                 writerOfHost[host] = writers.count
                 writers.append(Writer(stream: streams.count))
                 let name = host.isEmpty ? nil : line.host.text
@@ -178,27 +173,60 @@ struct LogFileReader {
         }
         followsBootMarker = false
         if let boot { writers[writer].boot = String(boot.prefix(64)) }
-        streams[stream].advance(to: time)
+        streams[stream].advance(to: time, line: number)
+        return cost + record(line, number: number, at: time, by: writer, in: &streams[stream])
+    }
 
+    private mutating func record(
+        _ line: LogLine,
+        number: Int,
+        at time: Timestamp,
+        by writer: Int,
+        in stream: inout LogStream
+    ) -> Int {
         var reading = MessageRule.read(line.message, of: line.program, at: time)
-        if case .systemd = line.program { streams[stream].hasSystemdLines = true }
-        if line.program.isOfCluster {
-            if reading.isKnown || !line.host.isEmpty || line.omitsHost { streams[stream].isOfCluster = true }
+        if case .systemd = line.program { stream.hasSystemdLines = true }
+        if case .packages = line.program { stream.isOfPackages = true }
+        if reading.kinds.contains(where: \.isFailureOfStack) { stream.isOfCluster = true }
+        if reading.isOfCluster {
+            if reading.isKnown || !line.host.isEmpty || line.omitsHost { stream.isOfCluster = true }
             if !reading.isKnown { counts.unknown += 1 }
-            if !reading.isKnown, reading.isWarning {
+            if !reading.isKnown, reading.level > .info {
                 counts.unknownWarnings += 1
                 reading.kinds = [.unrecognised]
             }
         }
+        func entry(_ kind: LogEvent.Kind, _ level: LogEvent.Level) -> LogStream.Entry {
+            .init(time: time, line: number, text: reading.text.prefix(Self.textLimit).text, kind: kind, level: level)
+        }
+        var cost = 0
+        if case .corosync = line.program {
+            // The line before a failed exit has the reason, however it is worded.
+            if case .exited(let status) = reading.kinds.first, status != 0, let reason = writers[writer].lastWords,
+                time.ordinal - reason.time.ordinal <= Timestamp.second
+            {
+                cost += stream.add(reason)
+            }
+            let isUnknown = reading.kinds.isEmpty && reading.text.starts(with: "[MAIN")
+            writers[writer].lastWords = isUnknown ? entry(.unrecognised, .error) : nil
+        }
         for kind in reading.kinds {
-            switch writers[writer].repeats.judge(kind, at: time) {
-            case .keep:
-                let text = reading.text.prefix(Self.textLimit).text
-                cost += streams[stream].add(LogStream.Entry(time: time, line: number, text: text, kind: kind))
-            case .flood: floodLines += 1
+            switch writers[writer].repeats.judge(kind, reading, line: number, at: time) {
+            case .keep: cost += stream.add(entry(kind, reading.level))
+            case .fold(let line): stream.countRepeat(ofLine: line)
             case .redundant: break
             }
         }
         return cost
+    }
+}
+
+extension LogEvent.Kind {
+    /// Whether the line makes its host a cluster node, even if the kernel, systemd or an agent wrote it.
+    fileprivate var isFailureOfStack: Bool {
+        switch self {
+        case .crashed, .exited, .pacemaker(.daemonDied), .pacemaker(.gaveUp), .pacemaker(.agentError): true
+        default: false
+        }
     }
 }

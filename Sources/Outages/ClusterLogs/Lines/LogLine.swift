@@ -1,6 +1,8 @@
 /// The program that wrote a line. Only these programs are trusted, because anyone can make sshd log arbitrary text.
 enum Program {
-    case corosync, qdevice, pacemaker, sbd, systemd, kernel, watchdog, other
+    case corosync, qdevice, pacemaker, sbd, systemd, kernel, watchdog, cman, ringbridge, other
+    /// dpkg, dnf, yum or zypper.
+    case packages
     /// A resource agent, whose tag is `AGENT(RESOURCE)`.
     case agent(tag: Cursor)
 
@@ -9,10 +11,14 @@ enum Program {
         "crmd", "stonith-ng", "stonithd", "pengine", "attrd", "cib", "lrmd", "crm_resource",
     ]
 
+    private static let cmanTags: [StaticString] = [
+        "fenced", "qdiskd", "rgmanager", "clurgmgrd", "ccsd", "groupd", "fence_node",
+    ]
+
     /// From a syslog tag.
     init(tag: Cursor) {
         self =
-            if tag.equals("corosync") {
+            if tag.equals("corosync") || tag.equals("openais") {
                 .corosync
             } else if tag.starts(with: "pacemaker") || Self.pacemakerTags.contains(where: tag.equals) {
                 .pacemaker
@@ -26,6 +32,10 @@ enum Program {
                 .sbd
             } else if tag.equals("watchdog") || tag.equals("watchdog-mux") {
                 .watchdog
+            } else if Self.cmanTags.contains(where: tag.equals) {
+                .cman
+            } else if tag.starts(with: "ringbridge") {
+                .ringbridge
             } else if tag[tag.count - 1] == UInt8(ascii: ")"), !tag.starts(with: "(") {
                 .agent(tag: tag)
             } else {
@@ -39,13 +49,15 @@ enum Program {
         case .pacemaker, .agent: .pacemaker
         case .sbd, .watchdog: .watchdog
         case .systemd, .kernel: .system
-        case .other: .other
+        case .cman: .cman
+        case .ringbridge: .ringbridge
+        case .packages, .other: .other
         }
     }
 
     var isOfCluster: Bool {
         switch self {
-        case .corosync, .qdevice, .pacemaker, .sbd: true
+        case .corosync, .qdevice, .pacemaker, .sbd, .cman, .ringbridge: true
         default: false
         }
     }
@@ -121,6 +133,10 @@ struct LogLine {
     }
 
     private mutating func readHeader() -> Bool {
+        if isOfPackageManager {
+            program = .packages
+            return true
+        }
         // libqb's files: `[PID] HOST corosync notice  [TOTEM ] message`, and `[PID] HOST crmd: notice: message` of
         // Pacemaker 1.
         let hasLeadingPID = message.skip("[")
@@ -130,13 +146,19 @@ struct LogLine {
             // Standard error of corosync and qdevice: `notice  [TOTEM ] message` and `error   message`.
             let isCorosync = Self.subsystem(in: message) != nil
             program = isCorosync ? .corosync : .qdevice
-            if !isCorosync { _ = message.word() }
             return true
         }
         // People remove host names, and agents write none into Pacemaker's file.
         var ahead = message
         let tag = ahead.word(until: "[:")
-        omitsHost = (ahead.starts(with: "[") || ahead.starts(with: ":")) && Program(tag: tag).source != .other
+        let first = Program(tag: tag)
+        omitsHost = (ahead.starts(with: "[") || ahead.starts(with: ":")) && first.source != .other
+        // The files in RHEL 6's /var/log/cluster: `corosync [TOTEM ] message` and `fenced message`.
+        if !omitsHost, first.source == .cman || first.source == .corosync && ahead.starts(with: " [") {
+            program = first
+            message = ahead
+            return true
+        }
         // syslog and journalctl: `HOST TAG[PID]: message`. Pacemaker 2 and 3: `HOST TAG   [PID] (function) level:
         // message`.
         if !omitsHost { host = message.word() }
@@ -147,12 +169,27 @@ struct LogLine {
         let hasPID = rest.skip("[") && rest.number() != nil && rest.skip("]")
         if hasPID { message = rest }
         let hasColon = message.skip(":")
+        // `corosync:amd64` is a package.
+        if hasColon, !hasPID, program.isOfCluster, Self.isWordByte(message[0]) { return false }
+        // Early Pacemaker 1.1, and rgmanager's agents: `TAG: [PID]: message`.
+        rest = message
+        if rest.skip(" ["), rest.number() != nil, rest.skip("]:") { message = rest }
         let hasValidHost = (omitsHost || !host.isEmpty) && host.count <= 255
         return (hasColon || hasPID || hasLeadingPID) && hasValidHost
     }
 
+    private static let dpkgActions: [StaticString] = [
+        "status ", "configure ", "install ", "upgrade ", "remove ", "purge ", "trigproc ", "startup ",
+    ]
+
+    /// Their lines have an action where syslog has the host.
+    private var isOfPackageManager: Bool {
+        message.starts(with: "|") || message.starts(with: "SUBDEBUG ") || message.starts(with: "Updated: ")
+            || time.hasYear && time.offset == nil && Self.dpkgActions.contains(where: message.starts)
+    }
+
     private static let levels: [StaticString] = [
-        "notice ", "info ", "warning ", "error ", "debug ", "crit ", "alert ", "emerg ", "trace ",
+        "notice ", "info ", "warning ", "error ", "debug ", "crit ", "alert ", "emerg ", "trace ", "critical ",
     ]
 
     static func isLevel(_ text: Cursor) -> Bool { levels.contains(where: text.starts) }

@@ -5,6 +5,15 @@ struct LogStream {
         var line: Int
         var text: String
         var kind: LogEvent.Kind
+        var level = LogEvent.Level.info
+        var count = 1
+
+        /// The same line as another event.
+        func meaning(_ kind: LogEvent.Kind) -> Entry {
+            var other = self
+            other.kind = kind
+            return other
+        }
 
         /// The approximate size in bytes, both here and later as an event.
         var cost: Int {
@@ -33,9 +42,15 @@ struct LogStream {
     private var ascents = 0
     /// For the line after each of the journal's boot markers, the time of the line before the marker.
     private var timeBeforeMarker: [Int: Timestamp] = [:]
-    /// Whether corosync, Pacemaker, sbd or qdevice wrote any of the lines.
+    /// Whether any of the lines is from or about the cluster stack.
     var isOfCluster = false
     var hasSystemdLines = false
+    var isOfPackages = false
+    private var lastLine = 0
+    /// The line before the latest pause. A boot's first lines can come before the one by which it is recognised.
+    private var beforePause: (time: Timestamp, line: Int)?
+    /// How many events were dropped because they seemed to lie outside the requested period.
+    private(set) var skippedEntries = 0
     /// Events before this line were dropped for lack of memory.
     private(set) var firstKeptLine: Int?
     private(set) var droppedEntries = 0
@@ -50,7 +65,9 @@ struct LogStream {
     }
 
     /// Notes the time of each line.
-    mutating func advance(to time: Timestamp) {
+    mutating func advance(to time: Timestamp, line: Int) {
+        if abs(time.nanoseconds - last.nanoseconds) >= Self.shortestBoot { beforePause = (last, lastLine) }
+        lastLine = line
         let before = (last.month, last.day, last.nanoseconds)
         let now = (time.month, time.day, time.nanoseconds)
         if now != before { ascents += now > before ? 1 : -1 }
@@ -59,15 +76,32 @@ struct LogStream {
 
     /// Returns the size of the entry in bytes.
     mutating func add(_ entry: Entry) -> Int {
+        var cost = entry.cost
+        if entry.kind == .booted, ascents > 0, let (time, line) = beforePause {
+            beforePause = nil
+            cost += add(Entry(time: time, line: line, text: "the last line before a boot", kind: .lastLine))
+        }
         entries.append(entry)
-        return entry.cost
+        return cost
+    }
+
+    mutating func countRepeat(ofLine line: Int) {
+        var low = 0
+        var high = entries.count
+        while low < high {
+            let middle = (low + high) / 2
+            if entries[middle].line < line { low = middle + 1 } else { high = middle }
+        }
+        if low < entries.count, entries[low].line == line { entries[low].count += 1 }
     }
 
     mutating func addBootMarker(at time: Timestamp, line: Int) -> Int {
         timeBeforeMarker[line] = last
+        beforePause = (last, lastLine)
         return add(Entry(time: time, line: line, text: Self.bootMarker, kind: .booted))
     }
 
+    private static let shortestBoot = 3 * Timestamp.second
     private static let bootMarker = "the journal has a new boot"
 
     /// Completes the stream after its last line.
@@ -76,6 +110,7 @@ struct LogStream {
         let isNewYear = ascents == -1 && first.month == 12 && last.month == 1
         if ascents < 0, !isNewYear { reverse() }
         timeBeforeMarker = [:]
+        entries = CmanFragments.resolved(entries)
         nameLostNodes()
     }
 
@@ -104,13 +139,13 @@ struct LogStream {
             if case .peerNamed(let node, _) = entry.kind { named.insert(node) }
         }
         entries = entries.flatMap { entry -> [Entry] in
-            let time = entry.time.wallClock(firstYear: Timestamp.leapYear)
+            let time = entry.time.ordinal
             if case .membership(_, _, _, let left) = entry.kind { dropped = left.count == 1 ? (left[0], time) : nil }
             guard case .pacemaker(.peer(let name, isMember: false)) = entry.kind, let (node, since) = dropped,
                 time - since <= Self.notificationDelay, named.insert(node).inserted
             else { return [entry] }
             return [
-                Entry(time: entry.time, line: entry.line, text: entry.text, kind: .peerNamed(node: node, name: name)),
+                entry.meaning(.peerNamed(node: node, name: name)),
                 entry,
             ]
         }
@@ -118,18 +153,52 @@ struct LogStream {
 
     private static let notificationDelay = 2 * Timestamp.second
 
-    /// Returns the bytes freed.
+    /// Drops the events whose time `isOutside`, and returns the bytes freed.
+    mutating func skip(where isOutside: (Timestamp) -> Bool) -> Int {
+        let outside = entries.indices.filter { isOutside(entries[$0].time) }
+        skippedEntries += outside.count
+        return remove(outside)
+    }
+
+    /// Drops the older half of the least valuable events, and returns the bytes freed: chatter first, and fences last.
     mutating func dropOlderHalf() -> Int {
-        let isNewestFirst = ascents < 0
-        let count = entries.count / 2
-        let freed = (isNewestFirst ? entries.suffix(count) : entries.prefix(count)).reduce(0) { $0 + $1.cost }
+        let all = ascents < 0 ? Array(entries.indices.reversed()) : Array(entries.indices)
+        let classes = [all.filter { entries[$0].kind.isChatter }, all.filter { !entries[$0].kind.isFencing }]
+        // Freeing only a few events would repeat this search for every line.
+        let candidates = classes.first { $0.count >= all.count / 4 } ?? all
+        let count = candidates.count / 2
         droppedEntries += count
-        entries = Array(isNewestFirst ? entries.dropLast(count) : entries.dropFirst(count))
-        timeBeforeMarker = timeBeforeMarker.filter { isNewestFirst && $0.key <= entries[entries.count - 1].line }
-        if !isNewestFirst {
-            first = entries[0].time
-            firstKeptLine = entries[0].line
-        }
+        if ascents >= 0 { firstKeptLine = max(firstKeptLine ?? 0, entries[candidates[count]].line) }
+        let freed = remove(Array(candidates.prefix(count)))
+        if ascents >= 0 { first = entries[0].time }
         return freed
+    }
+
+    private mutating func remove(_ indices: [Int]) -> Int {
+        var isKept = [Bool](repeating: true, count: entries.count)
+        var freed = 0
+        for index in indices {
+            isKept[index] = false
+            freed += entries[index].cost
+            if entries[index].kind == .booted { timeBeforeMarker[entries[index].line] = nil }
+        }
+        entries = entries.indices.filter { isKept[$0] }.map { entries[$0] }
+        return freed
+    }
+}
+
+extension LogEvent.Kind {
+    fileprivate var isChatter: Bool {
+        switch self {
+        case .retransmitList, .rejectedPacket, .unrecognised, .pacemaker(.attribute), .pacemaker(.agentError): true
+        default: false
+        }
+    }
+
+    var isFencing: Bool {
+        switch self {
+        case .fencing, .selfFenced, .pacemaker(.fenceDecided), .pacemaker(.fenceClient): true
+        default: false
+        }
     }
 }

@@ -95,7 +95,12 @@ struct MessageRule: Sendable {
         static let corosync = Table(MessageRule.corosync)
         static let pacemaker = Table(MessageRule.pacemaker)
         static let sbd = Table(MessageRule.sbd)
-        static let qdevice = Table(MessageRule.qdevice)
+        /// On standard error, the lines of qdevice and of Ringbridge look alike.
+        static let qdevice = Table(MessageRule.qdevice + MessageRule.ringbridge)
+        static let ringbridge = Table(MessageRule.ringbridge)
+        static let cman = Table(MessageRule.cmanDaemons)
+        static let kernelCman = Table(MessageRule.kernelCman)
+        static let packages = Table(MessageRule.packages)
         static let systemd = Table(MessageRule.systemd)
         static let kernel = Table(MessageRule.kernel)
         static let watchdog = Table(MessageRule.watchdog)
@@ -108,19 +113,21 @@ struct MessageRule: Sendable {
         var text: Cursor
         /// Whether a rule matches the message, even if it yields no event.
         var isKnown = false
-        /// Whether it is marked as a warning or worse. Syslog keeps no such mark for corosync.
-        var isWarning = false
+        var level = LogEvent.Level.info
+        /// Whether a part of the cluster stack wrote it.
+        var isOfCluster: Bool
     }
 
     static func read(_ message: Cursor, of program: Program, at time: Timestamp? = nil) -> Reading {
         var body = message
         body.skipSpaces()
         body.trimEnd()
-        var reading = Reading(text: body)
+        var reading = Reading(text: body, isOfCluster: program.isOfCluster)
+        var mark: LogEvent.Level?
         let table: Table
         switch program {
         case .corosync:
-            reading.isWarning = isWarning(body)
+            mark = LogEvent.Level(mark: body)
             if let subsystem = LogLine.subsystem(in: body) {
                 reading.text.advance(subsystem.lowerBound)
                 body.advance(subsystem.upperBound)
@@ -129,17 +136,26 @@ struct MessageRule: Sendable {
             }
             table = .corosync
         case .pacemaker, .sbd:
-            reading.isWarning = skipLevelAndFunction(&body)
+            mark = skipLevelAndFunction(&body)
             reading.text = body.prefix(body.offset(of: detailSeparator) ?? body.count)
             // The node id is the only useful part of the details.
             if !body.starts(with: "Node ") { body = reading.text }
             table = program.source == .watchdog ? .sbd : .pacemaker
-        case .qdevice: table = .qdevice
+        case .qdevice, .ringbridge, .cman:
+            // rgmanager and qdiskd of RHEL 4 and 5 write `<err>`.
+            if LogLine.isLevel(body) || body.skip("<") { mark = LogEvent.Level(mark: body.word()) }
+            body.skipSpaces()
+            reading.text = body
+            table = program.source == .cman ? .cman : program.source == .ringbridge ? .ringbridge : .qdevice
+        case .packages: table = .packages
         case .systemd: table = .systemd
-        case .kernel: table = .kernel
+        case .kernel:
+            reading.isOfCluster = body.skip("CMAN: ")
+            table = reading.isOfCluster ? .kernelCman : .kernel
         case .watchdog: table = .watchdog
         case .agent(let tag):
             reading.kinds = agentError(body, tag: tag).map { [$0] } ?? []
+            reading.level = reading.kinds.isEmpty ? .info : .error
             return reading
         case .other: return reading
         }
@@ -150,6 +166,7 @@ struct MessageRule: Sendable {
             reading.kinds = rules[index].kinds(Values(all: values, time: time)).compactMap { $0 }
             if !reading.kinds.isEmpty { break }
         }
+        reading.level = mark ?? (reading.isOfCluster && !reading.isKnown ? LogEvent.Level(wording: body) : .info)
         return reading
     }
 
@@ -157,11 +174,6 @@ struct MessageRule: Sendable {
     private static let underscore = Array("_".utf8)
     /// In Pacemaker's own file, this separator precedes details that are not sent to syslog.
     private static let detailSeparator = Array(" | ".utf8)
-
-    private static func isWarning(_ text: Cursor) -> Bool {
-        text.starts(with: "warning") || text.starts(with: "error") || text.starts(with: "crit")
-            || text.starts(with: "emerg")
-    }
 
     /// `fileline: on` and `function_name: on` put `totemsrp.c:2140` and a function's name in front of the message.
     private static func skipSourcePosition(_ body: inout Cursor) {
@@ -175,22 +187,23 @@ struct MessageRule: Sendable {
     }
 
     /// Skips `(function) notice: `, `notice: function: `, sbd's `cluster: warning: function: `, and the marks in front
-    /// of the scheduler's actions. Returns whether the level is that of a warning or worse.
-    private static func skipLevelAndFunction(_ body: inout Cursor) -> Bool {
-        var hasWarning = false
+    /// of the scheduler's actions. Returns the level.
+    private static func skipLevelAndFunction(_ body: inout Cursor) -> LogEvent.Level {
+        var level = LogEvent.Level.info
         for _ in 0..<5 {
             var rest = body
             let word = rest.word()
             let isCapitalised = word[0] >= UInt8(ascii: "A") && word[0] <= UInt8(ascii: "Z")
-            let isName = !isCapitalised || word.starts(with: "Log") || word.starts(with: "Actions")
+            let mark = LogEvent.Level(mark: word)
+            let isName = !isCapitalised || mark != nil || word.starts(with: "Log") || word.starts(with: "Actions")
             let isLabel = word[word.count - 1] == UInt8(ascii: ":") && isName
             guard isLabel || word.starts(with: "(") || word.equals("*") else { break }
-            hasWarning = hasWarning || isWarning(word)
+            level = max(level, mark ?? .info)
             rest.skipSpaces()
             // rsyslog escapes the tab after a function's name.
             rest.skip("#011")
             body = rest
         }
-        return hasWarning
+        return level
     }
 }

@@ -35,6 +35,22 @@ extension MessageRule {
         MessageRule("Can't dispatch votequorum messages", .corosyncGone),
     ]
 
+    /// The guard's `NodeFailure`, and the bridge's `BridgeLogText` and `Fencer`.
+    static let ringbridge: [MessageRule] = [
+        MessageRule(pattern: "{}: killed corosync to prevent a split brain") { _ in [.guardActed, .crashed] },
+        MessageRule("fence method {} of {} failed: ") { .fencing(target: $0[1], .failed) },
+        MessageRule("fence method {} of {} succeeded") { .fencing(target: $0[1], .succeeded) },
+        MessageRule(pattern: "{} ({}) is up on the {} side") { values in
+            [named(values[0], values.number(1)), .pacemaker(.peer(name: values[0], isMember: true))]
+        },
+        MessageRule(pattern: "{} ({}) is down on the {} side: {}") { values in
+            values[3] == "unobserved"
+                ? []
+                : [named(values[0], values.number(1))]
+                    + departure(of: values[0], isClean: ["left", "removed"].contains(values[3]))
+        },
+    ]
+
     /// systemd 219 writes "main process", later versions "Main process".
     static let systemd: [MessageRule] = [
         MessageRule("corosync.service: {}ain process exited, code={}, status={}") {
@@ -42,8 +58,8 @@ extension MessageRule {
         },
         MessageRule("Stopping corosync.service", .stopping),
         MessageRule("Stopping Corosync Cluster Engine", .stopping),
-        MessageRule("pacemaker.service: {}ain process exited, code={},") {
-            $0[1] == "exited" ? nil : .pacemaker(.daemonDied("pacemakerd"))
+        MessageRule("pacemaker.service: {}ain process exited, code={}, status={}") {
+            $0[1] != "exited" ? .pacemaker(.daemonDied("pacemakerd")) : $0.amount(2) == 0 ? nil : .pacemaker(.gaveUp)
         },
         MessageRule("Stopping pacemaker.service", .pacemaker(.stopping)),
         MessageRule("Stopping Pacemaker High Availability", .pacemaker(.stopping)),

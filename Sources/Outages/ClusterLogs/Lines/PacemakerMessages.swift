@@ -1,6 +1,8 @@
 /// Pacemaker 1.1 to 3.0. The comments name the files of Pacemaker 2.1; older wordings follow the newer ones.
 extension MessageRule {
-    static let pacemaker: [MessageRule] = operations + scheduler + fencer + membership + daemons + administration
+    static let pacemaker: [MessageRule] = Array(
+        [operations, scheduler, fencer, membership, daemons, administration, versions].joined()
+    )
 
     /// controld_execd.c, controld_te_events.c and services_linux.c.
     private static let operations: [MessageRule] = [
@@ -13,10 +15,16 @@ extension MessageRule {
             result(key: values[2], on: values[3], values[5], hasFailed: true)
         },
         MessageRule("Action {} ({}) on {} failed (target: {} vs. rc: {})") { values in
-            result(key: values[1], on: values[2], "exit status \(values[4])", hasFailed: true)
+            result(key: values[1], on: values[2], PacemakerEvent.Outcome.text(ofStatus: values[4]), hasFailed: true)
         },
         MessageRule("Updating failcount for {} on {} after failed {}: rc={}") { values in
-            result(values[0], values[2], on: values[1], "exit status \(values.word(3))", hasFailed: true)
+            result(
+                values[0],
+                values[2],
+                on: values[1],
+                PacemakerEvent.Outcome.text(ofStatus: values.word(3)),
+                hasFailed: true
+            )
         },
         MessageRule("{}[ ocf-exit-reason:") { values in
             resource(inOutput: values[0]).map { .pacemaker(.agentError(resource: $0)) }
@@ -43,6 +51,15 @@ extension MessageRule {
             MessageRule("Cluster node {} is unclean: ", .pacemaker(.fencingBlocked)),
             MessageRule("Cannot fence unclean nodes", .pacemaker(.fencingBlocked)),
             MessageRule("Node {} is unclean but cannot be fenced", .pacemaker(.fencingBlocked)),
+            MessageRule("Scheduling shutdown of node {}") { .pacemaker(.shutdownRequested(node: $0.word(0))) },
+            MessageRule("Scheduling Node {} for shutdown") { .pacemaker(.shutdownRequested(node: $0[0])) },
+            MessageRule("{}esource {} active on {} nodes") { .pacemaker(.activeTwice(resource: resource($0[1]))) },
+            MessageRule("Processing failed op {} on {}: {}") { values in
+                guard case .pacemaker(.result(let operation)) = result(key: values[0], on: values[1], values[2]) else {
+                    return nil
+                }
+                return .pacemaker(.recordedFailure(operation, isOld: nil))
+            },
             MessageRule("Forcing {} away from {} after") { threshold($0[0], $0[1]) },
             MessageRule("{} cannot run on {} due to reaching migration threshold") { threshold($0[0], $0[1]) },
             MessageRule("Resource {} cannot run anywhere") {
@@ -71,6 +88,9 @@ extension MessageRule {
         MessageRule("Too many failures ({}) to fence {}") { fencing("off", $0.word(1), .failed) },
         MessageRule("Too many failures to fence {}") { fencing("off", $0.word(0), .failed) },
         MessageRule("Received manual confirmation that {}") { fencing("off", $0.word(0), .succeeded) },
+        MessageRule("fence_{}[ {}ERROR", .fenceAgentError),
+        MessageRule("fence_{}[ {}Failed", .fenceAgentError),
+        MessageRule("fence_{}[ {}Unable", .fenceAgentError),
         MessageRule("We were allegedly just fenced", .pacemaker(.toldFenced)),
         MessageRule("We were alegedly just fenced", .pacemaker(.toldFenced)),
         MessageRule("Added '{}' to {}device list") { .pacemaker(.fenceDevice($0[0])) },
@@ -89,6 +109,10 @@ extension MessageRule {
         MessageRule("Node {} is now known as {}") { named($0.word(1), $0.number(0)) },
         MessageRule("Purged {} with id={} and/or uname={}") { named($0.word(2), $0.number(1)) },
         MessageRule("Purged {} with cluster layer ID {} and/or name={}") { named($0.word(2), $0.number(1)) },
+        MessageRule(pattern: "Node {}: id={} state={} (new)") { [named($0[0], $0.number(1)), peer($0[0], $0[2])] },
+        MessageRule("do_shutdown of peer {} is complete") { .pacemaker(.shutdownRequested(node: $0[0])) },
+        MessageRule("Corosync connection lost", .corosyncGone),
+        MessageRule("AIS connection terminated", .corosyncGone),
         MessageRule("Quorum lost", .quorum(false)),
         MessageRule("Quorum acquired", .quorum(true)),
         MessageRule("Membership {}: quorum lost", .quorum(false)),
@@ -99,7 +123,14 @@ extension MessageRule {
     /// pcmkd_subdaemons.c, controld_throttle.c and watchdog.c.
     private static let daemons: [MessageRule] = [
         MessageRule("High CPU load detected", .trouble(.highLoad)),
-        MessageRule("Starting Pacemaker {}", .pacemaker(.started)),
+        MessageRule(pattern: "Starting Pacemaker {}") { values in
+            [.pacemaker(.started), values.amount(0).map { _ in .version(of: "pacemaker", values.word(0)) }]
+        },
+        MessageRule("Shutting cluster down because {} had fatal failure", .pacemaker(.gaveUp)),
+        MessageRule("Shutting down and staying down", .pacemaker(.gaveUp)),
+        MessageRule("The {} process ({}) can no longer be respawned", .pacemaker(.gaveUp)),
+        MessageRule("Pacemaker child process {} no longer wishes to be respawned", .pacemaker(.gaveUp)),
+        MessageRule("Child process {} exited (pid={}, rc={})") { $0[2] == "0" ? nil : died($0[0]) },
         MessageRule("Shutting down Pacemaker", .pacemaker(.stopping)),
         MessageRule("Shuting down Pacemaker", .pacemaker(.stopping)),
         MessageRule("Shutdown complete", .pacemaker(.stopped)),
@@ -129,10 +160,47 @@ extension MessageRule {
         MessageRule("+{}-maintenance-mode']:{}@value={}") { maintenance($0.word(2)) },
         MessageRule("+{}name=\"standby\" value=\"on\"", .pacemaker(.administration(resource: nil))),
         MessageRule("Transition {}aborted by {} maintenance-mode={}:") { maintenance($0[2]) },
+        MessageRule("+{}name=\"target-role\" value=\"Stopped\"", .pacemaker(.disabled(resource: nil))),
+        MessageRule("+{}target-role']:{}@value=Stopped", .pacemaker(.disabled(resource: nil))),
+        MessageRule("Transition {}aborted by {} target-role=Stopped", .pacemaker(.disabled(resource: nil))),
+        MessageRule("Transition {}aborted by {} stop-all-resources=true", .pacemaker(.disabled(resource: nil))),
+        MessageRule("Detected active orphan {}") { .pacemaker(.disabled(resource: resource($0[0]))) },
+        MessageRule("Removed resource {} is active on") { .pacemaker(.disabled(resource: resource($0[0]))) },
+        MessageRule("Setting {}[{}]{}: {} -> {}") { attribute($0[0], on: $0[1], from: $0[3], to: $0.word(4)) },
         MessageRule("Transition {}aborted by {} standby=", .pacemaker(.administration(resource: nil))),
         MessageRule("Transition {}aborted by {} target-role=", .pacemaker(.administration(resource: nil))),
         MessageRule("Transition {}aborted by {}cli-", .pacemaker(.administration(resource: nil))),
     ]
+
+    /// controld_messages.c, controld_join_dc.c, cib_utils.c and schemas.c.
+    private static let versions: [MessageRule] = [
+        MessageRule("Local feature set {} is incompatible", .pacemaker(.incompatible(node: nil))),
+        MessageRule("Rejecting join{} from node {} because feature set") { .pacemaker(.incompatible(node: $0[1])) },
+        MessageRule("Node {} feature set {} is incompatible") { .pacemaker(.incompatible(node: $0[0])) },
+        MessageRule("Cannot upgrade configuration (claiming", .pacemaker(.incompatible(node: nil))),
+        MessageRule("Cannot validate CIB with", .pacemaker(.incompatible(node: nil))),
+        MessageRule("Discarding update with feature set", .pacemaker(.newerCIB(from: nil))),
+        MessageRule("Could not sync CIB from {} in join{}Protocol not supported") {
+            .pacemaker(.newerCIB(from: $0[0]))
+        },
+        MessageRule("State transition S_ELECTION -> ", .pacemaker(.election)),
+        MessageRule("Input I_ELECTION_DC received in state", .pacemaker(.election)),
+    ]
+
+    /// Pacemaker and the agents of promotable clones set these as a result of what happens.
+    private static let bookkeeping = ["#", "fail-count-", "last-failure-", "master-", "probe_complete", "terminate"]
+
+    private static func attribute(_ name: String, on node: String, from old: String, to value: String) -> LogEvent.Kind?
+    {
+        let unset = ["(unset)", "(null)"]
+        guard !unset.contains(value), !bookkeeping.contains(where: name.hasPrefix) || name.hasPrefix("#health") else {
+            return nil
+        }
+        if name == "shutdown" { return value == "0" ? nil : .pacemaker(.shutdownRequested(node: node)) }
+        if name == "standby" { return .pacemaker(.administration(resource: nil)) }
+        let hasFallen = value == "red" || Int(value) ?? .max < Int(old) ?? .min
+        return unset.contains(old) ? nil : .pacemaker(.attribute(name: name, node: node, hasFallen: hasFallen))
+    }
 
     /// The lines of a resource agent, whose syslog tag is `AGENT(RESOURCE)`.
     static func agentError(_ message: Cursor, tag: Cursor) -> LogEvent.Kind? {
@@ -190,7 +258,11 @@ extension MessageRule {
 
     /// A probe may find a resource running, stopped or not installed. It fails only if it cannot determine the state.
     private static func probe(_ name: String, on node: String?, _ text: String) -> LogEvent.Kind? {
-        guard let outcome = outcome(text), outcome != .succeeded else { return nil }
+        guard let outcome = outcome(text) else { return nil }
+        if outcome == .succeeded { return .pacemaker(.foundRunning(resource: resource(name), node: node)) }
+        if text.lowercased().contains("not installed") {
+            return .pacemaker(.notInstalled(resource: resource(name), node: node))
+        }
         if case .failed(let reason) = outcome, !probeFailures.contains(where: reason.lowercased().hasPrefix) {
             return nil
         }
@@ -221,6 +293,7 @@ extension MessageRule {
     private static func recorded(_ name: String, _ action: String, on node: String, _ text: String, isOld: Bool? = nil)
         -> LogEvent.Kind?
     {
+        if action == "probe", text.lowercased().hasPrefix("not installed") { return probe(name, on: node, text) }
         guard let action = action == "probe" ? .monitor : PacemakerEvent.Action(rawValue: action) else { return nil }
         let operation = PacemakerEvent.Operation(resource(name), action, on: node, failure(text))
         return .pacemaker(.recordedFailure(operation, isOld: isOld))
@@ -292,13 +365,14 @@ extension MessageRule {
         return .pacemaker(.fenceClient(target: target, client: program, origin: node))
     }
 
-    private static func named(_ name: String, _ node: UInt32?) -> LogEvent.Kind? {
+    static func named(_ name: String, _ node: UInt32?) -> LogEvent.Kind? {
         guard let node, node != 0, name != "(null)" else { return nil }
         return .peerNamed(node: node, name: name)
     }
 
     private static func peer(_ name: String, _ state: String) -> LogEvent.Kind? {
-        guard name != "(null)", state == "lost" || state == "member" else { return nil }
+        // The controller also logs `Node NAME[ID] - expected state is now member`.
+        guard name != "(null)", !name.contains(" "), state == "lost" || state == "member" else { return nil }
         return .pacemaker(.peer(name: name, isMember: state == "member"))
     }
 

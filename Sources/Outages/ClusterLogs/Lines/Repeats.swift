@@ -4,14 +4,17 @@ struct Repeats {
         case keep
         /// The line adds nothing to an earlier line.
         case redundant
-        /// The line was dropped at a limit, which must be reported to the user.
-        case flood
+        /// The line counts as a repeat of the event from this line.
+        case fold(into: Int)
     }
 
     /// The number of lines kept per second for each message that corosync logs per packet.
     static let floodLimit = 20
-    /// The number of unrecognised warnings kept for each file and host.
-    static let unrecognisedLimit = 200
+    /// After this many lines, a flood keeps only one line in each `floodSample`, which shows that it goes on.
+    private static let floodLength = 500
+    private static let floodSample = 15 * Timestamp.second
+    /// The scheduler repeats its warnings every 15 minutes.
+    private static let warningPeriod = 3600 * Timestamp.second
     private static let tableLimit = 1024
     /// The scheduler runs several times for one failure, and the kernel repeats its warnings.
     private static let burst = 60 * Timestamp.second
@@ -21,18 +24,33 @@ struct Repeats {
         case peer(String)
         case plan(resource: String, node: String?)
         case kind(LogEvent.Kind)
+        case wording(UInt64)
+        case attribute(name: String, node: String)
+    }
+
+    private struct Flood {
+        /// The latest line that was kept, and its time.
+        var line: Int
+        var time: Int64
+        var kept = 0
+        var keptThisSecond = 0
     }
 
     private var latest: [Subject: (kind: LogEvent.Kind, time: Int64)] = [:]
-    private var floodSecond: Int64 = -1
-    private var floodCounts: [LogEvent.Kind: Int] = [:]
-    private var unrecognised = 0
+    private var floods: [Subject: Flood] = [:]
 
-    mutating func judge(_ kind: LogEvent.Kind, at stamp: Timestamp) -> Verdict {
-        let time = stamp.wallClock(firstYear: Timestamp.leapYear)
+    mutating func judge(_ kind: LogEvent.Kind, _ reading: MessageRule.Reading, line: Int, at stamp: Timestamp)
+        -> Verdict
+    {
+        let time = stamp.ordinal
+        let now = Flood(line: line, time: time)
         switch kind {
-        case .retransmitList: return count(.retransmitList(count: 0), at: time)
-        case .rejectedPacket: return count(kind, at: time)
+        case .retransmitList: return thin(.kind(.retransmitList(count: 0)), now)
+        case .rejectedPacket: return thin(.kind(kind), now)
+        case .pacemaker(.attribute(let name, let node, _)): return thin(.attribute(name: name, node: node), now)
+        case .pacemaker(.election), .pacemaker(.newerCIB), .pacemaker(.activeTwice), .pacemaker(.incompatible),
+            .cman(.quorumDiskFailed):
+            return fold(.kind(kind), now, within: Self.burst)
         // Each of Pacemaker's daemons logs these at each change.
         case .peerNamed(let node, _): return compare(kind, about: .node(node), at: time, within: .max)
         case .pacemaker(.peer(let name, _)): return compare(kind, about: .peer(name), at: time, within: Self.burst)
@@ -45,8 +63,8 @@ struct Repeats {
             .pacemaker(.fenceDevice):
             return compare(kind, about: .kind(kind), at: time, within: .max)
         case .unrecognised:
-            unrecognised += 1
-            return unrecognised <= Self.unrecognisedLimit ? .keep : .redundant
+            let period = reading.level == .error ? Self.burst : Self.warningPeriod
+            return fold(.wording(LogEvent.wording(of: reading.text.bytes)), now, within: period)
         default: return .keep
         }
     }
@@ -63,12 +81,32 @@ struct Repeats {
         return .keep
     }
 
-    private mutating func count(_ kind: LogEvent.Kind, at time: Int64) -> Verdict {
-        if time / Timestamp.second != floodSecond {
-            floodSecond = time / Timestamp.second
-            floodCounts = [:]
+    private mutating func fold(_ subject: Subject, _ now: Flood, within period: Int64) -> Verdict {
+        if let known = floods[subject], abs(now.time - known.time) < period { return .fold(into: known.line) }
+        return keep(subject, now)
+    }
+
+    private mutating func thin(_ subject: Subject, _ now: Flood) -> Verdict {
+        guard let known = floods[subject], abs(now.time - known.time) < Self.burst else { return keep(subject, now) }
+        var next = now
+        next.kept = known.kept + 1
+        if now.time / Timestamp.second == known.time / Timestamp.second {
+            next.keptThisSecond = known.keptThisSecond + 1
         }
-        if floodCounts.count < Self.tableLimit { floodCounts[kind, default: 0] += 1 }
-        return floodCounts[kind, default: .max] > Self.floodLimit ? .flood : .keep
+        let isSampled = next.kept >= Self.floodLength && abs(now.time - known.time) < Self.floodSample
+        return isSampled || next.keptThisSecond >= Self.floodLimit ? .fold(into: known.line) : keep(subject, next)
+    }
+
+    private mutating func keep(_ subject: Subject, _ flood: Flood) -> Verdict {
+        if floods.count >= Self.tableLimit { floods.removeAll() }
+        floods[subject] = flood
+        return .keep
+    }
+}
+
+extension LogEvent {
+    /// The same for messages that differ only in their digits (FNV-1a).
+    public static func wording(of text: some Sequence<UInt8>) -> UInt64 {
+        text.reduce(0xCBF2_9CE4_8422_2325) { $1 &- UInt8(ascii: "0") < 10 ? $0 : ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 }

@@ -38,7 +38,9 @@ struct Timestamp: Hashable {
     /// with any fraction.
     init?(_ line: inout Cursor) {
         var rest = line
-        guard readSyslog(&rest) || readISO(&rest, from: line) || readEpoch(&rest, from: line), rest[0] <= 0x20 else {
+        guard readSyslog(&rest) || readISO(&rest, from: line) || readEpoch(&rest, from: line),
+            rest[0] <= 0x20 || hasYear && rest.starts(with: "|")
+        else {
             return nil
         }
         line = rest
@@ -72,7 +74,7 @@ struct Timestamp: Hashable {
         hasYear = true
         if hasWeekday { rest.skip(" ") }
         // Abbreviations such as CST are ambiguous, and so count as local time.
-        offset = Self.offset(rest.word())
+        offset = Self.offset(rest.word(until: "|"))
         return true
     }
 
@@ -126,6 +128,9 @@ struct Timestamp: Hashable {
         let minutes = rest.number(minimum: 2, limit: 2) ?? 0
         return rest.isEmpty && minutes < 60 ? sign * (hours * 3600 + minutes * 60) : nil
     }
+
+    /// For comparing the times of one file, whose year may be unknown.
+    var ordinal: Int64 { wallClock(firstYear: Self.leapYear) }
 
     /// The wall-clock time, as nanoseconds since 1970-01-01 00:00 local time. `firstYear` is the year of the file's
     /// first line.

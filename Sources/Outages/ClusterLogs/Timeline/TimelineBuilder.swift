@@ -18,6 +18,8 @@ struct TimelineBuilder {
     }
 
     private let streams: [LogStream]
+    private let packageLogs: [LogStream]
+    private let horizon: Int64
     private let homes: [String: LogCollector.Home]
     private let settings: LogReader
     private let hosts: [HostGrouping.Host]
@@ -28,11 +30,16 @@ struct TimelineBuilder {
     private let lines: LineCounts
     private var remarks: [String]
     private var assumedYears: Set<Int> = []
+    private var zoneOfHost: [Int: LogZone] = [:]
+    /// The events that were skipped as outside the period, by a guess that proved wrong.
+    private var wronglySkipped = 0
 
     init(_ collector: LogCollector, settings: LogReader) {
         let nodelist = settings.nodelist(Set(collector.homes.values.compactMap(\.configuration)).sorted())
-        let grouping = HostGrouping(streams: collector.streams, homes: collector.homes, nodelist: nodelist)
-        streams = collector.streams
+        streams = collector.streams.filter { !$0.isOfPackages || $0.isOfCluster }
+        packageLogs = collector.streams.filter { $0.isOfPackages && !$0.isOfCluster && !$0.entries.isEmpty }
+        horizon = collector.horizon
+        let grouping = HostGrouping(streams: streams, homes: collector.homes, nodelist: nodelist)
         homes = collector.homes
         hosts = grouping.hosts
         names = grouping.names
@@ -42,7 +49,7 @@ struct TimelineBuilder {
             host.identity.addresses.compactMap { address in host.node.map { (address, $0) } }
         }
         nodeOfAddress = Dictionary(addresses) { first, _ in first }
-        latestDate = collector.streams.filter(\.last.hasYear).map {
+        latestDate = streams.filter(\.last.hasYear).map {
             Int($0.last.wallClock(firstYear: 0) / Timestamp.second)
         }.max()
         remarks = collector.remarks.all
@@ -56,9 +63,10 @@ struct TimelineBuilder {
     mutating func build() throws(LogError) -> ClusterLog {
         guard !hosts.isEmpty else {
             throw LogError(
-                (["the logs have no line of corosync, Pacemaker, sbd or qdevice"] + remarks.prefix(3)).joined(
-                    separator: "; "
-                )
+                (["the logs have no line of corosync, Pacemaker, cman, sbd, qdevice or Ringbridge"] + remarks.prefix(3))
+                    .joined(
+                        separator: "; "
+                    )
             )
         }
         for node in settings.zoneOfNode.keys.sorted() where !hosts.indices.contains(where: { isCalled($0, node) }) {
@@ -103,6 +111,11 @@ struct TimelineBuilder {
         log.events.sort { $0.time < $1.time }
         log.files = Set(log.events.map(\.file)).sorted()
         log.events = Duplicates.removed(from: log.events)
+        Renumbering(log)?.apply(to: &log)
+        for stream in packageLogs {
+            log.packages += packages(in: stream).filter { $0.time >= since && $0.time <= until }
+        }
+        log.packages.sort { $0.time < $1.time }
         for (home, text) in homes.compactMapValues(\.configuration).sorted(by: { $0.key < $1.key }) {
             let residents = hosts.indices.filter { hosts[$0].homes.contains(home) }
             log.configurations.append(
@@ -111,8 +124,24 @@ struct TimelineBuilder {
         }
         log.remarks = remarks
         log.lines = lines
-        log.droppedEvents = streams.reduce(0) { $0 + $1.droppedEntries }
+        log.droppedEvents = streams.reduce(wronglySkipped) { $0 + $1.droppedEntries }
         return log
+    }
+
+    /// A package log names no host, so it belongs to the one that the user gave, or to the only one in its directory.
+    private mutating func packages(in stream: LogStream) -> [LogEvent] {
+        let name = stream.place.label ?? homes[stream.place.home]?.hostName
+        let owners = hosts.indices.filter { host in
+            name.map { isCalled(host, $0) } ?? (hosts.count == 1 || hosts[host].homes.contains(stream.place.home))
+        }
+        guard owners.count == 1, let host = owners.first else {
+            remarks.append("\(stream.place.name) was not used, because its node is unknown; give --log NODE=PATH")
+            return []
+        }
+        let zone = zoneOfHost[host] ?? zone(of: host) ?? .utc
+        zoneOfHost[host] = zone
+        let times = times(of: stream.entries.map(\.time), firstYear: firstYear(of: stream), in: zone)
+        return zip(stream.entries, times).map { event($0, of: stream, host: host, at: $1) }
     }
 
     private func isCalled(_ host: Int, _ name: String) -> Bool {
@@ -162,6 +191,7 @@ struct TimelineBuilder {
 
     private mutating func clocks(of host: Int) -> [Clock] {
         let zone = hosts[host].streams.contains { streams[$0].last.offset == nil } ? self.zone(of: host) : nil
+        zoneOfHost[host] = zone
         var zoned = Clock(host: host)
         var local = Clock(host: host)
         zoned.comparison.isZoneKnown = true
@@ -204,6 +234,9 @@ struct TimelineBuilder {
                     local.add(event, at: time, isCoarse: !stamp.hasFraction)
                 }
             }
+            if let guess = LogPeriod(settings)?.guess(stream.first), abs(guess - times[0]) >= horizon {
+                wronglySkipped += stream.skippedEntries
+            }
             if let line = stream.firstKeptLine {
                 let limit = settings.limits.keptBytes >> 20
                 remarks.append(
@@ -236,6 +269,8 @@ struct TimelineBuilder {
             kind: resolved(entry)
         )
         event.section = stream.section
+        event.level = entry.level
+        event.count = entry.count
         return event
     }
 

@@ -1,13 +1,13 @@
 import ClusterLogs
 import Reporting
 
-/// Attaches failures, fences and outages to the incident that caused them, or starts a new incident. `ChainWriter`
-/// supplies the text.
+/// Attaches failures, fences and outages to the incident that caused them, or starts a new incident. `ChainRules` has
+/// the causes, and `ChainWriter` the text.
 struct Chains {
     /// The faults of the ring in order of time, and then the other incidents as they were found.
     private(set) var incidents: [Incident]
     private let ringFaults: Int
-    private let log: ClusterLog
+    private let events: [LogEvent]
     private let roster: Roster
     private let timeouts: Timeouts
     private let writer: ChainWriter
@@ -24,36 +24,42 @@ struct Chains {
     /// The number of recent incidents that are considered.
     private static let lookback = 32
 
-    init(_ faults: [Incident], _ log: ClusterLog, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
+    init(_ faults: [Incident], _ events: [LogEvent], _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         incidents = faults.sorted { $0.time < $1.time }
         ringFaults = faults.count
-        self.log = log
+        self.events = events
         self.roster = roster
         self.timeouts = timeouts
         writer = ChainWriter(roster: roster, wording: wording)
     }
 
-    mutating func link(_ fences: [Fence], _ resources: ResourceHistory, aftermath: [Consequence]) {
+    mutating func link(_ fences: [Fence], _ resources: ResourceHistory, _ outcome: Outcome, aftermath: [Consequence]) {
         enum Link {
-            case death(LogEvent, String)
+            case cause(Incident), death(Incident)
             case failure(ResourceHistory.Failure)
             case fence(Fence)
         }
         var links: [(time: Int64, link: Link)] = resources.failures.map { ($0.event.time, .failure($0)) }
-        for event in log.events {
-            if case .pacemaker(.daemonDied(let name)) = event.kind { links.append((event.time, .death(event, name))) }
+        for index in events.indices {
+            if let cause = incident(ofLine: index, ChainRules.causes) {
+                links.append((events[index].time, .cause(cause)))
+            }
+            if let death = incident(ofLine: index, ChainRules.deaths) {
+                links.append((events[index].time, .death(death)))
+            }
         }
         links += fences.map { ($0.begin, .fence($0)) }
         for (_, link) in links.sorted(by: { $0.time < $1.time }) {
             switch link {
-            case .death(let event, let name): linkDeath(of: name, event)
+            case .cause(let cause): linkCause(cause)
+            case .death(let death): linkDeath(death)
             case .failure(let failure): linkFailure(failure, resources)
             case .fence(let fence): linkFence(fence)
             }
         }
         for consequence in aftermath { linkAftermath(consequence) }
-        for outage in resources.outages { linkOutage(outage) }
-        for event in log.events { linkCircumstance(event) }
+        for outage in resources.outages { linkOutage(outage, outcome.state(after: outage)) }
+        for index in events.indices { linkCircumstance(index) }
     }
 
     // MARK: Finding incidents
@@ -92,38 +98,74 @@ struct Chains {
         return incidents.count - 1
     }
 
-    private mutating func add(_ steps: [Consequence], to index: Int, by rule: Rule.Name? = nil) {
+    private mutating func add(_ steps: [Consequence], to index: Int, by rule: Rule? = nil) {
         incidents[index].add(steps)
         if let rule, !incidents[index].rules.contains(rule) { incidents[index].rules.append(rule) }
     }
 
     // MARK: Triggers
 
-    private mutating func linkDeath(of daemon: String, _ event: LogEvent) {
-        let host = roster[event]
-        let step = writer.death(of: daemon, event)
+    private func incident(ofLine index: Int, _ rules: [ChainRule<LineFacts>]) -> Incident? {
+        let line = LineFacts(events: events, index: index)
+        return rules.first { $0.holds(line) }.map { writer.incident(of: line, $0) }
+    }
+
+    private func incident(of failure: ResourceHistory.Failure, fence: Fence? = nil) -> Incident? {
+        ChainRules.failures.first { $0.holds(failure) }.map { writer.incident(of: failure, $0, fence: fence) }
+    }
+
+    private mutating func linkCause(_ cause: Incident) {
+        let near = recent(at: cause.time + Self.nextStep).filter { index in
+            let other = incidents[index]
+            let isOwn = other.involved.isEmpty || other.involved.contains(where: cause.hosts.contains)
+            return other.rank == 0 && isOwn && other.resource == cause.resource
+                && cause.time <= other.lastStep + Self.nextStep
+        }
+        func isVaguer(_ index: Int) -> Bool {
+            let known = incidents[index].candidates
+            let isMereEnd = Set(known).isSubset(of: [.daemonDied, .pacemakerDied, .nodeKilled])
+            // A node is also expelled as the result of another fault.
+            if cause.candidates == [.nodeKilled] { return known == cause.candidates }
+            return isMereEnd || known.count > cause.candidates.count && known.contains(where: cause.candidates.contains)
+        }
+        // A node that was fenced, and then cannot start, has two faults.
+        if let index = near.first(where: { isVaguer($0) && !incidents[$0].has(.hostBooted) }) {
+            incidents[index].restate(as: cause)
+        } else if let index = near.first(where: { incidents[$0].candidates.contains(where: cause.candidates.contains) })
+        {
+            add(cause.consequences, to: index)
+        } else {
+            begin(cause)
+        }
+    }
+
+    private mutating func linkDeath(_ death: Incident) {
         // Pacemaker's daemons exit when corosync has gone, and when they learn of their own fencing.
-        let earlier = recent(at: event.time).first { index in
+        let earlier = recent(at: death.time).first { index in
             let incident = incidents[index]
+            let isOwn = incident.involved.contains(where: death.hosts.contains) || incident.involved.isEmpty
+            // A planned stop explains nothing before it, nor after the next start.
+            if incident.candidates == [.plannedLeave] {
+                return isOwn && (1...DaemonTime.stop).contains(death.time - incident.time)
+            }
             let isCause =
                 incident.isDisruptive
                 || !Set(incident.candidates).isDisjoint(with: [.daemonDied, .plannedLeave, .configMismatch])
-            let isOwn = incident.involved.contains(host) || incident.involved.isEmpty
-            return isCause && isOwn && event.time <= max(incident.lastStep, incident.until) + Self.nextStep
+            return isCause && isOwn && death.time <= max(incident.lastStep, incident.until) + Self.nextStep
         }
         if let earlier {
-            add([step], to: earlier, by: .failureDuringRecovery)
+            add(death.consequences, to: earlier, by: .failureDuringRecovery)
         } else {
-            begin(writer.incident(ofDeath: step))
+            begin(death)
         }
     }
 
     private mutating func linkFailure(_ failure: ResourceHistory.Failure, _ resources: ResourceHistory) {
-        let step = writer.failure(failure)
+        guard let separate = incident(of: failure) else { return }
         let resource = failure.operation.resource
         let time = failure.event.time
         guard !failure.isOld else {
-            begin(writer.incident(of: failure, step))
+            begin(separate)
             return
         }
         let isMonitor = failure.operation.action == .monitor
@@ -141,9 +183,9 @@ struct Chains {
         let index: Int
         if let earlier = own ?? ongoing {
             index = earlier
-            add([step], to: index, by: .failureDuringRecovery)
+            add(separate.consequences, to: index, by: .failureDuringRecovery)
         } else {
-            index = begin(writer.incident(of: failure, step))
+            index = begin(separate)
         }
         if failure.operation.action == .stop { failedStops[failure.host] = (failure, index) }
         latestFailures[failure.host] = (failure, index)
@@ -161,26 +203,29 @@ struct Chains {
         let hasOutcome = fence.reset != nil || fence.failure != nil
         let hasOrigin = fence.decision != nil || fence.client != nil
         let isIncident = (hasOutcome || hasOrigin) && !fence.isPresumed
-        guard owner != nil || isIncident else { return }
-        let index = owner?.index ?? begin(writer.incident(of: fence))
+        guard owner != nil || isIncident, let cause = ChainRules.fences.first(where: { $0.holds(fence) }) else {
+            return
+        }
+        let index = owner?.index ?? begin(writer.incident(of: fence, cause))
         let rule =
             fence.decision != nil
-            ? Rule.Name.schedulerGaveTheReason : fence.client != nil ? .clientAskedForTheFence : nil
+            ? Rule.schedulerGaveTheReason : fence.client != nil ? .clientAskedForTheFence : nil
         add(writer.steps(of: fence), to: index, by: owner?.rule ?? rule)
         if fence.reset != nil, index < ringFaults {
             add([], to: index, by: fence.isPresumed ? .restartMayBeFencing : .fenceEndsTheEvidence)
         }
         if fence.rival != nil { add([], to: index, by: .requestsCrossed) }
         if case .resourceFailed = fence.decision?.reason, incidents[index].resource != nil,
-            let culprit = failedStops[fence.target] ?? latestFailures[fence.target], culprit.index == index
+            let culprit = failedStops[fence.target] ?? latestFailures[fence.target], culprit.index == index,
+            let blamed = incident(of: culprit.failure, fence: fence)
         {
-            writer.blame(culprit.failure, for: fence, in: &incidents[index])
+            incidents[index].restate(as: blamed)
         }
         writer.advise(on: fence, in: &incidents[index])
         fencesOfHost[fence.target, default: []].append((fence, index))
     }
 
-    private func owner(of fence: Fence) -> (index: Int, rule: Rule.Name)? {
+    private func owner(of fence: Fence) -> (index: Int, rule: Rule)? {
         let target = fence.target
         let time = fence.begin
         if let race = fence.rival.flatMap({ latestFence(of: $0, at: time) }), race.fence.rival == target {
@@ -204,11 +249,15 @@ struct Chains {
             index < ringFaults && (incidents[index].isDisruptive || incidents[index].isLoss)
         }
         func isOwn(_ index: Int) -> Bool { incidents[index].involved.contains(target) }
+        // The failure of a resource does not make its node leave the ring.
+        func mayCauseIt(_ incident: Incident) -> Bool {
+            incident.finding.severity != .notice && (incident.resource == nil || fence.reason != .nodeLost)
+        }
         // The scheduler's log may be missing, or may only show that the node has not come back.
         let previous = latestFence(of: target, at: time).flatMap { $0.fence.rejoin ?? .max > time ? $0.index : nil }
         let own =
             candidates.first { isLoss($0) && isOwn($0) }
-            ?? candidates.first { $0 >= ringFaults && isOwn($0) && incidents[$0].isDisruptive }
+            ?? candidates.first { $0 >= ringFaults && isOwn($0) && mayCauseIt(incidents[$0]) }
         // Of two sides, either may be the one that is blamed.
         let other = candidates.first {
             isLoss($0) && (incidents[$0].dropped.contains(target) || incidents[$0].hosts.count != 1)
@@ -231,7 +280,8 @@ struct Chains {
 
     // MARK: Resources
 
-    private mutating func linkOutage(_ outage: ResourceHistory.Outage) {
+    private mutating func linkOutage(_ outage: ResourceHistory.Outage, _ state: EndState) {
+        var outage = outage
         let time = outage.from.time
         let until = outage.end?.time ?? .max
         // A stop that was meant as a move can fail, and so can the start after it.
@@ -242,12 +292,21 @@ struct Chains {
             time <= fence.last + Self.nextStep && (outage.beginning == .nodeLost || !fence.wasMember) ? index : nil
         }
         let own = recovery(at: time) { $0.involved.contains(outage.host) }
-        let owner =
-            outage.beginning == .failed
-            ? failure : fence ?? own ?? recovery(at: time) ?? failure ?? plannedStop(of: outage.host, at: time)
-        let index = owner ?? begin(writer.incident(ofPlanned: outage))
-        let hasAllLogs = log.hosts.count > 1 && log.hosts.count >= roster.members.count
-        add(writer.steps(of: outage, since: incidents[index].time, hasAllLogs: hasAllLogs), to: index)
+        let fault =
+            outage.isDisabled
+            ? nil : outage.beginning == .failed ? failure : fence ?? own ?? recovery(at: time) ?? failure
+        // The stop of one node is no reason for a service to stay down, unless it cost quorum.
+        let stop = plannedStop(of: outage.host, at: time).flatMap {
+            state != .down || incidents[$0].has(.quorumLost) ? $0 : nil
+        }
+        let rule = ChainRules.outages.first { $0.holds((outage, state)) }
+        guard let index = fault ?? stop ?? rule.map({ begin(writer.incident(of: outage, state, $0)) }) else { return }
+        // Clients lose a service with its node, however much later that node stops it.
+        if index == fault, incidents[index].isLoss, incidents[index].hosts.contains(outage.host) {
+            outage.beginning = .nodeLost
+        }
+        add(writer.steps(of: outage, since: incidents[index].time, state: state), to: index)
+        if let probe = outage.missingAgent, state == .down { add([writer.quote(probe, as: .agentError)], to: index) }
     }
 
     /// Pacemaker stops its resources before corosync leaves.
@@ -261,7 +320,8 @@ struct Chains {
     // MARK: Circumstances
 
     /// Adds a line to the incident that it may explain, or else reports it separately.
-    private mutating func linkCircumstance(_ event: LogEvent) {
+    private mutating func linkCircumstance(_ line: Int) {
+        let event = events[line]
         let host = roster[event]
         func following(within span: Int64, where fits: (Incident) -> Bool) -> Int? {
             recent(at: event.time + span).last {
@@ -269,21 +329,17 @@ struct Chains {
             }
         }
         switch event.kind {
-        case .trouble(let trouble):
+        case .trouble, .watchdogStarved, .cman(.quorumDiskFailed):
             if let index = following(within: timeouts.recovery, where: { $0.rank == 0 && $0.involved.contains(host) }) {
                 add([writer.quote(event, as: .hostTrouble)], to: index, by: .hostTroubleCameFirst)
-            } else if let incident = writer.incident(of: trouble, event) {
+            } else if let incident = incident(ofLine: line, ChainRules.circumstances) {
                 begin(incident)
             }
-        case .watchdogStarved:
-            guard following(within: timeouts.recovery, where: { $0.rank == 0 && $0.involved.contains(host) }) == nil
-            else { return }
-            begin(writer.incident(ofStarvedWatchdog: event))
         case .pacemaker(.agentError(let resource)):
             let next = failuresOfResource[resource]?.from(event.time - ClockTime.resolution, by: \.time).first
             guard let next, next.time - event.time <= Self.nextStep else { return }
             add([writer.quote(event, as: .agentError)], to: next.index)
-        case .pacemaker(.administration):
+        case .pacemaker(.administration), .pacemaker(.disabled):
             guard
                 let index = following(
                     within: Self.nextStep,
@@ -295,7 +351,8 @@ struct Chains {
             // A node without quorum logs this too, and is fenced by the quorate partition.
             guard let index = recovery(at: event.time), !incidents[index].has(.nodeFenced) else { return }
             add([writer.quote(event, as: .fenceDecided)], to: index)
-        case .pacemaker(.maintenance(isOn: true)): begin(writer.incident(ofMaintenance: event))
+        case .pacemaker(.maintenance), .pacemaker(.notInstalled):
+            if let incident = incident(ofLine: line, ChainRules.circumstances) { begin(incident) }
         default: break
         }
     }
@@ -308,4 +365,47 @@ extension ResourceHistory {
             $0.resource == resource && $0.end?.time ?? .max >= until
         }
     }
+}
+
+extension Rule {
+    fileprivate static let fenceEndsTheEvidence = Rule(
+        .fenceEndsTheEvidence,
+        .links,
+        "the silence and the boot of a fenced node follow from the fencing, so only what " + "came before it counts"
+    )
+    fileprivate static let restartMayBeFencing = Rule(
+        .restartMayBeFencing,
+        .links,
+        "the host was reset after the ring had dropped it, as fencing does, so only what " + "came before counts"
+    )
+    fileprivate static let fenceFollowsTheLoss = Rule(
+        .fenceFollowsTheLoss,
+        .links,
+        "the node was lost before Pacemaker fenced it"
+    )
+    fileprivate static let schedulerGaveTheReason = Rule(
+        .schedulerGaveTheReason,
+        .links,
+        "Pacemaker logged why it fenced the node"
+    )
+    fileprivate static let clientAskedForTheFence = Rule(
+        .clientAskedForTheFence,
+        .links,
+        "the node was a member, and the request did not come from Pacemaker's controller"
+    )
+    fileprivate static let requestsCrossed = Rule(
+        .requestsCrossed,
+        .links,
+        "each node asked for the fencing of the other, and neither request failed"
+    )
+    fileprivate static let failureDuringRecovery = Rule(
+        .failureDuringRecovery,
+        .links,
+        "the failure came while the cluster was recovering from this fault"
+    )
+    fileprivate static let hostTroubleCameFirst = Rule(
+        .hostTroubleCameFirst,
+        .links,
+        "the host reported trouble shortly before"
+    )
 }

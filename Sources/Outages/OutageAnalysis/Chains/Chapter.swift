@@ -55,7 +55,11 @@ struct Outline {
 
     init(_ analysis: CaptureAnalysis) {
         roster = Roster(analysis)
-        wording = Wording(dialect: analysis.dialect, roster: roster)
+        wording = Wording(
+            dialect: analysis.dialect,
+            roster: roster,
+            isOfCman: analysis.log.lines[.cman] > 0 && analysis.log.lines[.pacemaker] == 0
+        )
         timeouts = Timeouts(analysis)
         whole = RingDiagnosis(analysis, in: Chapter(), roster, wording, timeouts)
         fences = FenceHistory(analysis, whole.evidence, roster, timeouts).fences
@@ -105,6 +109,8 @@ struct ChapterSplitter {
     /// The latest lines by which each host's transport, members and quorum device are known.
     private var latestStateLines: [StateKey: LogEvent] = [:]
 
+    private static let fenceDelay = 30 * Span.second
+
     private struct StateKey: Hashable {
         enum Subject {
             case transport, members, quorumDevice
@@ -141,7 +147,14 @@ struct ChapterSplitter {
         // Only a line within the chapter shows that a host was still logging in it.
         let lastEvents = Dictionary(part.log.events.map { ($0.host, $0.time) }) { _, later in later }
         for var host in analysis.log.hosts where host.first <= until {
-            if host.last > until { host.last = lastEvents[host.name] ?? max(host.first, from) }
+            if host.last > until {
+                // A host can go on logging for some seconds after the request for its fencing.
+                let next = events.lazy.prefix { $0.time - until < Self.fenceDelay }.first {
+                    $0.host == host.name && ($0.kind == .lastLine || $0.kind.isStart)
+                }
+                let wasUp = next.map { $0.kind == .lastLine } ?? (host.last - until < Self.fenceDelay)
+                host.last = wasUp ? until : lastEvents[host.name] ?? max(host.first, from)
+            }
             host.first = max(host.first, from)
             part.log.hosts.append(host)
         }

@@ -13,7 +13,7 @@ struct Sighting {
     }
 
     init(_ event: LogEvent, _ roster: Roster) {
-        self.init(Moment(time: event.time), by: roster[event])
+        self.init(Moment(time: event.time, frame: event.frame ?? 0), by: roster[event])
         line = Citation(event)
     }
 
@@ -42,6 +42,7 @@ struct Fence {
     var client: (name: String, sighting: Sighting)?
     var failure: Result?
     var failures = 0
+    var agentError: LogEvent?
     var success: Result?
     /// The node's own last message, which announces a watchdog reset.
     var watchdog: LogEvent?

@@ -12,7 +12,8 @@ struct FenceHistory {
         case failed(Fence.Result)
         case succeeded(Fence.Result)
         case watchdog(LogEvent)
-        case lost, joined, booted
+        case lost, booted
+        case joined(with: [Host])
     }
 
     private typealias Report = (target: Host, sighting: Sighting, step: Step)
@@ -44,12 +45,18 @@ struct FenceHistory {
             reports += view.left.map { ($0, Sighting(view.moment), .lost) }
             // The first ring that a node logs after its start lists the other nodes as joined.
             if !view.joined.isEmpty, view.members.count > 1, view.ring != nil {
-                reports += view.members.map { ($0, Sighting(view.moment), .joined) }
+                reports += view.members.map { ($0, Sighting(view.moment), .joined(with: view.members)) }
             }
         }
         for report in reports.sorted(by: { $0.sighting.time < $1.sighting.time }) { process(report) }
         findRaces()
-        for index in fences.indices { fences[index].reset = reset(by: fences[index]) }
+        let agentErrors = analysis.log.events.filter { $0.kind == .fenceAgentError }
+        for (index, fence) in fences.enumerated() {
+            fences[index].reset = reset(by: fence)
+            fences[index].agentError = agentErrors.from(fence.begin - Self.skew, by: \.time).prefix(1).first {
+                $0.time <= fence.last
+            }
+        }
         if analysis.log.events.isEmpty {
             let known = Set(fences.map(\.target))
             fences += PresumedFences(analysis: analysis, evidence: evidence, roster: roster, timeouts: timeouts).all
@@ -73,7 +80,8 @@ struct FenceHistory {
         case .pacemaker(.toldFenced): return (roster[event], sighting, .succeeded(result))
         case .pacemaker(.peer(let name, let isMember)):
             return roster[name: name] == roster[event]
-                ? nil : (roster[name: name], sighting, isMember ? .joined : .lost)
+                ? nil
+                : (roster[name: name], sighting, isMember ? .joined(with: [roster[event], roster[name: name]]) : .lost)
         case .selfFenced: return (roster[event], sighting, .watchdog(event))
         case .watchdogStarved where isLastWord(event): return (roster[event], sighting, .watchdog(event))
         case .booted, .started: return (roster[event], sighting, .booted)
@@ -122,7 +130,11 @@ struct FenceHistory {
         let (target, sighting, step) = report
         switch step {
         case .lost: lost.insert(target)
-        case .joined:
+        case .joined(let members):
+            // Fenced nodes that meet only each other are not back, unless they are the majority.
+            guard members.contains(where: { current[$0] == nil }) || 2 * members.count > roster.members.count else {
+                return
+            }
             // A ring that another node joins is irrelevant to a node that was never dropped and is still to be fenced.
             guard lost.remove(target) != nil || current[target].map({ fences[$0].boot != nil }) == true,
                 let index = current[target]
@@ -229,7 +241,7 @@ struct FenceHistory {
 
 extension LogEvent.Kind {
     /// Whether it is among the first lines after a reset.
-    fileprivate var isStart: Bool {
+    var isStart: Bool {
         if case .started = self { true } else { self == .booted }
     }
 }

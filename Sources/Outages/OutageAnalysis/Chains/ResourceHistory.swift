@@ -8,6 +8,14 @@ struct ResourceHistory {
         var event: LogEvent
         /// Whether it is known only from the scheduler's failure record, and happened long before that line.
         var isOld = false
+
+        var lacksAgent: Bool {
+            if case .failed(let reason) = operation.outcome {
+                reason.lowercased().hasPrefix("not installed")
+            } else {
+                false
+            }
+        }
     }
 
     /// A time in which a resource ran nowhere, or had no promoted instance.
@@ -37,6 +45,17 @@ struct ResourceHistory {
         var hasStopped = false
         /// Whether the scheduler's latest decision is to leave the resource stopped.
         var isGivenUp = false
+        /// Whether that decision is to start it.
+        var isPending = false
+        /// Whether an administrator disabled it.
+        var isDisabled = false
+        var lastFailure: LogEvent?
+        /// The probe that keeps it from another node.
+        var missingAgent: LogEvent?
+        /// The change on its node that came before the decision to stop it.
+        var attributeChange: LogEvent?
+
+        var latest: LogEvent { [from, plans.last, lastFailure].compactMap { $0 }.max { $0.time < $1.time } ?? from }
     }
 
     /// A time in which a resource ran on a host.
@@ -46,6 +65,7 @@ struct ResourceHistory {
         /// Nil before the start and after the end of the logs.
         var from: Int64?
         var until: Int64?
+        var start: LogEvent?
     }
 
     /// All in order of time.
@@ -66,18 +86,27 @@ struct ResourceHistory {
     private var promoted: [String: Host] = [:]
     private var openOutages: [Instance: Int] = [:]
     private var openRuns: [Instance: Int] = [:]
+    private var latestRuns: [String: Int] = [:]
     private var hasRun: Set<Instance> = []
     private var latestFailures: [Instance: [PacemakerEvent.Action: Int]] = [:]
+    private var latestPlans: [String: (step: PacemakerEvent.Plan.Step, event: LogEvent)] = [:]
+    private var missingAgents: [String: LogEvent] = [:]
+    private var fallenAttributes: [Host: LogEvent] = [:]
+    /// When a resource was last disabled. Nil stands for one whose name is unknown.
+    private var disabled: [String?: Int64] = [:]
+    private var stoppedOn: [String: Set<Host>] = [:]
     /// The nodes that each host has lost.
     private var lost: Set<[Host]> = []
 
     /// The executor, two controllers and the scheduler report one failure within this time.
     private static let sameFailure = 10 * Span.second
+    /// The scheduler reacts to a change within this time, which includes the dampening of an attribute.
+    private static let reaction = 45 * Span.second
 
-    init(_ log: ClusterLog, _ fences: [Fence], _ roster: Roster) {
+    init(_ events: [LogEvent], _ fences: [Fence], _ roster: Roster) {
         self.roster = roster
         fencesOfHost = Dictionary(grouping: fences.filter { $0.reset != nil || $0.failure != nil }, by: \.target)
-        for event in log.events {
+        for event in events {
             switch event.kind {
             case .pacemaker(.planned(let plan)) where plan.isCloneInstance: clones.insert(plan.resource)
             case .pacemaker(.result(let result)) where [.promote, .demote].contains(result.action):
@@ -87,7 +116,7 @@ struct ResourceHistory {
             }
         }
         var resets = fences.filter { $0.reset != nil }.sorted { $0.reset ?? 0 < $1.reset ?? 0 }[...]
-        for event in log.events {
+        for event in events {
             while let fence = resets.first, fence.reset ?? 0 < event.time {
                 processReset(resets.removeFirst(), before: event)
             }
@@ -100,14 +129,14 @@ struct ResourceHistory {
     private mutating func process(_ pacemakerEvent: PacemakerEvent, _ event: LogEvent) {
         switch pacemakerEvent {
         case .result(let operation):
-            let host = operation.node.map { roster[name: $0] } ?? roster[event]
+            let host = roster.place(event)
             if operation.outcome == .succeeded {
                 processSuccess(operation, on: host, event)
             } else {
                 processFailure(Failure(operation: operation, host: host, event: event), isRecalled: false)
             }
         case .recordedFailure(let operation, let isOld):
-            let host = operation.node.map { roster[name: $0] } ?? roster[event]
+            let host = roster.place(event)
             processFailure(
                 Failure(operation: operation, host: host, event: event, isOld: isOld ?? false),
                 isRecalled: true
@@ -117,6 +146,23 @@ struct ResourceHistory {
             guard let index = openOutages[Instance(resource: resource, host: nil)] else { return }
             outages[index].plans.append(event)
             if case .cannotRunAnywhere = pacemakerEvent { outages[index].isGivenUp = true }
+        case .foundRunning(let resource, _)
+        where openRuns[Instance(resource: resource, host: roster.place(event))] == nil:
+            beginRun(of: resource, on: roster.place(event), event)
+        case .notInstalled(let resource, _):
+            missingAgents[resource] = event
+            changeOutage(of: resource) { $0.missingAgent = event }
+        case .abandoned(let resource):
+            open(resource, on: roster[event], .failed, event, isPromoted: false)
+            changeOutage(of: resource) {
+                $0.hasStopped = true
+                $0.isGivenUp = true
+            }
+        case .disabled(let resource):
+            disabled[resource] = event.time
+            if let resource { changeOutage(of: resource) { $0.isDisabled = $0.lastFailure == nil } }
+        case .attribute(_, let node, hasFallen: true): fallenAttributes[roster[name: node]] = event
+        case .administration, .shutdownRequested, .stopping: fallenAttributes = [:]
         case .peer(let name, let isMember):
             if isMember {
                 lost.remove([roster[event], roster[name: name]])
@@ -127,6 +173,24 @@ struct ResourceHistory {
         }
     }
 
+    private mutating func changeOutage(of resource: String, _ change: (inout Outage) -> Void) {
+        if let index = openOutages[Instance(resource: resource, host: nil)] { change(&outages[index]) }
+    }
+
+    private mutating func beginRun(of resource: String, on host: Host, _ event: LogEvent) {
+        let whole = Instance(resource: resource, host: nil)
+        let instance = Instance(resource: resource, host: host)
+        endRun(of: resource, on: host, at: event.time)
+        openRuns[instance] = runs.count
+        hasRun.insert(instance)
+        runs.append(Run(resource: resource, host: host, from: event.time, start: event))
+        latestRuns[resource] = runs.count - 1
+        stoppedOn[resource]?.remove(host)
+        if missingAgents[resource].map(roster.place) == host { missingAgents[resource] = nil }
+        close(instance, by: event)
+        if openOutages[whole].map({ outages[$0].needsPromotion }) == false { close(whole, by: event) }
+    }
+
     private mutating func processSuccess(_ operation: PacemakerEvent.Operation, on host: Host, _ event: LogEvent) {
         let resource = operation.resource
         let whole = Instance(resource: resource, host: nil)
@@ -134,29 +198,27 @@ struct ResourceHistory {
         switch operation.action {
         case .start, .migrateFrom:
             // Two runs of a primitive at once mean that the end of the first was not logged.
-            for other in roster.members where !clones.contains(resource) {
-                endRun(of: resource, on: other, at: event.time)
+            if let other = latestRuns[resource], !clones.contains(resource) {
+                endRun(of: resource, on: runs[other].host, at: event.time)
             }
-            openRuns[instance] = runs.count
-            hasRun.insert(instance)
-            runs.append(Run(resource: resource, host: host, from: event.time))
-            close(clones.contains(resource) ? instance : whole, by: event)
+            beginRun(of: resource, on: host, event)
         case .promote:
             promoted[resource] = host
+            if openRuns[instance] == nil { beginRun(of: resource, on: host, event) }
             close(whole, by: event)
         case .stop, .demote:
-            if operation.action == .stop { endRun(of: resource, on: host, at: event.time) }
-            let isWhole = operation.action == .demote || !clones.contains(resource)
+            if operation.action == .stop {
+                endRun(of: resource, on: host, at: event.time)
+                stoppedOn[resource, default: []].insert(host)
+            }
+            let isLastInstance = roster.members.count > 1 && stoppedOn[resource]?.isSuperset(of: roster.members) == true
+            let isWhole = operation.action == .demote || !clones.contains(resource) || isLastInstance
             // A live migration ends with a stop on the source, which interrupts nothing.
             if isWhole, migrating.remove(instance) == nil {
                 open(resource, on: host, .stopped, event, isPromoted: operation.action == .demote)
             }
             guard let index = openOutages[isWhole ? whole : instance] else { return }
             outages[index].hasStopped = true
-            if outages[index].beginning == .nodeLost, outages[index].host == host {
-                outages[index].beginning = .stopped
-                outages[index].from = event
-            }
         case .migrateTo: migrating.insert(instance)
         case .monitor, .reload: break
         }
@@ -191,12 +253,14 @@ struct ResourceHistory {
         guard !failure.isOld else { return }
         let isPromoted = promoted[operation.resource] == failure.host || [.promote, .demote].contains(operation.action)
         open(operation.resource, on: failure.host, .failed, failure.event, isPromoted: isPromoted)
+        changeOutage(of: operation.resource) { $0.lastFailure = failure.event }
     }
 
     private mutating func processPlan(_ plan: PacemakerEvent.Plan, _ event: LogEvent) {
         let host = roster[name: plan.node]
         // The loser of a split makes plans too, which are never carried out.
         guard !plan.isBlocked, host == roster[event] || !isBeingFenced(roster[event], at: event.time) else { return }
+        if !plan.isCloneInstance || plan.step == .promote { latestPlans[plan.resource] = (plan.step, event) }
         let isLost = isBeingFenced(host, at: event.time) || lost.contains([roster[event], host])
         if isLost, [.stop, .move, .recover, .demote].contains(plan.step),
             !clones.contains(plan.resource) || plan.isPromoted
@@ -208,6 +272,7 @@ struct ResourceHistory {
         else { return }
         outages[index].plans.append(event)
         outages[index].isGivenUp = plan.step == .stop
+        outages[index].isPending = plan.step != .stop
     }
 
     private func isBeingFenced(_ host: Host, at time: Int64) -> Bool {
@@ -235,7 +300,7 @@ struct ResourceHistory {
         _ event: LogEvent,
         isPromoted: Bool
     ) {
-        let isOfInstance = clones.contains(resource) && !isPromoted
+        let isOfInstance = clones.contains(resource) && !isPromoted && beginning != .stopped
         let key = Instance(resource: resource, host: isOfInstance ? host : nil)
         guard openOutages[key] == nil, !devices.contains(resource) else { return }
         // A resource that is lost was running, even if the logs begin later than its start.
@@ -254,6 +319,34 @@ struct ResourceHistory {
                 isOfInstance: isOfInstance
             )
         )
+        outages[outages.count - 1] = withAntecedents(outages[outages.count - 1])
+        // The clocks of two nodes can put a start before the stop that made way for it.
+        if let run = latestRuns[resource].map({ runs[$0] }), let start = run.start, run.until == nil, run.host != host,
+            !clones.contains(resource), beginning == .stopped
+        {
+            close(key, by: start)
+        }
+    }
+
+    private func withAntecedents(_ bare: Outage) -> Outage {
+        var outage = bare
+        outage.missingAgent = missingAgents[outage.resource]
+        guard outage.beginning == .stopped else { return outage }
+        var decided = outage.from.time
+        let started = latestRuns[outage.resource].flatMap { runs[$0].from } ?? .min
+        if let (step, plan) = latestPlans[outage.resource], step != .start, plan.time >= started {
+            decided = plan.time
+            outage.plans = [plan]
+            outage.isGivenUp = step == .stop
+            outage.isPending = step != .stop
+        }
+        outage.isDisabled = [nil, outage.resource].contains { disabled[$0] ?? .min >= decided - Self.reaction }
+        if let change = fallenAttributes[outage.host], !outage.isDisabled,
+            (0...Self.reaction).contains(decided - change.time)
+        {
+            outage.attributeChange = change
+        }
+        return outage
     }
 
     private mutating func close(_ instance: Instance, by event: LogEvent) {
@@ -263,6 +356,18 @@ struct ResourceHistory {
     private mutating func endRun(of resource: String, on host: Host, at time: Int64) {
         if let index = openRuns.removeValue(forKey: Instance(resource: resource, host: host)) {
             runs[index].until = time
+        }
+    }
+}
+
+extension Roster {
+    /// The host on which the operation of a line ran.
+    func place(_ event: LogEvent) -> Host {
+        switch event.kind {
+        case .pacemaker(.result(let operation)), .pacemaker(.recordedFailure(let operation, _)):
+            self[operation.node, in: event]
+        case .pacemaker(.notInstalled(_, let node)), .pacemaker(.foundRunning(_, let node)): self[node, in: event]
+        default: self[event]
         }
     }
 }

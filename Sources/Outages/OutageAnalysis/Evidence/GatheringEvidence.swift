@@ -228,6 +228,8 @@ struct GatheringEvidence {
         let began =
             others.compactMap { gatherings(of: $0, before?.time ?? 0, first.last.time).first?.first.time }.min() ?? .max
         guard !partners.isEmpty || began < first.first.time || analysis.usesKnet else { return nil }
+        // A node that fails while the ring is gathering for another fault costs a second consensus timeout.
+        guard first.first.time + DaemonTime.reaction >= before?.time ?? 0 else { return nil }
         let duration = first.last.time - min(began, first.first.time)
         // Dropping a node takes the consensus timeout, which is 1.2 token timeouts. The token timed out after the
         // node's last packet.
@@ -310,4 +312,12 @@ private enum Threshold {
     static let heardAfterOnset = 8 * Span.second
     /// The default token timeout of corosync 2. A shorter estimate is more likely wrong.
     static let shortestToken = Span.second
+}
+
+extension Rule {
+    fileprivate static let gatheringDespiteContact = Rule(
+        .gatheringDespiteContact,
+        .leaves([.pairBlocked, .configMismatch]),
+        "the ring keeps gathering for a node that some nodes hear, so two of them ignore each other"
+    )
 }

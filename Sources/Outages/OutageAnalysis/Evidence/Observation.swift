@@ -27,7 +27,7 @@ struct Observation {
     /// The settings that may differ, if the cause is a mismatch.
     var settings: [Setting] = []
     /// The rules whose conditions hold, in their order.
-    private(set) var rules: [Rule.Name] = []
+    private(set) var rules: [Rule] = []
     /// The causes of the sign, as the rules have changed them.
     private(set) var suggests: Set<Cause>
     /// The causes that it does not rule out, including `suggests`.
@@ -58,15 +58,25 @@ struct Observation {
     }
 
     /// The result does not depend on the order in which rules are found to hold.
-    mutating func apply(_ rule: Rule.Name) {
-        guard !rules.contains(rule) else { return }
-        rules = (rules + [rule]).sorted()
+    mutating func apply(_ rule: Rule) {
+        guard rule.holds, !has(rule.name) else { return }
+        rules = (rules + [rule]).sorted { $0.name < $1.name }
         suggests = sign.meaning.suggests
         admits = sign.meaning.admits.union(suggests)
-        for name in rules { Rule(name).apply(to: &suggests, &admits) }
+        for each in rules { each.apply(to: &suggests, &admits) }
     }
 
-    func applying(_ rule: Rule.Name) -> Observation { with { $0.apply(rule) } }
+    mutating func apply(_ name: Rule.Name, when holds: Bool = true, _ effect: Rule.Effect, _ reason: String) {
+        apply(Rule(name, when: holds, effect, reason))
+    }
+
+    func applying(_ rule: Rule) -> Observation { with { $0.apply(rule) } }
+
+    func applying(_ name: Rule.Name, _ effect: Rule.Effect, _ reason: String) -> Observation {
+        applying(Rule(name, effect, reason))
+    }
+
+    func has(_ names: Rule.Name...) -> Bool { rules.contains { names.contains($0.name) } }
 }
 
 /// The source at which a claim can be checked.
@@ -74,7 +84,7 @@ enum Citation: Hashable {
     case line(file: String, number: Int)
     case frame(Int)
 
-    init(_ event: LogEvent) { self = .line(file: event.file, number: event.line) }
+    init(_ event: LogEvent) { self = event.frame.map(Citation.frame) ?? .line(file: event.file, number: event.line) }
 
     var text: String {
         switch self {
@@ -129,6 +139,9 @@ struct View {
     var line: Citation?
     /// Whether a member logged that it has no quorum in this ring.
     var lacksQuorum = false
+
+    /// The `ring` of corosync 1, which logs no ring ids.
+    static let unnumbered = "?"
 }
 
 /// Something that happened to the cluster because of a fault.
@@ -153,6 +166,9 @@ struct Consequence {
         case thresholdReached = "threshold-reached"
         case fenceRequested = "fence-requested"
         case fenceRace = "fence-race"
+        case versionChanged = "version-changed"
+        case attributeChanged = "attribute-changed"
+        case nodeDown = "node-down"
         case hostBooted = "host-booted"
         case resourceStarted = "resource-started"
         case resourceDown = "resource-down"

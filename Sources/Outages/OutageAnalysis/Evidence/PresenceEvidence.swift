@@ -187,7 +187,7 @@ struct PresenceEvidence {
             )
         }
         guard isTotal, !isDeaf else { return }
-        func note(_ sign: Sign, _ moment: Moment?, _ text: String, by rule: Rule.Name? = nil) {
+        func note(_ sign: Sign, _ moment: Moment?, _ text: String, by rule: Rule? = nil) {
             let observation = Observation(sign, [host], from: onset, until: until, text)
             evidence.observations.append(
                 observation.with {
@@ -215,7 +215,12 @@ struct PresenceEvidence {
             {
                 // With a long token timeout, the token is resent so seldom that a boot fits in between.
                 let delay = Wording.duration(refusal.time - before.time)
-                note(.portClosed, refusal, "\(text), \(delay) after its last packet", by: .portClosedAfterTimeToBoot)
+                let rule = Rule(
+                    .portClosedAfterTimeToBoot,
+                    .admits([.hostDown]),
+                    "the token drew no ICMP error, and the host had time to boot before its port was found closed"
+                )
+                note(.portClosed, refusal, "\(text), \(delay) after its last packet", by: rule)
             } else {
                 note(.portClosed, refusal, "\(text), so the host was up")
             }
@@ -265,7 +270,9 @@ struct PresenceEvidence {
                 let text = "without the key, a leave message of \(name) may have gone unnoticed"
                 evidence.observations.append(
                     Observation(.portClosed, [host], from: onset, until: until, text).inferred.applying(
-                        .leaveMayBeUnreadable
+                        .leaveMayBeUnreadable,
+                        .leaves([.plannedLeave]),
+                        "without the key, a leave message can go unnoticed"
                     )
                 )
             }
@@ -308,7 +315,11 @@ struct PresenceEvidence {
             let text = "\(wording.host(host)) started, joined the ring by the sizes of its packets, and ended at once"
             evidence.observations.append(
                 Observation(.saidGoodbye, [host], from: joined.first, until: last, text).inferred.with {
-                    $0.apply(.leftRightAfterJoining)
+                    $0.apply(
+                        .leftRightAfterJoining,
+                        .adds([.configMismatch]),
+                        "a node with an old config_version joins, learns that, and leaves"
+                    )
                     $0.settings = [.configVersion]
                 }
             )

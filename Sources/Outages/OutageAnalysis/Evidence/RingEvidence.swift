@@ -109,7 +109,13 @@ struct RingEvidence {
             let isolatedAccuser = round.first { $0.isOfAll && !$0.gathering.isEmpty }
             if roster.recorders.isEmpty, roster.members.count > 2, first.notGathering.isEmpty, !isRetaliation(round) {
                 let side = isolatedAccuser.map { [Host.node($0.by)] } ?? heard
-                note(side.count > 1 ? .groupSilent : .hearsNobody, side) { $0.apply(.accusationSeenOnSwitch) }
+                note(side.count > 1 ? .groupSilent : .hearsNobody, side) {
+                    $0.apply(
+                        .accusationSeenOnSwitch,
+                        .removes([.oneWay]),
+                        "a switch shows packets before it drops them, so a node heard there may still be cut off"
+                    )
+                }
             } else if !first.notGathering.isEmpty, !first.isOfAll || first.failed.count == 1 {
                 note(.halfConnected, first.notGathering.map(Host.node))
             } else if first.isOfAll {
@@ -122,7 +128,11 @@ struct RingEvidence {
                     || isInTouch(first.by, with: heard[0], after: first.moment.time + Threshold.joinsUnderWay)
                 note(.pairApart, [heard[0], .node(first.unheard[0])].sorted()) {
                     guard !answers else { return }
-                    $0.apply(.accuserNeverAnswers)
+                    $0.apply(
+                        .accuserNeverAnswers,
+                        .adds([.oneWay]),
+                        "the accuser never answers the recorder again, so it may not hear the recorder either"
+                    )
                     $0.mayBeBystanders = true
                 }
             } else if heard.contains(where: roster.recorders.contains) {
@@ -231,24 +241,46 @@ struct RingEvidence {
                 Observation(.staysApart, [.node(node)], from: packets.first, until: end, text).with {
                     $0.isOpen = true
                     $0.settings = [.nodelist]
-                    if !roster.recorders.isEmpty { $0.apply(.outsiderIsHeard) }
-                    if everMembers.contains(node), !stopped.contains(node) { $0.apply(.outsiderWasMember) }
+                    $0.apply(
+                        .outsiderIsHeard,
+                        when: !roster.recorders.isEmpty,
+                        .leaves([.configMismatch, .oneWay]),
+                        "the packets of a node outside the ring arrive at the recorder, so it is not cut off"
+                    )
+                    $0.apply(
+                        .outsiderWasMember,
+                        when: everMembers.contains(node) && !stopped.contains(node),
+                        .removes([.configMismatch]),
+                        "the node was a member and has not been restarted, so its configuration fits"
+                    )
                     // A node that receives nothing settles in a ring of its own. A node that keeps proposing peers may
                     // hear all but one of them.
                     if roster.members.count > 2, nodeStates[node]?.joins != nil,
                         nodeStates[node]?.proposal.count ?? 0 > 1,
                         !analysis.usesMulticast, !hasLead
                     {
-                        $0.apply(.outsiderProposesOthers)
+                        $0.apply(
+                            .outsiderProposesOthers,
+                            .adds([.pairBlocked]),
+                            "a deaf node comes to rest alone, but this one keeps proposing other nodes"
+                        )
                         $0.mayBeBystanders = true
                     }
                     // The recorder answers the packets of a node that it accepts with joins, and ignores those of an
                     // unlisted one.
                     guard main.members.count > 1, own.contains(main.id) else { return }
                     if accused.contains(node) {
-                        $0.apply(.outsiderIsAccused)
+                        $0.apply(
+                            .outsiderIsAccused,
+                            .removes([.configMismatch]),
+                            "the ring lists the node as failed, so it accepts its packets"
+                        )
                     } else if lastJoin < packets.first.time, $0.suggests.contains(.configMismatch) {
-                        $0.apply(.outsiderIsIgnored)
+                        $0.apply(
+                            .outsiderIsIgnored,
+                            .removes([.oneWay]),
+                            "corosync answers a node that it accepts with joins, and the recorder sent none"
+                        )
                     }
                 }
             )
@@ -274,7 +306,11 @@ struct RingEvidence {
             + "but joined a ring of \(last.members.count) nodes"
         evidence.observations.append(
             Observation(.foreignRing, hosts, from: since, until: evidence.end, text).inferred.with {
-                $0.apply(.newcomersExpectFewerVotes)
+                $0.apply(
+                    .newcomersExpectFewerVotes,
+                    .leaves([.foreignCluster, .configMismatch]),
+                    "nodes that expect fewer votes than the ring has come with another nodelist"
+                )
                 $0.settings = [.nodelist]
             }
         )

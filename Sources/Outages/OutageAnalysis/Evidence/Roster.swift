@@ -89,8 +89,14 @@ struct Roster {
 
     subscript(writer: LogHost) -> Host { writer.node.map(Host.node) ?? writers[writer.name] ?? .name(writer.name) }
 
-    /// The host with this Pacemaker node name.
-    subscript(name name: String) -> Host { hostOfName[Self.key(name)] ?? .name(name) }
+    /// The host with this Pacemaker node name, or `node ID`.
+    subscript(name name: String) -> Host {
+        let node = name.hasPrefix("node ") ? UInt32(name.trimmingPrefix("node ")) : nil
+        return node.map(Host.node) ?? hostOfName[Self.key(name)] ?? .name(name)
+    }
+
+    /// The host that an event names, or else its writer.
+    subscript(name: String?, in event: LogEvent) -> Host { name.map { self[name: $0] } ?? self[event] }
 
     /// Short and fully qualified names are the same host.
     private static func key(_ name: String) -> String { name.prefix { $0 != "." }.lowercased() }

@@ -253,8 +253,17 @@ struct SettingsEvidence {
         let sizes = Set(beacons.map { $0.length })
         let areEncrypted = sizes.allSatisfy { $0 % 16 == 4 || $0 % 16 == 8 }
         apart.settings = sizes.count == 1 ? [.key, .cipher, .nodelist] : areEncrypted ? [.hash] : [.cipher, .hash]
-        apart.apply(.unreadableRingsStayApart)
-        if hasGathered || roster.recorders.isEmpty { apart.apply(.ringsTriedToMerge) }
+        apart.apply(
+            .unreadableRingsStayApart,
+            .leaves([.configMismatch]),
+            "rings that hear each other merge, unless they reject the packets"
+        )
+        apart.apply(
+            .ringsTriedToMerge,
+            when: hasGathered || roster.recorders.isEmpty,
+            .adds([.oneWay]),
+            "one of the rings may have heard the other and tried to merge"
+        )
         if analysis.usesMulticast, analysis.cluster == nil || !nonMembers.isEmpty { apart.apply(.multicastIsOpenToAll) }
         evidence.observations.append(apart)
     }
@@ -275,9 +284,12 @@ struct SettingsEvidence {
             Observation(.halfConnected, [recorder], from: beacon.first, until: evidence.end, text).with {
                 $0.isOpen = true
                 $0.settings = [.nodelist]
-                if analysis.cluster == nil || !callers.allSatisfy(roster.members.contains) {
-                    $0.apply(.joinsAreIgnored)
-                }
+                $0.apply(
+                    .joinsAreIgnored,
+                    when: analysis.cluster == nil || !callers.allSatisfy(roster.members.contains),
+                    .adds([.configMismatch]),
+                    "corosync ignores the joins of nodes that its nodelist lacks"
+                )
             }
         )
         return true
@@ -358,7 +370,11 @@ struct SettingsEvidence {
                     guard analysis.usesMulticast else { return }
                     $0.apply(.multicastIsOpenToAll)
                     guard host.node == nil else { return }
-                    $0.apply(.senderHasNoReadableID)
+                    $0.apply(
+                        .senderHasNoReadableID,
+                        .adds([.duplicateNodeID]),
+                        "the node id of the unknown sender is encrypted, and may be that of a member"
+                    )
                     $0.mayBeBystanders = true
                 }
             )

@@ -53,6 +53,18 @@ struct TimerEvidence {
         }
     }
 
+    /// The representative's timeout may be too long, or that of any other node too short. Pings show which, and
+    /// otherwise the node that was just started has the new value.
+    private func suspects(since start: Moment, _ evidence: Evidence) -> [Host] {
+        if let pings = evidence.observations.last(where: \.isFromPings) { return pings.hosts }
+        let starts = evidence.observations.filter {
+            [.appeared, .saidGoodbye, .restarted, .portClosed].contains($0.sign) && $0.from <= start.time
+                && start.time - $0.until < timeouts.pause
+        }
+        let hosts = Set(starts.flatMap(\.hosts))
+        return hosts.count == 1 ? Array(hosts) : []
+    }
+
     /// The representative holds an idle token for a fifth of its own token timeout (totemconfig.c:347@cs3). If that
     /// outlasts the timeout of the others, the ring breaks whenever it is idle, and forms again at once. Loss would not
     /// spare a busy ring.
@@ -66,8 +78,13 @@ struct TimerEvidence {
                 "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), "
                 + "was running, and no node failed"
             evidence.observations.append(
-                Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).inferred.with
-                {
+                Observation(
+                    .timersDiffer,
+                    suspects(since: run[0].from, evidence),
+                    from: run[0].from,
+                    until: run[run.count - 1].to,
+                    text
+                ).inferred.with {
                     $0.settings = [.timeouts]
                 }
             )
@@ -79,8 +96,7 @@ struct TimerEvidence {
     private func addUnreadableTimeouts(to evidence: inout Evidence) {
         let senders = analysis.traffic.senders.filter { $0.bursts.all.count >= 5 }
         guard analysis.tokens.count == 0, Set(senders.map { roster[$0.address] }).count > 1,
-            let bursts = senders.map(\.bursts.all).max(by: { $0.count < $1.count }),
-            let representative = roster.members.min()
+            let bursts = senders.map(\.bursts.all).max(by: { $0.count < $1.count })
         else { return }
         let runs = bursts.runs { run, next in
             let interval = next.first.time - run[run.count - 1].first.time
@@ -95,8 +111,13 @@ struct TimerEvidence {
             guard !roster.members.contains(where: { gatherings.hasGathered($0, during: extent) }) else { continue }
             let text = "packet sizes show \(run.count) new rings at a steady pace, and no node was missing"
             evidence.observations.append(
-                Observation(.timersDiffer, [representative], from: extent.first, until: extent.last, text).inferred.with
-                {
+                Observation(
+                    .timersDiffer,
+                    suspects(since: extent.first, evidence),
+                    from: extent.first,
+                    until: extent.last,
+                    text
+                ).inferred.with {
                     $0.settings = [.timeouts]
                 }
             )

@@ -126,14 +126,24 @@ struct TokenRouteEvidence {
         evidence.observations.append(
             Observation(.absent, hosts, from: evidence.start, until: evidence.end, text).with {
                 $0.isOpen = true
-                if count > 1 { $0.apply(.severalAreAbsent) }
+                $0.apply(
+                    .severalAreAbsent,
+                    when: count > 1,
+                    .leaves([.partition, .hostDown]),
+                    "several daemons seldom fail at once, but a switch or a power supply takes several hosts"
+                )
                 // Only the representative keeps sending to a missing node, and so would learn of a closed port.
                 let isAsked = hosts.contains { host in
                     analysis.traffic.routes.keys.contains {
                         roster[$0.destination] == host && roster.recorders.contains(roster[$0.source])
                     }
                 }
-                if isAsked { $0.apply(.absentWithoutClosedPort) }
+                $0.apply(
+                    .absentWithoutClosedPort,
+                    when: isAsked,
+                    .removes([.daemonDied, .plannedLeave]),
+                    "packets to a running host without corosync would have drawn an ICMP error"
+                )
             }
         )
     }

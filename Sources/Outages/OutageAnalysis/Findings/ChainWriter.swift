@@ -1,8 +1,13 @@
 import ClusterLogs
 import Reporting
 
-/// Describes failures, fences and outages, both as steps of a chain and as separate incidents.
+/// Words failures, fences and outages, both as steps of a chain and as separate incidents. A `ChainRule` has the cause.
 struct ChainWriter {
+    /// What the reason of a rule can mention.
+    enum Blank: Substring {
+        case node, resource, process, line, fate, client, fencer
+    }
+
     let roster: Roster
     let wording: Wording
 
@@ -25,22 +30,43 @@ struct ChainWriter {
 
     /// The line itself.
     func quote(_ event: LogEvent, as kind: Consequence.Kind) -> Consequence {
-        let text = "\(wording.host(roster[event])) logged \"\(Wording.line(event.text))\""
+        let text =
+            "\(wording.host(roster[event])) \(event.frame == nil ? "logged" : "reported") "
+            + "\"\(Wording.line(event.text))\""
         return step(kind, Sighting(event, roster), of: [roster[event]], text, resource: event.resource)
     }
 
-    private func incident(_ severity: Finding.Severity, _ cause: Cause, _ summary: String, from step: Consequence)
+    private var fencer: String { wording.isOfCman ? "fenced" : "Pacemaker" }
+
+    private func incident<Subject>(
+        _ rule: ChainRule<Subject>,
+        of hosts: [Host],
+        at moment: Moment,
+        _ values: [Blank: String?]
+    ) -> Incident {
+        let parts = rule.reason.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
+        let summary = parts.map { part -> String in
+            guard let blank = Blank(rawValue: part) else { return String(part) }
+            return blank == .node ? wording.hosts(hosts) : values[blank, default: nil] ?? "a \(part)"
+        }.joined()
+        var incident = Incident(
+            rule.severity,
+            rule.kind ?? rule.causes[0].rawValue,
+            rule.causes,
+            of: hosts,
+            at: moment.time,
+            summary,
+            frames: [moment.frame],
+            advice: rule.advice ?? wording.advice(rule.causes[0])
+        )
+        incident.reasons = [AnalysisReport.Reason(rule: rule.name, reason: summary)]
+        return incident
+    }
+
+    private func incident<Subject>(_ rule: ChainRule<Subject>, from step: Consequence, _ values: [Blank: String?])
         -> Incident
     {
-        var incident = Incident(
-            severity,
-            cause.rawValue,
-            [cause],
-            of: step.hosts,
-            at: step.moment.time,
-            summary,
-            frames: [step.moment.frame]
-        )
+        var incident = incident(rule, of: step.hosts, at: step.moment, values)
         incident.resource = step.resource
         incident.add([step])
         return incident
@@ -48,52 +74,24 @@ struct ChainWriter {
 
     // MARK: Daemons and hosts
 
-    func death(of daemon: String, _ event: LogEvent) -> Consequence {
-        var step = quote(event, as: .daemonDied)
-        step.text = "\(daemon.visible) died on \(wording.host(roster[event])): \(Wording.line(event.text))"
-        return step
-    }
-
-    func incident(ofDeath step: Consequence) -> Incident { incident(.warning, .pacemakerDied, step.text, from: step) }
-
-    /// Nil for trouble that matters only as the trigger of another incident.
-    func incident(of trouble: HostTrouble, _ event: LogEvent) -> Incident? {
-        let name = wording.host(roster[event])
-        let step = quote(event, as: .hostTrouble)
-        return switch trouble {
-        case .outOfMemory(let process):
-            incident(.warning, .outOfMemory, "the OOM killer ended \(process.visible) on \(name)", from: step)
-        case .hungTask(let process):
-            incident(
-                .warning,
-                .storageError,
-                "\(process.visible) hung in the kernel on \(name), usually on I/O",
-                from: step
-            )
-        case .storageError: incident(.warning, .storageError, "the kernel of \(name) reported I/O errors", from: step)
-        case .lockup: incident(.warning, .nodePaused, "a CPU of \(name) was stuck", from: step)
-        case .highLoad: incident(.notice, .nodeOverloaded, "Pacemaker found a high load on \(name)", from: step)
-        case .sbdServant:
-            incident(
-                .warning,
-                .selfFenced,
-                "a servant of sbd on \(name) was unhealthy, which can reset the host",
-                from: step
-            )
-        case .networkCardHang: incident(.warning, .linkDown, "a network card of \(name) hung", from: step)
-        case .panic: nil
+    func incident(of line: LineFacts, _ rule: ChainRule<LineFacts>) -> Incident {
+        let kind: Consequence.Kind =
+            switch line.kind {
+            case .pacemaker(.maintenance): .administration
+            case .pacemaker(.activeTwice), .pacemaker(.notInstalled): .operationFailed
+            case .trouble, .watchdogStarved, .cman, .pacemaker(.election): .hostTrouble
+            default: .daemonDied
+            }
+        let witness = line.witness
+        var step = quote(witness, as: kind)
+        step.hosts = line.hosts(roster)
+        step.count = witness.count
+        var values: [Blank: String?] = [.line: Wording.line(witness.text), .resource: witness.resource?.visible]
+        switch line.kind {
+        case .trouble(.outOfMemory(let process)), .trouble(.hungTask(let process)): values[.process] = process.visible
+        default: break
         }
-    }
-
-    func incident(ofStarvedWatchdog event: LogEvent) -> Incident {
-        let summary = "sbd on \(wording.host(roster[event])) stopped feeding the watchdog, and recovered in time"
-        return incident(.warning, .selfFenced, summary, from: quote(event, as: .hostTrouble))
-    }
-
-    func incident(ofMaintenance event: LogEvent) -> Incident {
-        var step = quote(event, as: .administration)
-        step.hosts = []
-        return incident(.notice, .maintenance, "maintenance mode was switched on", from: step)
+        return incident(rule, from: step, values)
     }
 
     // MARK: Resources
@@ -114,51 +112,61 @@ struct ChainWriter {
         )
     }
 
-    func incident(of failure: ResourceHistory.Failure, _ step: Consequence) -> Incident {
-        let cause: Cause = failure.operation.action == .stop ? .stopFailed : .resourceFailed
-        guard failure.isOld else { return incident(.warning, cause, step.text, from: step) }
-        var old = incident(.notice, cause, "the CIB still records an earlier failure: \(step.text)", from: step)
-        old.finding.subject = "old-failure"
-        old.finding.remedy = "add the logs of that time, and then run `crm_resource --cleanup`"
-        return old
+    /// `fence` is the one that the scheduler ordered for this failure.
+    func incident(of failure: ResourceHistory.Failure, _ rule: ChainRule<ResourceHistory.Failure>, fence: Fence? = nil)
+        -> Incident
+    {
+        let step = self.failure(failure)
+        let lead = failure.isOld ? "the CIB still records an earlier failure: " : fence.map { "\(fate($0)) because " }
+        var incident = incident(rule, from: step, [.line: (lead ?? "") + step.text])
+        if failure.isOld {
+            incident.finding.severity = .notice
+            incident.finding.subject = "old-failure"
+            incident.finding.remedy = "add the logs of that time, and then run `crm_resource --cleanup`"
+        }
+        return incident
     }
 
-    func incident(ofPlanned outage: ResourceHistory.Outage) -> Incident {
+    func incident(
+        of outage: ResourceHistory.Outage,
+        _ state: EndState,
+        _ rule: ChainRule<(outage: ResourceHistory.Outage, state: EndState)>
+    ) -> Incident {
         let resource = outage.resource.visible
         let source = wording.host(outage.host)
-        let destination = outage.end.map { roster[$0] }
+        let destination = outage.end.map(roster.place)
         let fact =
             switch destination {
             case nil: "\(resource) was \(outage.needsPromotion ? "demoted" : "stopped") on \(source)"
             case outage.host: "\(resource) was restarted on \(source)"
             case let host?: "\(resource) moved from \(source) to \(wording.host(host))"
             }
-        var trigger = quote(outage.from, as: .recoveryPlanned)
-        trigger.hosts = [outage.host]
-        guard outage.beginning == .nodeLost else {
-            return incident(.notice, .plannedMove, "\(fact), and the logs show no failure before that", from: trigger)
-        }
-        var lost = incident(.warning, .symptom, "\(fact), because Pacemaker had lost that node", from: trigger)
-        lost.finding.subject = "node-lost"
-        lost.finding.remedy = "add corosync's log of all nodes"
-        return lost
+        let missingAgent = state == .down ? outage.missingAgent : nil
+        let witness = missingAgent ?? outage.attributeChange ?? outage.from
+        var trigger = quote(
+            witness,
+            as: witness == outage.from ? .recoveryPlanned : witness == missingAgent ? .agentError : .attributeChanged
+        )
+        trigger.hosts = [missingAgent.map(roster.place) ?? outage.host]
+        trigger.resource = outage.resource
+        return incident(rule, from: trigger, [.fate: fact, .resource: resource, .line: Wording.line(witness.text)])
     }
 
     /// The scheduler's decisions, and where and when the resource ran again. A resource on a lost node may be down
     /// `since` the fault.
-    func steps(of outage: ResourceHistory.Outage, since fault: Int64, hasAllLogs: Bool) -> [Consequence] {
+    func steps(of outage: ResourceHistory.Outage, since fault: Int64, state: EndState) -> [Consequence] {
         var steps = outage.plans.map(decision)
         let resource = outage.resource.visible
         let from = outage.beginning == .nodeLost ? min(fault, outage.from.time) : outage.from.time
         guard let end = outage.end else {
-            let isDown = outage.hasStopped && !outage.isOfInstance && (outage.isGivenUp || hasAllLogs)
+            let isDown = state == .down || state == .stopped
             let verb = outage.needsPromotion ? "promoted" : "started"
             let text =
                 isDown
-                ? "\(resource) stayed down: it was not \(verb) again before the logs end"
-                : "these logs do not show that \(resource) was \(verb) "
+                ? "\(resource) stayed down: it was not \(verb) again before the input ends"
+                : "the input does not show that \(resource) was \(verb) "
                     + "again\(outage.isOfInstance ? " on \(wording.host(outage.host))" : "")"
-            let last = Sighting(outage.plans.last ?? outage.from, roster)
+            let last = Sighting(outage.latest, roster)
             return steps + [
                 step(isDown ? .resourceDown : .resourceNotRecovered, last, of: [], text, resource: outage.resource)
             ]
@@ -172,16 +180,20 @@ struct ChainWriter {
             }
         let span = downtime < Threshold.shortestDowntime ? "less than a second" : bound + Wording.duration(downtime)
         let text =
-            "\(resource) \(outage.needsPromotion ? "was promoted" : "started") on \(wording.host(roster[end])), "
+            "\(resource) \(outage.needsPromotion ? "was promoted" : "started") on \(wording.host(roster.place(end))), "
             + "after \(outage.isOfInstance ? "that instance" : "it") had been down for \(span)"
-        steps.append(step(.resourceStarted, Sighting(end, roster), of: [roster[end]], text, resource: outage.resource))
+        steps.append(
+            step(.resourceStarted, Sighting(end, roster), of: [roster.place(end)], text, resource: outage.resource)
+        )
         steps[steps.count - 1].downtime = downtime
         return steps
     }
 
     private func decision(_ event: LogEvent) -> Consequence {
         var step = quote(event, as: .recoveryPlanned)
-        step.text = "the scheduler on \(wording.host(roster[event])) decided: \(Wording.line(event.text))"
+        step.text =
+            "\(wording.isOfCman ? "" : "the scheduler on ")\(wording.host(roster[event])) decided: "
+            + "\(Wording.line(event.text))"
         if case .pacemaker(.thresholdReached(let resource, let node)) = event.kind {
             step.kind = .thresholdReached
             step.hosts = [roster[name: node]]
@@ -205,6 +217,7 @@ struct ChainWriter {
         add(.fenceRequested, fence.request ?? asker, "\(requester(of: fence)) asked for the fencing of \(name)")
         if let failure = fence.failure {
             add(.fencingFailed, failure.sighting, result(failure, of: name, hasSucceeded: false))
+            if let event = fence.agentError { steps.append(quote(event, as: .agentError)) }
         }
         if let event = fence.watchdog {
             add(.nodeFenced, Sighting(event, roster), "\(name) fenced itself: \(reason(ofWatchdog: event))")
@@ -240,7 +253,7 @@ struct ChainWriter {
 
     private func requester(of fence: Fence) -> String {
         let place = (fence.client?.sighting ?? fence.request)?.host.map { " on \(wording.host($0))" } ?? ""
-        return (fence.client?.name.visible ?? "Pacemaker") + place
+        return (fence.client?.name.visible ?? fencer) + place
     }
 
     private func result(_ result: Fence.Result, of name: String, hasSucceeded: Bool) -> String {
@@ -269,73 +282,21 @@ struct ChainWriter {
             + "\(fence.reset != nil ? "was" : fence.failure != nil ? "could not be" : "was to be") fenced"
     }
 
-    /// For a fence that follows from no other incident.
-    func incident(of fence: Fence) -> Incident {
-        var causes: [Cause]
-        let summary: String
-        var next: String?
-        var reason = fence.decision?.reason
-        if !fence.wasMember, reason == .other || reason == nil && fence.isByController { reason = .nodeLost }
-        switch reason {
-        case .resourceFailed(let resource):
-            causes = [.stopFailed, .resourceFailed]
-            summary = "\(fate(fence)) because \(resource?.visible ?? "a resource") failed there"
-            next = "add Pacemaker's log of that node, which has the operation and the agent's reason"
-        case .requested:
-            causes = [.fenceRequested]
-            summary = "\(fate(fence)) because its `terminate` attribute was set, as `crm node fence` does"
-        case .unseen:
-            causes = [.startupFencing]
-            summary = "\(fate(fence)) because it had not joined when Pacemaker started"
-        case .pacemakerLost:
-            causes = [.pacemakerDied]
-            summary = "\(fate(fence)) because Pacemaker's controller had ended there, while corosync ran"
-        case .nodeLost:
-            causes = Cause.allCases.filter(Sign.silent.meaning.suggests.contains)
-            summary = "\(fate(fence)) because it had left the ring, and the input does not show why"
-            next = "add corosync's log and the whole journal of every node"
-        case nil where fence.client != nil:
-            causes = [.fenceRequested]
-            summary = "\(fate(fence)) at the request of \(requester(of: fence))"
-        case nil where fence.watchdog != nil && fence.request == nil:
-            causes = [.selfFenced]
-            summary = "\(wording.host(fence.target)) fenced itself: \(fence.watchdog.map(reason(ofWatchdog:)) ?? "")"
-        case nil where fence.isByController && fence.request?.line == nil:
-            causes = [.resourceFailed, .stopFailed, .fenceRequested, .pacemakerDied]
-            summary = "\(fate(fence)) by Pacemaker while it was in the ring, and packets do not show why"
-            next = "add Pacemaker's log of the DC, whose scheduler gives the reason after \"will be fenced\""
-        case .other, nil:
-            causes = [.nodeKilled]
-            summary =
-                fence.decision.map { "\(fate(fence)): \(Wording.line($0.event.text))" }
-                ?? "\(fate(fence)), and the input does not show why"
-            next = "add Pacemaker's log of the DC, whose scheduler gives the reason after \"will be fenced\""
-        }
+    func incident(of fence: Fence, _ rule: ChainRule<Fence>) -> Incident {
+        let decision = fence.decision?.event
+        let line = decision.map { Wording.line($0.text) } ?? fence.watchdog.map(reason(ofWatchdog:))
+        let values: [Blank: String?] = [
+            .fate: fate(fence), .resource: decision?.resource?.visible, .client: requester(of: fence), .line: line,
+            .fencer: fencer,
+        ]
+        var incident = incident(rule, of: [fence.target], at: Moment(time: fence.begin), values)
         let kind = fence.reset == nil && fence.failure != nil ? Consequence.Kind.fencingFailed : .nodeFenced
-        let frames = [fence.request, fence.success?.sighting, fence.failure?.sighting].map { $0?.moment.frame }
-        var incident = Incident(
-            .warning,
-            kind.rawValue,
-            causes,
-            of: [fence.target],
-            at: fence.begin,
-            summary,
-            frames: frames,
-            advice: next
-        )
-        incident.next = next
+        let frames = [fence.request, fence.success?.sighting, fence.failure?.sighting].compactMap { $0?.moment.frame }
+        incident.finding.subject = kind.rawValue
+        incident.frames = Set(frames).filter { $0 > 0 }.sorted()
+        incident.next = rule.advice
         if case .watchdogStarved = fence.watchdog?.kind, fence.boot == nil { incident.confidence = .probable }
         return incident
-    }
-
-    /// Makes the failure for which the scheduler fenced a node the headline of its incident.
-    func blame(_ failure: ResourceHistory.Failure, for fence: Fence, in incident: inout Incident) {
-        let cause: Cause = failure.operation.action == .stop ? .stopFailed : .resourceFailed
-        incident.candidates = [cause]
-        incident.hosts = [fence.target]
-        incident.finding.subject = cause.rawValue
-        incident.finding.summary = "\(fate(fence)) because \(self.failure(failure).text)"
-        incident.finding.remedy = cause.advice
     }
 
     func advise(on fence: Fence, in incident: inout Incident) {
@@ -343,7 +304,8 @@ struct ChainWriter {
         if fence.rival != nil {
             advice = "give one node a head start with `pcmk_delay_base` or `priority-fencing-delay`"
         } else if fence.failure != nil, fence.success == nil {
-            advice = "test the fence device: until fencing succeeds, Pacemaker recovers none of the node's resources"
+            let error = fence.agentError.map { " (\(Wording.line($0.text)))" } ?? ""
+            advice = "test the fence device\(error): until fencing succeeds, none of the node's resources is recovered"
         } else {
             return
         }

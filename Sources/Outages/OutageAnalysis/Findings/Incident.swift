@@ -28,7 +28,8 @@ public struct Incident: Sendable {
     var magnitude: Int64 = 0
     /// Printed by `--explain`.
     var signs: [Sign] = []
-    var rules: [Rule.Name] = []
+    var rules: [Rule] = []
+    var reasons: [AnalysisReport.Reason] = []
     /// How often it happened, and when it first and last began. `time` is that of the worst.
     var count = 1
     var firstTime: Int64
@@ -84,15 +85,33 @@ public struct Incident: Sendable {
     mutating func add(_ steps: [Consequence]) {
         consequences += steps
         let harms: [Consequence.Kind] = [
-            .nodeFenced, .fencingFailed, .fenceRace, .quorumLost, .splitBrain, .resourceDown,
+            .nodeFenced, .fencingFailed, .fenceRace, .quorumLost, .splitBrain, .resourceDown, .nodeDown,
         ]
         if rank == 0, steps.contains(where: { harms.contains($0.kind) }) { finding.severity = .critical }
+    }
+
+    /// Takes the cause and the headline of an incident that explains this one.
+    mutating func restate(as other: Incident) {
+        candidates = other.candidates
+        hosts = other.hosts
+        involved = Set(involved + other.hosts).sorted()
+        finding.subject = other.finding.subject
+        finding.summary = other.finding.summary
+        finding.remedy = other.finding.remedy
+        finding.severity = min(finding.severity, other.finding.severity)
+        next = other.next
+        confidence = other.confidence
+        isIndirect = false
+        reasons = other.reasons
+        frames = Set(frames + other.frames).sorted()
+        add(other.consequences)
     }
 
     /// Whether Pacemaker has something to recover from.
     var isDisruptive: Bool {
         let disruptions: [Consequence.Kind] = [
             .membershipChanged, .quorumLost, .nodeFenced, .fenceDecided, .daemonDied, .operationFailed,
+            .attributeChanged,
         ]
         let isFault = rank == 0 && finding.severity != .notice
         return isFault
@@ -179,7 +198,7 @@ public struct Incident: Sendable {
             let key = Key(
                 kind: consequence.kind,
                 hosts: consequence.hosts,
-                text: consequence.resource == nil ? "" : consequence.text
+                text: consequence.resource == nil && consequence.kind != .versionChanged ? "" : consequence.text
             )
             // Several nodes and the packets report the same event.
             if let (index, time) = known[key] {

@@ -55,7 +55,7 @@ struct IncidentWriter {
         incident.isLoss = episode.topic == .presence
         if candidates == [.nodePaused] { incident.magnitude = duration }
         incident.signs = Set(episode.accepted.map(\.sign)).sorted()
-        incident.rules = Set(episode.accepted.flatMap(\.rules) + episode.rules).sorted()
+        incident.rules = Array(Set(episode.accepted.flatMap(\.rules) + episode.rules))
         return incident
     }
 
@@ -119,6 +119,7 @@ struct IncidentWriter {
         return switch cause {
         case .hostDown: "the host of \(name) went down" + (episode.isOpen ? "" : ", and was restarted")
         case .daemonDied: "corosync on \(name) ended without leaving the ring; the host stayed up"
+        case .nodePaused where episode.has(.outlived): "corosync on \(name) hung until the host was rebooted"
         case .nodePaused:
             episode.isOpen
                 ? "corosync on \(name) hangs; the host is up"
@@ -208,7 +209,7 @@ struct IncidentWriter {
                 "set the same `token` and `token_coefficient` in corosync.conf on all nodes, and reload it"
             case [.nodelist]:
                 "put the same `nodelist` into corosync.conf on all nodes, and restart corosync where you changed it"
-            default: candidates[0].advice
+            default: wording.advice(candidates[0])
             }
         return isProbable ? "\(advice); to confirm the cause, \(next)" : advice
     }

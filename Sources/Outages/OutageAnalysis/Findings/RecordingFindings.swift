@@ -90,13 +90,6 @@ struct RecordingFindings {
             let summary = "the logs of \(names) were matched to the addresses in the capture by their order"
             note("assumed-nodes", summary, "give --config to be sure")
         }
-        if let version = log.events.lazy.compactMap(\.unsupportedVersion).first {
-            note(
-                "old-version",
-                "the logs of corosync \(version.visible) are only partly understood",
-                "confirm each finding in the logs"
-            )
-        }
         for (place, offset) in analysis.clockOffsets.enumerated() {
             let file = Wording.text(Array(analysis.inputs[place].utf8))
             if let offset, offset.magnitude >= Threshold.notableOffset {
@@ -135,7 +128,7 @@ struct RecordingFindings {
             note(
                 "limit",
                 summary,
-                "to see them, pass fewer files, or cut the files to the time of the outage",
+                "to see them, pass fewer files, or give --log-since, --log-until and --log-zone",
                 as: .warning
             )
         }
@@ -167,18 +160,10 @@ extension CaptureAnalysis {
             traffic.resends.lapses.omitted,
             rotations.idleTimeouts.omitted,
             tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted,
-            quorum.versionConflicts.omitted,
+            quorum.versionConflicts.omitted, fencing.controllers.omitted,
             legacy.omitted, legacy.refusals.omitted, legacy.transitions.omitted,
         ]
         return lists.reduce(0, +)
-    }
-}
-
-extension LogEvent {
-    /// The version, if this event is the start of corosync 1.
-    fileprivate var unsupportedVersion: String? {
-        guard case .started(let version?) = kind, version.hasPrefix("1.") else { return nil }
-        return version
     }
 }
 

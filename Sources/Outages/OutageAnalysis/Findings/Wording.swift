@@ -9,6 +9,8 @@ struct Wording {
     var dialect: Dialect?
     /// Gives nodes their names.
     var roster: Roster?
+    /// Whether rgmanager and fenced do the work of Pacemaker.
+    var isOfCman = false
 
     /// Whether nodes have no ids but IPv4 addresses as numbers.
     private var isOf2005: Bool { dialect == .totem2005 }
@@ -17,6 +19,8 @@ struct Wording {
     func node(_ id: UInt32) -> String { isOf2005 ? IPAddress(ipv4: id).description : "node \(label(id))" }
 
     private func label(_ id: UInt32) -> String { "\(id)" + (roster?.names[.node(id)].map { " (\($0.visible))" } ?? "") }
+
+    func advice(_ cause: Cause) -> String { isOfCman ? cause.adviceForCman : cause.advice }
 
     /// `nodes 1 and 2`.
     func nodes(_ ids: [UInt32]) -> String { hosts(ids.map(Host.node)) }

@@ -28,12 +28,13 @@ struct AnalysisPage {
             """
             <header>
             <h1>What happened to the cluster</h1>
-            <p>\(PageText.html(origin))</p>
+            <details><summary>Input</summary><p>\(PageText.html(origin))</p></details>
             </header>
             <main>
 
             """
         )
+        if let table = report.endTable { append(table, isOpen: true, to: &text) }
         appendFindings(to: &text)
         text.append(Self.pictures)
         appendLines(to: &text)
@@ -63,7 +64,11 @@ struct AnalysisPage {
 
     private func appendFindings(to text: inout TextBuffer) {
         text.append("<section id=\"findings\" class=\"findings\">\n<h2>Findings</h2>\n")
-        if report.isCalm { text.append("<p class=\"fine\">\(PageText.html(report.calm)).</p>\n") }
+        if report.isCalm {
+            text.append(
+                "<p\(report.end.verdict == .good ? " class=\"fine\"" : "")>\(PageText.html(report.calm)).</p>\n"
+            )
+        }
         text.append("<ol>\n")
         let firstNotice =
             report.isCalm ? nil : report.findings.prefix(Self.findingLimit).firstIndex { $0.severity == "notice" }
@@ -103,6 +108,9 @@ struct AnalysisPage {
                 "<p>and \(report.findings.count - Self.findingLimit) more, "
                     + "which <code>ringbridge analyze</code> lists</p>\n"
             )
+        }
+        for (title, lines) in report.endLists {
+            text.append("<h3>\(title)</h3>\n" + lines.map { "<p>\(PageText.html($0))</p>\n" }.joined())
         }
         text.append("</section>\n")
     }
@@ -180,26 +188,29 @@ struct AnalysisPage {
         let tables = report.tables.compactMap { $0 }
         guard !tables.isEmpty else { return }
         text.append("<section id=\"tables\">\n<h2>Tables</h2>\n")
-        for titled in tables {
-            text.append("<details>\n<summary>\(PageText.html(titled.title))</summary>\n<div class=\"wide\"><table>\n")
-            for (index, row) in titled.table.rows.prefix(Self.lineLimit + 1).enumerated() {
-                let cell = index == 0 ? "th" : "td"
-                text.append("<tr>")
-                for (column, value) in row.enumerated() {
-                    text.append(titled.table.numbers.contains(column) ? "<\(cell) class=\"number\">" : "<\(cell)>")
-                    text.append("\(PageText.html(value))</\(cell)>")
-                }
-                text.append("</tr>\n")
-            }
-            text.append("</table></div>\n")
-            let omitted = titled.table.rows.count - 1 - Self.lineLimit
-            if omitted > 0 {
-                text.append("<p>and \(omitted) more lines, which <code>ringbridge analyze</code> writes</p>\n")
-            }
-            if let remark = titled.remark { text.append("<p>\(PageText.html(remark))</p>\n") }
-            text.append("</details>\n")
-        }
+        for titled in tables { append(titled, isOpen: false, to: &text) }
         text.append("</section>\n")
+    }
+
+    private func append(_ titled: AnalysisReport.TitledTable, isOpen: Bool, to text: inout TextBuffer) {
+        text.append(isOpen ? "<details open>\n" : "<details>\n")
+        text.append("<summary>\(PageText.html(titled.title))</summary>\n<div class=\"wide\"><table>\n")
+        for (index, row) in titled.table.rows.prefix(Self.lineLimit + 1).enumerated() {
+            let cell = index == 0 ? "th" : "td"
+            text.append("<tr>")
+            for (column, value) in row.enumerated() {
+                text.append(titled.table.numbers.contains(column) ? "<\(cell) class=\"number\">" : "<\(cell)>")
+                text.append("\(PageText.html(value))</\(cell)>")
+            }
+            text.append("</tr>\n")
+        }
+        text.append("</table></div>\n")
+        let omitted = titled.table.rows.count - 1 - Self.lineLimit
+        if omitted > 0 {
+            text.append("<p>and \(omitted) more lines, which <code>ringbridge analyze</code> writes</p>\n")
+        }
+        if let remark = titled.remark { text.append("<p>\(PageText.html(remark))</p>\n") }
+        text.append("</details>\n")
     }
 }
 

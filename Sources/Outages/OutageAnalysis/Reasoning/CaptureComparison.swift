@@ -117,7 +117,9 @@ struct CaptureComparison {
                 "packets of \(wording.host(sender.host)) stopped arriving at \(wording.host(receiver.host)), "
                 + "but not the reverse"
             return Observation(.lostOnTheWay, [isDeaf ? receiver.host : sender.host], from: since, text).applying(
-                .oneDirectionArrived
+                .oneDirectionArrived,
+                .leaves([.oneWay]),
+                "the captures show packets that arrive in one direction only"
             )
         }
         guard isSent(one, other) || isSent(other, one) else { return nil }
@@ -128,12 +130,25 @@ struct CaptureComparison {
             + "and neither capture has later packets of the other"
         guard ours.isDisjoint(with: theirs) else {
             return Observation(.lostOnTheWay, [one.host, other.host].sorted(), from: since, text).applying(
-                .sidesShareANode
+                .sidesShareANode,
+                .leaves([.pairBlocked]),
+                "neither recorder hears the other, and both hear a third node"
             )
         }
         let smaller = ours.count < theirs.count ? ours : theirs
         return Observation(.lostOnTheWay, smaller.sorted(), from: since, text).with {
-            $0.apply(smaller.count == 1 ? .oneSideIsOneNode : .bothSidesAreGroups)
+            $0.apply(
+                .oneSideIsOneNode,
+                when: smaller.count == 1,
+                .leaves([.nodeIsolated]),
+                "neither recorder hears the other, and one hears nobody"
+            )
+            $0.apply(
+                .bothSidesAreGroups,
+                when: smaller.count > 1,
+                .leaves([.partition]),
+                "neither recorder hears the other, and each hears nodes of its own"
+            )
         }
     }
 
@@ -155,7 +170,11 @@ struct CaptureComparison {
         for (index, observation) in evidence.observations.enumerated()
         where observation.sign == .halfConnected && observation.from < reunion {
             evidence.observations[index] = observation.inferred.with {
-                $0.apply(.breakHasEnded)
+                $0.apply(
+                    .breakHasEnded,
+                    .adds([.nodeIsolated, .partition, .pairBlocked]),
+                    "only the last packets of the captures are compared, so an earlier break may have been mutual"
+                )
                 $0.mayBeBystanders = true
             }
         }

@@ -35,6 +35,14 @@ enum Cause: String, CaseIterable {
     case storageError = "storage-error"
     case plannedMove = "planned-move"
     case maintenance
+    case configRejected = "config-rejected"
+    case versionLockout = "version-lockout"
+    case electionLoop = "election-loop"
+    case agentMissing = "agent-missing"
+    case activeTwice = "active-twice"
+    case attributeChanged = "attribute-changed"
+    case relayFailed = "relay-failed"
+    case unknown
     /// A finding about the input, and not about the cluster.
     case recording
     /// A fact that another finding explains.
@@ -93,8 +101,29 @@ enum Cause: String, CaseIterable {
         case .storageError: "a disk failed or hung"
         case .plannedMove: "a resource was moved or stopped on purpose"
         case .maintenance: "the cluster is in maintenance mode"
+        case .configRejected: "corosync rejected its configuration"
+        case .versionLockout: "its Pacemaker does not fit the DC or the CIB"
+        case .electionLoop: "the election of a DC does not end"
+        case .agentMissing: "a resource agent is not installed"
+        case .activeTwice: "a resource ran on two nodes"
+        case .attributeChanged: "a node attribute changed"
+        case .relayFailed: "Ringbridge's relay failed"
+        case .unknown: "no rule knows the cause"
         case .recording: "the recording is incomplete"
         case .symptom: "it follows from another fault"
+        }
+    }
+
+    /// Where a cluster with cman and rgmanager needs other tools.
+    var adviceForCman: String {
+        switch self {
+        case .resourceFailed: "read the agent's messages, fix the cause, and enable the service with `clusvcadm -e`"
+        case .stopFailed: "stop what is left of the service by hand, and then run `clusvcadm -d` and `clusvcadm -e`"
+        case .configRejected: "correct cluster.conf, and give every node the same `config_version`"
+        case .startupFencing: "start cman on all nodes at about the same time, or raise `post_join_delay`"
+        case .selfFenced, .qdeviceLost: "check the paths to the quorum disk, its timeouts, and the load of the node"
+        case .unknown: "read the errors of that time, and add /var/log/messages of every node"
+        default: advice
         }
     }
 
@@ -149,6 +178,25 @@ enum Cause: String, CaseIterable {
         case .storageError: "check the disks and their paths (`multipath -ll`), and the storage system's log"
         case .maintenance: "nothing, if it is intended; Pacemaker recovers no resource until `maintenance-mode` is off"
         case .nodeJoined, .plannedMove, .recording: "nothing"
+        case .configRejected:
+            "correct corosync.conf or the authkey, test them with `corosync -t`, and start the cluster on that node"
+        case .versionLockout:
+            "upgrade Pacemaker on the node if it is older than the DC's; if it is newer and rejects the schema, "
+                + "run `cibadmin --upgrade` on a member, and remove the node's copy of the CIB"
+        case .electionLoop:
+            "stop Pacemaker on the node that joined last; if its CIB is newer than the DC can read, "
+                + "move the files in its /var/lib/pacemaker/cib aside before you start it again"
+        case .agentMissing:
+            "install the agent and the software that it needs on that node, and run `crm_resource --refresh`"
+        case .activeTwice:
+            "check the service's data, and disable its own unit on every node, so that only Pacemaker starts it"
+        case .attributeChanged:
+            "check what that attribute measures on the node, such as its gateway, an interface or its health"
+        case .relayFailed:
+            "read `journalctl -u ringbridge-relay` on that node, and follow the advice of `ringbridge status`"
+        case .unknown:
+            "read the errors of that time, and add the whole logs of every node; "
+                + "for a resource, `crm_resource --why` shows what keeps it stopped"
         case .symptom: "see the findings before this one"
         case .joinRefused:
             "compare the cluster name, config version, node id and node name with those of a member, "

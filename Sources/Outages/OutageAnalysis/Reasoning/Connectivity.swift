@@ -83,8 +83,18 @@ struct Connectivity {
                 result.append(
                     Self.observation(.linkSilent, hosts, breaks) { "\(text) for \($0)\(redundancy)" }.with {
                         $0.links = [link]
-                        if isBlip { $0.apply(.linkWasDownBriefly) }
-                        if $0.isOpen, $0.until - $0.from > 2 * timeouts.together { $0.apply(.linkStaysDown) }
+                        $0.apply(
+                            .linkWasDownBriefly,
+                            when: isBlip,
+                            .adds(Cause.poorService),
+                            "a few late or lost pongs make one end give up a link for a moment"
+                        )
+                        $0.apply(
+                            .linkStaysDown,
+                            when: $0.isOpen && $0.until - $0.from > 2 * timeouts.together,
+                            .rulesOut([.nodeJoined]),
+                            "after a start, all links come up within seconds"
+                        )
                     }
                 )
             }
@@ -115,7 +125,7 @@ struct Connectivity {
         let absences = evidence.observations.filter {
             $0.sign == .fenced || $0.sign == .settingDiffers && !$0.isInferred && $0.settings != [.nodelist]
         }
-        for round in rounds(rest) {
+        for round in joiningSplits(rounds(rest)) {
             while let next = earlier.last, next.onset.time <= round[0].onset.time + timeouts.together {
                 lasting.append(earlier.removeLast())
             }
@@ -140,6 +150,21 @@ struct Connectivity {
     }
 
     private func rounds(_ breaks: [Break]) -> [[Break]] { breaks.runs { areTogether($0[0], $1) } }
+
+    /// The links across a split can be given up one after the other. Until the last, it looks like blocked pairs.
+    private func joiningSplits(_ rounds: [[Break]]) -> [[Break]] {
+        rounds.runs {
+            $1[0].onset.time - $0[0][0].onset.time <= timeouts.pause && $1[0].onset.time < $0[0][0].until.time
+        }
+        .flatMap { run -> [[Break]] in
+            let all = Array(run.joined())
+            guard run.count > 1, judge(run[0], absent: []).first?.sign == .pairApart,
+                let whole = judge(all, absent: []).first, whole.sign == .groupSilent,
+                !whole.suggests.contains(.pairBlocked)
+            else { return run }
+            return [all]
+        }
+    }
 
     /// The host that every other one logged as lost before any other. Each log is compared only with itself, so clocks
     /// do not matter.
@@ -188,7 +213,9 @@ struct Connectivity {
         if main.count == 1, hosts.count > 2, case let hub = roster.common(to: Array(broken)), hub.count == 1 {
             return [observation(of: hub, round, isExplained: false)] + history(of: hub, round)
         }
-        let outside = hosts.subtracting(main).sorted()
+        let apart = hosts.subtracting(main).sorted()
+        // A writer whose id is unknown is one of the nodes that it still reaches.
+        let outside = apart.allSatisfy(\.isName) ? apart : apart.filter { !$0.isName }
         if outside.isEmpty {
             let ends = Set(askers).union(targets).sorted()
             return [
@@ -201,11 +228,19 @@ struct Connectivity {
             guard $0.sign == .groupSilent,
                 broken.contains(where: { outside.contains($0.low) && outside.contains($0.high) })
             else { return }
-            $0.apply(.droppedNodesAreApart)
+            $0.apply(
+                .droppedNodesAreApart,
+                .adds([.pairBlocked]),
+                "the nodes on one side of a split reach each other, and these do not"
+            )
             $0.mayBeBystanders = outside.count > 2
             // Where every node ends up alone, each is as suspect as the others.
             if main.count == 1, $0.isOnlyLogged {
-                $0.apply(.everyNodeEndsUpAlone)
+                $0.apply(
+                    .everyNodeEndsUpAlone,
+                    .adds(Cause.deafness),
+                    "one node that hears nobody can break up a whole ring"
+                )
                 $0.mayBeBystanders = true
             }
         }
@@ -243,26 +278,14 @@ struct Connectivity {
                 inbound.isEmpty ? "heard \(others), but got no answers" : "was heard, but did not answer \(others)"
             result = Self.observation(.halfConnected, hosts, breaks) { "\(name) \(what) for \($0)" }
             result.isInferred = !isClearCut(breaks)
-            if usesKnet, !result.isOpen, result.until - result.from <= Threshold.briefOneWay {
-                result.apply(.tooBriefForARepair)
-            }
         } else if manners.contains(.mutual), !isExplained {
             result = Self.observation(.ignored, hosts, breaks) {
                 "\(name) and \(others) pinged each other for \($0), and neither side answered"
             }
             result.settings = [.key, .cipher, .hash]
-            if !roster.recorders.isEmpty {
-                result.apply(.pingsArriveUnanswered)
-            } else if hosts.count > 1 {
-                result.apply(.groupIsIgnored)
-            }
         } else if inbound.isEmpty || isUnheardOnlyInLogs {
             result = Self.observation(.hearsNobody, hosts, breaks) {
                 "\(name) received nothing from \(others) for \($0)"
-            }
-            if isFromStart, roster.members.count > 2 {
-                result.apply(.neverHeardAnybody)
-                result.settings = [.nodelist]
             }
         } else if isFromStart, breaks.allSatisfy({ !$0.isOpen }), !wasMember(hosts, until: breaks[0].until) {
             return Self.observation(.appeared, hosts, breaks) { "\(name) began to send after \($0)" }
@@ -270,7 +293,6 @@ struct Connectivity {
             result = Self.observation(.groupSilent, hosts, breaks) {
                 "\(name) were out of touch with \(others) for \($0), all from the same time"
             }
-            result.apply(.hostsMayShareTheirPower)
         } else if manners == [.logged] {
             result = Self.observation(.silent, hosts, breaks) {
                 "\(others) logged that \(name) was unreachable, for \($0)"
@@ -279,23 +301,76 @@ struct Connectivity {
             result = Self.observation(.recorderSilent, hosts, breaks) {
                 "\(name), where this was recorded, sent nothing for \($0)"
             }
-            if isFromStart, !wasMember(hosts, until: breaks[0].until) { result.apply(.recorderWasNoMember) }
         } else if isFromStart, !wasMember(hosts, until: breaks[0].until) {
             result = Self.observation(.absent, hosts, breaks) {
                 "nothing came from \(name) in all the \($0) of the recording"
             }
         } else {
             result = Self.observation(.silent, hosts, breaks) { "nothing came from \(name) for \($0)" }
-            // No host boots so fast, and a frozen one would have answered the old pings.
-            if usesKnet, !isExplained, !result.isOpen, result.until - result.from <= Threshold.briefSilence {
-                result.apply(.tooBriefForARepair)
-            }
         }
-        let isPlainSilence = result.sign == .silent || result.sign == .recorderSilent
-        let hasEndedSoon = !result.isOpen && result.until - result.from <= Threshold.passingBreak
-        let isPassing = (usesKnet || !isPlainSilence) && !isExplained && hasEndedSoon
-        if isPassing { result.apply(.contactCameBackSoon) }
-        return result.with { if usesMulticast { $0.apply(.silenceOverMulticast) } }
+        for rule in rules(for: result, breaks, isExplained: isExplained) { result.apply(rule) }
+        if result.has(.neverHeardAnybody) { result.settings = [.nodelist] }
+        return result
+    }
+
+    private func rules(for seen: Observation, _ breaks: [Break], isExplained: Bool) -> [Rule] {
+        let sign = seen.sign
+        let isFromStart = breaks.allSatisfy { $0.lastContact == nil }
+        let isPlainSilence = sign == .silent || sign == .recorderSilent
+        func ended(within limit: Int64) -> Bool { !isExplained && !seen.isOpen && seen.until - seen.from <= limit }
+        // A frozen host would have answered the old pings.
+        let isBriefSilence = sign == .silent && !seen.isOnlyLogged && ended(within: Threshold.briefSilence)
+        let isBriefOneWay = sign == .halfConnected && ended(within: Threshold.briefOneWay)
+        return [
+            Rule(
+                .pingsArriveUnanswered,
+                when: sign == .ignored && !roster.recorders.isEmpty,
+                .leaves([.configMismatch]),
+                "pings that were recorded on a node have arrived there, so corosync rejects them"
+            ),
+            Rule(
+                .groupIsIgnored,
+                when: sign == .ignored && roster.recorders.isEmpty && seen.hosts.count > 1,
+                .leaves([.partition]),
+                "several nodes get no answers, and a switch shows their pings before it drops them"
+            ),
+            Rule(
+                .neverHeardAnybody,
+                when: sign == .hearsNobody && isFromStart && roster.members.count > 2,
+                .adds([.configMismatch]),
+                "nodes ignore a host that their nodelist lacks"
+            ),
+            Rule(
+                .hostsMayShareTheirPower,
+                when: sign == .groupSilent,
+                .adds([.hostDown]),
+                "hosts that share a power supply fall silent together"
+            ),
+            Rule(
+                .recorderWasNoMember,
+                when: sign == .recorderSilent && isFromStart && !wasMember(seen.hosts, until: breaks[0].until),
+                .adds([.plannedLeave]),
+                "corosync may have been stopped before the capture began"
+            ),
+            Rule(
+                .tooBriefForARepair,
+                when: usesKnet && (isBriefSilence || isBriefOneWay),
+                .leaves([.packetLoss]),
+                "no host boots and nobody repairs a cable or a firewall within so few seconds"
+            ),
+            Rule(
+                .contactCameBackSoon,
+                when: (usesKnet || !isPlainSilence) && ended(within: Threshold.passingBreak),
+                .adds([.packetLoss]),
+                "contact that comes back by itself may only have lost packets"
+            ),
+            Rule(
+                .silenceOverMulticast,
+                when: usesMulticast,
+                .admits([.multicastBlocked]),
+                "a node whose multicasts are dropped seems silent"
+            ),
+        ]
     }
 
     /// Whether the ring had to drop these hosts, so that they had been running.

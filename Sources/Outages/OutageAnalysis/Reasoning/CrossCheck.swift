@@ -14,6 +14,7 @@ struct CrossCheck {
         }.map(\.until).sorted()
         clearNodelists(starts, &evidence)
         doubtStuckMessages(starts, &evidence)
+        allowForFailingLinks(&evidence)
         allowForLosses(&evidence)
         blameRestartedRecorder(&evidence)
         allowForUnseenMembers(&evidence)
@@ -34,7 +35,11 @@ struct CrossCheck {
         for (index, observation) in evidence.observations.enumerated()
         where observation.isOnlyLogged && observation.suggests.isSuperset(of: Cause.deafness) {
             guard first.time <= observation.from, observation.from + timeouts.token <= last.time else { continue }
-            evidence.observations[index].apply(.captureShowsNoRejection)
+            evidence.observations[index].apply(
+                .captureShowsNoRejection,
+                .removes([.firewallReject, .duplicateAddress]),
+                "the capture of that time has no ICMP error of a firewall, and no second host with that address"
+            )
         }
     }
 
@@ -47,7 +52,11 @@ struct CrossCheck {
         for (index, observation) in evidence.observations.enumerated()
         where [.silent, .groupSilent].contains(observation.sign) {
             guard !observation.isOnlyLogged else { continue }
-            evidence.observations[index] = observation.applying(.unseenMembers).with { $0.mayBeBystanders = true }
+            evidence.observations[index] = observation.applying(
+                .unseenMembers,
+                .adds([.partition]),
+                "over multicast, the silent node may be one of several members that the recorder never saw"
+            ).with { $0.mayBeBystanders = true }
         }
     }
 
@@ -124,7 +133,11 @@ struct CrossCheck {
             peer.text
         ).with {
             $0.isOpen = peer.isOpen
-            $0.apply(.quorumServerIsSilentToo)
+            $0.apply(
+                .quorumServerIsSilentToo,
+                .adds([.qdeviceLost]),
+                "the recorder reaches neither its peer nor the quorum server"
+            )
         }
     }
 
@@ -140,7 +153,11 @@ struct CrossCheck {
             let from = observation.from - Threshold.nearby
             let until = observation.from + Threshold.faultyMark
             guard let fault = faults.from(from, by: \.self).first, fault < until else { continue }
-            evidence.observations[index] = observation.applying(.ringWasMarkedFaulty)
+            evidence.observations[index] = observation.applying(
+                .ringWasMarkedFaulty,
+                .adds([.linkDown]),
+                "corosync 2 can mark the wrong ring as faulty, and then loses the node whose other ring is dead"
+            )
         }
     }
 
@@ -159,7 +176,13 @@ struct CrossCheck {
                                 > max(evidence.start.time, observation.from - Threshold.rejectionLead)
                     }
             }
-            if !wouldShow { evidence.observations[index] = observation.applying(.rejectionsWouldBeUnseen) }
+            if !wouldShow {
+                evidence.observations[index] = observation.applying(
+                    .rejectionsWouldBeUnseen,
+                    .adds([.firewallReject]),
+                    "a firewall answers only unicast with ICMP errors, and the recorder sent the node none"
+                )
+            }
         }
     }
 
@@ -195,7 +218,11 @@ struct CrossCheck {
             start.map({ $0 > firstApart + Threshold.nearby }) ?? true
         else { return }
         for index in evidence.observations.indices where evidence.observations[index].sign == .pairApart {
-            evidence.observations[index].apply(.pairHadWorkedTogether)
+            evidence.observations[index].apply(
+                .pairHadWorkedTogether,
+                .removes([.configMismatch]),
+                "a configuration changes at a start, and these nodes had worked together since theirs"
+            )
         }
     }
 
@@ -215,8 +242,32 @@ struct CrossCheck {
                     || observation.from < evidence.start.time + ClockTime.captureStart
             else { continue }
             evidence.observations[index] = observation.with {
-                $0.apply(.stuckSinceAStart)
+                $0.apply(
+                    .stuckSinceAStart,
+                    .adds([.configMismatch]),
+                    "a node with a short nodelist drops the messages of the node that it lacks, whatever their size"
+                )
                 $0.settings = [.nodelist]
+            }
+        }
+    }
+
+    /// knet goes on using a link until it has marked it down, and its probes of the path MTU fail there.
+    private func allowForFailingLinks(_ evidence: inout Evidence) {
+        let failures = evidence.observations.filter { $0.sign == .linkSilent }.sorted { $0.from < $1.from }
+        for (index, observation) in evidence.observations.enumerated()
+        where analysis.usesKnet || observation.frames.isEmpty {
+            guard [.tooBig, .largeMessagesStuck, .messagesStuck].contains(observation.sign),
+                let link = failures.from(observation.from - timeouts.onset, by: \.from).first,
+                link.from <= observation.from + timeouts.onset
+            else { continue }
+            evidence.observations[index] = observation.applying(
+                .stuckAsALinkFails,
+                .leaves([.linkDown]),
+                "messages of any size are lost on a failing link until knet gives it up"
+            ).with {
+                $0.hosts = link.hosts
+                $0.links = link.links
             }
         }
     }
@@ -240,7 +291,11 @@ struct CrossCheck {
             let wasHalfConnected = !observation.isOpen && observation.sign == .halfConnected
             evidence.observations[index] = observation.with {
                 if endsWithLostPings || wasHalfConnected {
-                    $0.apply(.breakEndsWithTheLosses)
+                    $0.apply(
+                        .breakEndsWithTheLosses,
+                        .leaves([.packetLoss]),
+                        "a lasting break does not let packets through now and then"
+                    )
                     if loss.hosts.count == 1 { $0.hosts = loss.hosts }
                 } else {
                     $0.apply(.breakAmidLosses)
@@ -262,4 +317,12 @@ private enum Threshold {
     static let faultyMark = 4 * Span.second
     /// A packet that was sent this long before a break was noticed would have drawn an ICMP error.
     static let rejectionLead = 4 * Span.second
+}
+
+extension Rule {
+    fileprivate static let breakAmidLosses = Rule(
+        .breakAmidLosses,
+        .adds([.packetLoss]),
+        "heavy loss imitates every break"
+    )
 }

@@ -5,6 +5,7 @@ import Reporting
 ///
 ///     packets, events ──► fences ──► chapters ──► faults of the ring ──┐
 ///              events ──► resources' failures and outages ─────────────┴─► chains ──► incidents
+///     packets, events ──► end states ──► what stayed down, if no incident has it ──────────┘
 struct Diagnosis {
     let roster: Roster
     let wording: Wording
@@ -15,6 +16,8 @@ struct Diagnosis {
     let quorumVerdicts: [Host: Bool]
     let fences: [Fence]
     let resources: ResourceHistory
+    let outcome: Outcome
+    let versions: VersionHistory
     /// Worst first.
     private(set) var incidents: [Incident] = []
 
@@ -26,24 +29,19 @@ struct Diagnosis {
         evidence = outline.whole.evidence
         quorumVerdicts = outline.whole.quorumVerdicts
         fences = outline.fences
-        resources = ResourceHistory(analysis.log, fences, roster)
+        // The logs say all that Pacemaker's messages do, and more.
+        let captured = analysis.log.lines[.pacemaker] > 0 ? [] : analysis.fencing.controllers.events
+        let events =
+            captured.isEmpty ? analysis.log.events : (analysis.log.events + captured).sorted { $0.time < $1.time }
+        resources = ResourceHistory(events, fences, roster)
+        outcome = Outcome(analysis, events, outline, resources)
+        versions = VersionHistory(analysis.log, roster, wording)
 
-        var faults = outline.whole.incidents
-        var aftermath: [Consequence] = []
         let isSplit = outline.chapters.count > 1 && (analysis.chapterPackets != nil || outline.cutsInCapture.isEmpty)
-        if isSplit {
-            faults = []
-            var splitter = ChapterSplitter(analysis, outline)
-            for chapter in outline.chapters {
-                let part = RingDiagnosis(splitter.next(chapter), in: chapter, roster, wording, timeouts)
-                faults += part.incidents
-                aftermath += part.aftermath
-            }
-        }
-        if analysis.recording.hidesRing, analysis.log.events.isEmpty { faults = [] }
-        var chains = Chains(faults, analysis.log, roster, wording, timeouts)
-        chains.link(fences, resources, aftermath: aftermath)
-        incidents = Incident.folded(chains.incidents + LegacyFindings(analysis: analysis, wording: wording).findings())
+        var found = analysis.namesCauses ? causes(analysis, events, outline, isSplit: isSplit) : []
+        OutcomeFindings(outcome: outcome, events: events, roster: roster, wording: wording).complete(&found)
+        for index in found.indices { found[index].add(versions.changes(before: found[index])) }
+        incidents = Incident.folded(found)
         incidents += RecordingFindings(
             analysis: analysis,
             roster: roster,
@@ -55,5 +53,25 @@ struct Diagnosis {
         }
         incidents.sort { order($0) < order($1) }
         for index in incidents.indices { incidents[index].finding.severity = incidents[index].severity }
+    }
+
+    private func causes(_ analysis: CaptureAnalysis, _ events: [LogEvent], _ outline: Outline, isSplit: Bool)
+        -> [Incident]
+    {
+        var faults = outline.whole.incidents
+        var aftermath: [Consequence] = []
+        if isSplit {
+            faults = []
+            var splitter = ChapterSplitter(analysis, outline)
+            for chapter in outline.chapters {
+                let part = RingDiagnosis(splitter.next(chapter), in: chapter, roster, wording, timeouts)
+                faults += part.incidents
+                aftermath += part.aftermath
+            }
+        }
+        if analysis.recording.hidesRing, analysis.log.events.isEmpty { faults = [] }
+        var chains = Chains(faults, events, roster, wording, timeouts)
+        chains.link(fences, resources, outcome, aftermath: aftermath)
+        return chains.incidents + LegacyFindings(analysis: analysis, wording: wording).findings()
     }
 }

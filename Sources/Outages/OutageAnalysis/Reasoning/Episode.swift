@@ -13,7 +13,7 @@ struct Episode {
     /// Whether evidence that is no weaker blames other hosts.
     private var isDisputed = false
     /// The rules that apply to it as a whole.
-    private(set) var rules: [Rule.Name] = []
+    private(set) var rules: [Rule] = []
     private let timeouts: Timeouts
 
     /// Observations belong together if no more than this lies between them.
@@ -31,14 +31,22 @@ struct Episode {
             candidates.formIntersection(observation.admits)
             accepted.append(observation)
         }
-        if candidates.count > 1, candidates.contains(.nodeJoined) { apply(.startIsNoNews) }
+        apply(
+            Rule(
+                .startIsNoNews,
+                when: candidates.count > 1 && candidates.contains(.nodeJoined),
+                .removes([.nodeJoined]),
+                "a start explains nothing if a fault came before it"
+            )
+        )
         // For symptoms, only the most reliable observation counts.
         if topic == .symptom { candidates = observations[0].suggests }
     }
 
-    private mutating func apply(_ rule: Rule.Name) {
+    private mutating func apply(_ rule: Rule) {
+        guard rule.holds else { return }
         var admitted = candidates
-        Rule(rule).apply(to: &candidates, &admitted)
+        rule.apply(to: &candidates, &admitted)
         rules.append(rule)
     }
 
@@ -140,7 +148,14 @@ struct Episode {
                 better.candidates.formUnion(worse.candidates)
                 better.isDisputed = better.isDisputed || better.hosts != worse.hosts
             }
-            better.apply(.oneFaultBeforeTwo)
+            better.apply(
+                Rule(
+                    .oneFaultBeforeTwo,
+                    .links,
+                    "one fault that was misread is more common than two at once, so a guess yields "
+                        + "to another loss of its time"
+                )
+            )
             better.explained += worse.observations + worse.explained
             better.from = min(better.from, worse.from)
             better.until = max(better.until, worse.until)
@@ -171,7 +186,11 @@ struct Episode {
             let faults = recent.filter { !result[$0].isPlanned } + recent.filter { result[$0].isPlanned }
             // Where each would explain the other, the more reliable one does.
             func yields(_ index: Int) -> Bool {
-                episode.lead.sign < min(.saidGoodbye, result[index].lead.sign) && result[index].lead.isInferred
+                let other = result[index].lead
+                let isBetter =
+                    episode.lead.sign < min(.saidGoodbye, other.sign)
+                    || episode.topic == .timers && other.sign >= .pairApart
+                return isBetter && other.isInferred
                     && episode.explains(result[index])
             }
             if let index = faults.first(where: yields) {
@@ -245,11 +264,14 @@ struct Episode {
             candidates == [.packetLoss] && !other.isOpen && other.until - other.from <= Threshold.briefSilence
         // An overloaded node gives up a link to a healthy one for a moment.
         let isDroppedByOverload =
-            candidates == [.nodeOverloaded] && other.lead.rules.contains(.loggedLossWasBrief) && !other.isOpen
+            candidates == [.nodeOverloaded] && other.lead.has(.loggedLossWasBrief) && !other.isOpen
         // knet has one socket for all peers, so the ICMP errors from one of them make pings to others fail too.
         let isHitByRejections = other.has(.ranOn) && has(.ranOn) && isOpen && candidates.contains(.firewallReject)
+        // A node with a short timeout drops a healthy one, usually the representative, which holds the token.
+        let isDroppedEarly = topic == .timers && (other.has(.ranOn) || !other.isOpen)
         let isRelated =
-            mayShareHosts || isSameNetworkFault || isSilencedByLoss || isDroppedByOverload || isHitByRejections
+            mayShareHosts || isDroppedEarly || isSameNetworkFault || isSilencedByLoss || isDroppedByOverload
+            || isHitByRejections
         return isRelated && !other.admitted(of: candidates).isEmpty
     }
 
@@ -264,7 +286,13 @@ struct Episode {
             other.until - other.from >= Threshold.lastingOverload,
             observations.allSatisfy({ $0.sign != .resumed || $0.until - $0.from < Self.slack })
         {
-            apply(.shortPausesAreOverload)
+            apply(
+                Rule(
+                    .shortPausesAreOverload,
+                    .leaves([.nodeOverloaded]),
+                    "pauses that are short and keep coming are an overload"
+                )
+            )
         }
         explained += other.observations + other.explained
         if other.topic == .symptom { from = min(from, max(other.from, from - Threshold.symptomLead)) }

@@ -161,7 +161,7 @@ struct RingDiagnosis {
         var consequences = evidence.consequences
         for (index, view) in evidence.views.enumerated() {
             let episode = finder.episode(at: view.moment.time, of: view.left + view.joined).map { episodes[$0] }
-            let ring = view.ring.map { "ring \($0)" } ?? "by inference, a ring"
+            let ring = view.ring.map { $0 == View.unnumbered ? "a ring" : "ring \($0)" } ?? "by inference, a ring"
             let members = wording.hosts(view.members)
             if !view.left.isEmpty {
                 let text = "\(ring) of \(members) was formed without \(wording.hosts(view.left))"
@@ -254,6 +254,8 @@ extension LogEvent.Kind {
     var isAboutRing: Bool {
         switch self {
         case .pacemaker(.started), .pacemaker(.stopped), .trouble(.networkCardHang), .trouble(.panic): true
+        case .pacemaker(.peer): true
+        case .cman, .version, .fenceAgentError, .guardActed: false
         case .pacemaker, .trouble, .unrecognised, .fencing, .selfFenced, .watchdogStarved: false
         default: true
         }

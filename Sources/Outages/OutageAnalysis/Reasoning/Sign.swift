@@ -6,7 +6,10 @@ enum Sign: Int, Comparable, CaseIterable {
     /// The host was fenced before this chapter began, and is not back yet. That explains whatever else is seen of it.
     case fenced
     case sharedNodeID, sharedAddress, settingDiffers, foreignRing, toldToExit, rejectedByFirewall, waitedForDisk
-    case saidGoodbye, panicked, crashed, booted, resumed
+    case saidGoodbye, panicked, crashed
+    /// The host went on logging after corosync had fallen silent, so its later boot is not the cause.
+    case outlived
+    case booted, resumed
     /// ICMP reports a closed port only after a silence, or at once.
     case portClosedLater, portClosed
     case restarted, carrierLost
@@ -67,6 +70,7 @@ enum Sign: Int, Comparable, CaseIterable {
         case .waitedForDisk: (.presence, [.diskSlow], [])
         case .saidGoodbye: (.presence, [.plannedLeave], [.nodeKilled, .configMismatch])
         case .crashed: (.presence, [.daemonDied], [.configMismatch, .foreignCluster, .duplicateNodeID])
+        case .outlived: (.presence, [.nodePaused, .daemonDied], [])
         case .booted, .portClosedLater: (.presence, [], Self.stops.union([.hostDown]))
         case .resumed: (.presence, [.nodePaused], [.nodeOverloaded, .diskSlow])
         case .portClosed: (.presence, [], Self.stops.union([.daemonDied, .duplicateAddress]))

@@ -167,6 +167,7 @@ public struct AnalysisReport: Encodable, Sendable {
     public var duration: Double
     /// The generations that were recognised, the most frequent first.
     public var dialects: [String]
+    public var end: Ending
     /// The worst first.
     public var findings: [Entry]
     public var members: [Membership]
@@ -283,6 +284,7 @@ extension CaptureAnalysis {
             dialects: recording.dialects.sorted { ($0.value, $1.key.rawValue) > ($1.value, $0.key.rawValue) }.map(
                 \.key.name.description
             ),
+            end: ending(diagnosis),
             findings: diagnosis.incidents.map { entry($0, diagnosis) },
             members: memberships(diagnosis).map { entry in
                 AnalysisReport.Membership(

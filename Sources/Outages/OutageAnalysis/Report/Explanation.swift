@@ -11,7 +11,9 @@ extension Incident {
     /// The signs that were accepted, the most reliable first, and then the rules that fired.
     var explanation: [AnalysisReport.Reason] {
         signs.map { AnalysisReport.Reason(rule: "\($0)", reason: $0.explanation) }
-            + rules.sorted().map { AnalysisReport.Reason(rule: "\($0)", reason: Rule($0).explanation) }
+            + rules.sorted { $0.name < $1.name }.map {
+                AnalysisReport.Reason(rule: "\($0.name)", reason: $0.explanation)
+            } + reasons
     }
 }
 
@@ -47,11 +49,12 @@ extension Consequence.Kind {
     var stage: String {
         switch self {
         case .hostTrouble, .administration, .daemonDied, .agentError, .operationFailed: "trigger"
+        case .versionChanged, .attributeChanged: "trigger"
         case .ringStalled, .membershipChanged, .quorumLost, .quorumAtRisk, .splitBrain: "detection"
         case .fenceDecided, .recoveryPlanned, .thresholdReached: "decision"
         case .fenceRequested, .nodeFenced, .fencingFailed, .fenceRace: "fence"
         case .resourceStarted, .resourceDown, .resourceNotRecovered: "service"
-        case .hostBooted, .nodeRejoined, .quorumRegained: "recovery"
+        case .hostBooted, .nodeRejoined, .quorumRegained, .nodeDown: "recovery"
         }
     }
 }
@@ -71,6 +74,7 @@ extension Incident {
         if has(.fenceRace) { parts.append("\(wording.hosts(hosts(.fenceRace))) fenced each other") }
         if !fenced.isEmpty { parts.append("\(wording.hosts(fenced)) \(fenced.count == 1 ? "was" : "were") fenced") }
         if !unfenced.isEmpty { parts.append("\(wording.hosts(unfenced)) could not be fenced") }
+        if has(.nodeDown) { parts.append("\(wording.hosts(hosts(.nodeDown))) did not return") }
         var seen: Set<String?> = []
         let services = consequences.filter { $0.kind == .resourceDown || $0.kind == .resourceStarted }
             .sorted { $0.downtime ?? .max > $1.downtime ?? .max }.filter { seen.insert($0.resource).inserted }
@@ -78,6 +82,8 @@ extension Incident {
         if services.count > Self.resourceLimit {
             parts.append("\(services.count - Self.resourceLimit) more resources were down")
         }
+        let blocked = consequences.filter { $0.kind == .resourceNotRecovered && !unfenced.isEmpty }
+        parts += blocked.prefix(Self.resourceLimit).map(\.text)
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 }

@@ -8,10 +8,11 @@ extension AnalysisReport {
     private static let lineLimit = 200
     private static let margin = 30.0
 
-    /// Appends the text report: findings, then log lines, then tables of members, nodes, links, groups and capture
-    /// points.
+    /// Appends the text report: end states, findings, log lines, and then tables of members, nodes, links, groups and
+    /// capture points.
     public func append(to text: inout TextBuffer, listsAllLines: Bool = false) {
         for line in origin { text.append("\(line)\n") }
+        endTable?.append(to: &text)
         if isCalm { text.append("\n\(calm).\n") }
         for (index, finding) in findings.enumerated() {
             text.append("\n\(index + 1). \(finding.severity): \(finding.summary)\n")
@@ -27,6 +28,7 @@ extension AnalysisReport {
             for rule in finding.rules ?? [] { text.append("   - \(rule.rule): \(rule.reason)\n") }
             if finding.advice != "nothing" { text.append("   what to do: \(finding.advice)\n") }
         }
+        for (title, lines) in endLists { text.append("\n\(title)\n" + lines.map { "- \($0)\n" }.joined()) }
         appendLines(
             listsAllLines ? timeline : linesAroundIncidents(limit: Self.lineLimit),
             isAll: listsAllLines,
@@ -91,21 +93,17 @@ extension AnalysisReport {
         guard !findings.contains(where: { $0.kind == "no-cluster" }) else {
             return "The input shows nothing about the cluster"
         }
-        let subjects = [
-            ("the membership and the network", !files.isEmpty || examined?.corosyncLines ?? 0 > 0),
-            ("resources and fencing", examined?.pacemakerLines ?? 0 > 0), ("the hosts", examined?.systemLines ?? 0 > 0),
-        ]
-        let seen = subjects.filter(\.1).map(\.0).joined(separator: "; ")
-        let unseen = subjects.filter { !$0.1 }.map(\.0).joined(separator: "; ")
-        let stopped = Set(findings.flatMap(\.consequences).filter { $0.kind == "resource-down" }.compactMap(\.resource))
-        let warnings = examined?.unknownWarnings ?? 0
-        return
-            "Nothing is wrong as far as these \(files.isEmpty ? "logs" : "packets") tell. Examined: "
-            + "\(seen.isEmpty ? "sbd" : seen)"
-            + (unseen.isEmpty ? "" : ". Not in the input: \(unseen)")
-            + (warnings == 0 ? "" : ". Warnings and errors that no rule knows, which `--timeline` lists: \(warnings)")
-            + (stopped.isEmpty
-                ? "" : ". Stopped without a failure, and still down: \(stopped.sorted().joined(separator: ", "))")
+        guard end.verdict == .good else {
+            let unknown = (end.nodes + end.services).filter { $0.state == "\(EndState.unknown)" }.map(\.name)
+            let gap =
+                unknown.isEmpty
+                ? "the cluster after its last error" : Phrase.list(Array(unknown.prefix(Incident.listLimit)))
+            return "Cannot tell: no fault was recognised, but the input does not show the state of \(gap)"
+        }
+        let subjects = end.services.isEmpty ? "node" : "node and service"
+        return "Nothing is wrong as far as these \(files.isEmpty ? "logs" : "packets") tell: each \(subjects) runs, "
+            + "or was stopped on purpose"
+            + (end.services.isEmpty ? ". Not checked: services, of which the input shows none" : "")
     }
 
     /// A table with its title and the text below it.
@@ -231,6 +229,7 @@ extension AnalysisReport.Examined {
     fileprivate var sentences: [String] {
         let counts = [
             (corosyncLines, "corosync"), (pacemakerLines, "Pacemaker"), (watchdogLines, "sbd or a watchdog"),
+            (cmanLines, "cman's daemons"), (ringbridgeLines, "Ringbridge"),
             (systemLines, "the kernel and systemd"), (otherLines, "other programs"),
         ]
         let read = Phrase.list(counts.filter { $0.0 > 0 }.map { "\($0.0) of \($0.1)" })

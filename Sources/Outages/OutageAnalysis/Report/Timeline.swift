@@ -37,6 +37,8 @@ extension AnalysisReport {
         public var pacemakerLines: Int
         public var watchdogLines: Int
         public var systemLines: Int
+        public var cmanLines: Int
+        public var ringbridgeLines: Int
         public var otherLines: Int
         public var unknownLines: Int
         public var unknownWarnings: Int
@@ -70,7 +72,7 @@ extension CaptureAnalysis {
                 time: CalendarTime(nanoseconds: event.time).text,
                 localTime: local(event.time),
                 node: roster.shortName(of: roster[event]).visible,
-                text: Wording.line(event.text),
+                text: Wording.line(event.text) + (event.count > 1 ? " (\(event.count) times)" : ""),
                 resource: event.resource?.visible,
                 source: Citation(event).text
             )
@@ -89,6 +91,8 @@ extension CaptureAnalysis {
             pacemakerLines: log.lines[.pacemaker],
             watchdogLines: log.lines[.watchdog],
             systemLines: log.lines[.system],
+            cmanLines: log.lines[.cman],
+            ringbridgeLines: log.lines[.ringbridge],
             otherLines: log.lines[.other],
             unknownLines: log.lines.unknown,
             unknownWarnings: log.lines.unknownWarnings,
@@ -99,10 +103,10 @@ extension CaptureAnalysis {
 
 extension LogEvent.Kind {
     /// Settings, names and knet's routine are of use to the reasoning only.
-    fileprivate var isWorthListing: Bool {
+    var isWorthListing: Bool {
         switch self {
         case .transport, .crypto, .localAddress, .peerAddress, .timeouts, .pathMTU, .peerNamed, .noActiveLinks: false
-        case .pacemaker(.fenceDevice), .waitingForAll, .linkEnabled: false
+        case .pacemaker(.fenceDevice), .waitingForAll, .linkEnabled, .lastLine: false
         default: true
         }
     }

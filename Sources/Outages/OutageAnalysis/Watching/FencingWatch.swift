@@ -38,6 +38,8 @@ struct FencingWatch {
     private(set) var requests: [Request] = []
     private(set) var attempts: [Attempt] = []
     private(set) var reports: [Report] = []
+    /// Gets Pacemaker's other messages.
+    private(set) var controllers = ControllerWatch()
     /// Node ids by the names that Pacemaker has for them.
     private(set) var nodes: [[UInt8]: UInt32] = [:]
     /// Nodes whose names are known.
@@ -94,7 +96,14 @@ struct FencingWatch {
         func value(_ attribute: StaticString) -> [UInt8]? {
             PacemakerMessage.value(of: attribute, in: text).map { Array($0) }
         }
-        guard let step = value(" st_op=\"") else { return }
+        guard let step = value(" st_op=\"") else {
+            return controllers.process(
+                UnsafeRawBufferPointer(rebasing: text.prefix { $0 != 0 }),
+                of: sender,
+                nodes: nodes,
+                at: moment
+            )
+        }
         if step == Array("st_query".utf8), requests.count < Self.limit, let target = value(" st_target=\""),
             let action = value(" st_device_action=\""), action != Array("on".utf8)
         {

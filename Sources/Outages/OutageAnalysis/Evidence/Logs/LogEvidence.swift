@@ -38,16 +38,22 @@ struct LogEvidence {
             let state = reader.read(events, of: host, into: &evidence)
             all.append(state)
             states[host] = state
-            if state.members != nil {
-                evidence.visiblePairs.formUnion(roster.members.subtracting([host]).map { Pair(host, $0) })
+            if state.members?.isEmpty == false {
+                // A writer whose id is unknown may be one of the nodes that this one lost.
+                evidence.visiblePairs.formUnion(
+                    roster.members.filter { $0 != host && !$0.isName }.map { Pair(host, $0) }
+                )
             }
-            evidence.views += state.views.filter { rings.insert($0.ring ?? "").inserted }
+            evidence.views += state.views.filter { $0.ring == View.unnumbered || rings.insert($0.ring ?? "").inserted }
             inquorate.formUnion(state.views.filter(\.lacksQuorum).compactMap(\.ring))
         }
+        inquorate.remove(View.unnumbered)
         for index in evidence.views.indices where inquorate.contains(evidence.views[index].ring ?? "") {
             evidence.views[index].lacksQuorum = true
         }
+        discountTimeouts(after: evidence.observations.filter { $0.sign == .crashed })
         addFates(to: &evidence)
+        addLoneTimeouts(to: &evidence)
         addRepeatedIDs(of: all, to: &evidence)
         addFailedProbes(of: all, to: &evidence)
         let settings = LoggedSettings(wording: wording, states: all, configured: configured).add(to: &evidence)
@@ -60,13 +66,57 @@ struct LogEvidence {
     /// Refines an observation about a break with evidence from the logs.
     func refined(_ observation: Observation) -> Observation {
         if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
-            return observation.applying(.settingsAgree)
+            return observation.applying(
+                .settingsAgree,
+                .removes([.configMismatch]),
+                "all nodes have the same values for the settings in question"
+            )
         }
         let logged = LoggedBreaks(roster: roster, states: states, timeouts: timeouts).refined(observation)
         guard !observation.isOnlyLogged else { return logged }
         // Packets show more of a break, except whether the silent side still heard anything.
-        let isOneWay = logged.rules.contains { [.heardButNotHearing, .hearingButNotHeard].contains($0) }
-        return isOneWay ? observation.applying(.logsShowOneDirection) : observation
+        let isOneWay = logged.has(.heardButNotHearing, .hearingButNotHeard)
+        return observation.with {
+            $0.apply(
+                .logsShowOneDirection,
+                when: isOneWay,
+                .removes([.nodeIsolated]),
+                "the logs show that one side still heard the other"
+            )
+        }
+    }
+
+    /// corosync 3 warns after three quarters of its own token timeout. If one member keeps timing out before any other
+    /// has even warned, its timeout is shorter.
+    private func addLoneTimeouts(to evidence: inout Evidence) {
+        let warnings = log.events.filter { if case .tokenLate = $0.kind { true } else { false } }
+        for run in warnings.runs({ $1.time - $0[$0.count - 1].time < timeouts.pause }) {
+            let own = run.prefix { $0.host == run[0].host }
+            let length = own[own.count - 1].time - own[0].time
+            func repeats(_ moments: [Moment]) -> Bool {
+                moments.from(own[0].time, by: \.time).dropFirst(Threshold.loneTimeouts - 1).first?.time ?? .max <= own[
+                    0
+                ].time + length
+            }
+            guard let state = states[roster[own[0]]], repeats(state.timeouts), state.pauses.isEmpty,
+                states.values.count(where: { repeats($0.reformations) }) > 2
+            else { continue }
+            var early = LogQuotes(roster: roster, wording: wording).observation(.timersDiffer, own[0], after: length)
+            early.text += ", \(own.count) times, and no other node did"
+            early.settings = [.timeouts]
+            evidence.observations.append(early.inferred)
+        }
+    }
+
+    /// A log can end with a timeout that the crash of another node explains. That does not show that its writer still
+    /// ran when it was missed too.
+    private mutating func discountTimeouts(after crashes: [Observation]) {
+        for (host, state) in states where !state.usesKnet {
+            guard let since = state.tokenLost?.time,
+                crashes.contains(where: { $0.hosts != [host] && abs($0.from - since) <= timeouts.onset })
+            else { continue }
+            states[host]?.activity.removeAll { $0.time >= since }
+        }
     }
 
     /// A cloned node has one id, and a second cluster has its own set. Its hosts may join one by one.
@@ -100,7 +150,12 @@ struct LogEvidence {
             if case .mtuProblem(let peer?) = event.kind { peers = [.node(peer)] }
             evidence.observations.append(
                 quotes.observation(.tooBig, event, about: peers, before: Threshold.probing).with {
-                    if !isNear(stuck) { $0.apply(.probesFailOnPoorPaths) }
+                    $0.apply(
+                        .probesFailOnPoorPaths,
+                        when: !isNear(stuck),
+                        .adds(Cause.poorService),
+                        "knet's probes of the path MTU also fail on a slow or lossy path, and no message was stuck"
+                    )
                 }
             )
         }
@@ -117,10 +172,10 @@ struct LogEvidence {
             Pair($0.asker, $0.target)
         }.mapValues { $0.map(\.asker) }
         let hasKnet = states.values.contains(where: \.usesKnet)
-        var seen: Set<[Int64]> = []
+        var seen: [Host: Set<Int64>] = [:]
         for gap in evidence.breaks where gap.link == nil && (gap.manner == .logged || !missed.contains(gap.target)) {
-            guard let writer = writers[gap.target], let node = gap.target.node,
-                seen.insert([Int64(node), gap.onset.time / (Threshold.sameLoss)]).inserted
+            guard let writer = writers[gap.target],
+                seen[gap.target, default: []].insert(gap.onset.time / Threshold.sameLoss).inserted
             else { continue }
             let state = states[gap.target] ?? NodeLogState(host: gap.target, usesKnet: false)
             let name = wording.host(gap.target)
@@ -128,6 +183,22 @@ struct LogEvidence {
                 evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
             }
             let activity = state.activity.from(gap.onset.time - ClockTime.resolution, by: \.time).first
+            // The line before a boot shows whether the host outlived its corosync.
+            if let last = state.lastLines.from(gap.onset.time + timeouts.onset, by: \.time).first,
+                gap.manner == .logged,
+                last.time < min(gap.until.time, activity?.time ?? .max), writer.clock == writers[gap.asker]?.clock,
+                state.ends.from(gap.onset.time - timeouts.onset, by: \.time).first?.time ?? .max >= last.time
+            {
+                let text = "other programs on \(name) kept logging until its reboot (\(Citation(last).text))"
+                var outlived = Observation(.outlived, [gap.target], from: gap.onset, until: gap.until, text)
+                outlived.apply(
+                    .hostLoggedNoCrash,
+                    when: writer.hasSystemdLines,
+                    .decides([.nodePaused]),
+                    "systemd went on logging, and did not say that corosync died"
+                )
+                evidence.observations.append(outlived)
+            }
             // A log can continue long after a capture has ended. Those later lines are no evidence about a silence in
             // the capture.
             if let activity, activity.time < gap.until.time + (gap.isOpen ? timeouts.pause : -ClockTime.resolution) {
@@ -141,7 +212,7 @@ struct LogEvidence {
                     note(.ranOn, "\(name) had logged the loss of \(wording.host(gap.asker)) too")
                     continue
                 }
-                let goesOn = writer.last > gap.onset.time + timeouts.together
+                let goesOn = writer.last > max(gap.onset.time, state.last?.time ?? 0) + timeouts.together
                 // A log that continues without any corosync line may be one that corosync does not write to.
                 guard state.last != nil || !goesOn else { continue }
                 // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
@@ -153,10 +224,18 @@ struct LogEvidence {
                     until: gap.until,
                     "\(name) logged nothing about the ring\(since)"
                 )
-                if !hasKnet, state.settings[.version] != "3", roster.members.count > 2 {
-                    end.apply(.corosync2WaitsSilently)
-                }
-                if writer.hasSystemdLines { end.apply(.systemdWouldLogACrash) }
+                end.apply(
+                    .corosync2WaitsSilently,
+                    when: !hasKnet && state.settings[.version] != "3" && roster.members.count > 2,
+                    .admits([.oneWay]),
+                    "corosync 2 logs nothing while it waits for nodes that do not hear it"
+                )
+                end.apply(
+                    .systemdWouldLogACrash,
+                    when: writer.hasSystemdLines,
+                    .rulesOut([.daemonDied]),
+                    "the log has systemd's lines, and none says that corosync died"
+                )
                 evidence.observations.append(end)
                 if goesOn {
                     note(.hostAnswers, "other programs on \(name) kept logging")
@@ -167,6 +246,8 @@ struct LogEvidence {
 }
 
 private enum Threshold {
+    /// So many timeouts of one node alone are no chance.
+    static let loneTimeouts = 3
     /// The hosts of a second cluster join within this time of each other.
     static let sameMerge = 60 * Span.second
     /// The trouble of a ring with repeated ids follows within this time.

@@ -10,7 +10,11 @@ struct LoggedBreaks {
     func refined(_ observation: Observation) -> Observation {
         if observation.sign == .groupSilent, keepsReforming(since: observation.from) {
             return observation.inferred.with {
-                $0.apply(.sidesKeepReforming)
+                $0.apply(
+                    .sidesKeepReforming,
+                    .leaves([.pairBlocked]),
+                    "the sides of a split network leave each other in peace, and these keep forming rings"
+                )
                 if $0.hosts.count > 2 { $0.hosts = [] }
             }
         }
@@ -19,12 +23,26 @@ struct LoggedBreaks {
         let pause = states[host]?.pauses.from(observation.from, by: \.time).first
         let isHarmless = !states.values.contains { state in
             state.views.from(observation.from, by: \.moment.time).first?.moment.time ?? .max <= observation.until
+                || state.removals.from(observation.from, by: \.time).first?.time ?? .max <= observation.until
         }
         let isBrief =
             (!observation.isOpen || isHarmless) && observation.until - observation.from < Threshold.briefLoss
             && pause?.time ?? .max > observation.until + Episode.slack
-        let observation = observation.with { if isBrief { $0.apply(.loggedLossWasBrief) } }
-        if observation.sign == .hearsNobody { return observation.applying(.logsShowNoICMPOrARP) }
+        let observation = observation.with {
+            $0.apply(
+                .loggedLossWasBrief,
+                when: isBrief,
+                .adds(Cause.poorService),
+                "knet gives up a link after two or three pongs that are lost or late, and takes it back soon"
+            )
+        }
+        if observation.sign == .hearsNobody {
+            return observation.applying(
+                .logsShowNoICMPOrARP,
+                .adds(Cause.deafness),
+                "corosync logs neither ICMP errors nor ARP"
+            )
+        }
         guard let state = states[host] else { return observation }
         func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
             guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
@@ -37,7 +55,11 @@ struct LoggedBreaks {
         }
         var result = observation
         if state.usesKnet {
-            result.apply(.knetGivesUpBothEnds)
+            result.apply(
+                .knetGivesUpBothEnds,
+                .leaves(Cause.deafness.union([.nodeIsolated])),
+                "the node kept running, and knet takes a link down at both ends if either direction fails"
+            )
             // The logs of two nodes mirror each other, whichever is at fault.
             if roster.members.count == 2, states.count == 2 { result.hosts = roster.members.sorted() }
         } else {
@@ -49,36 +71,77 @@ struct LoggedBreaks {
                 || others.contains { has($0.skippedRings) }
             let hearsAll = has(state.reformations) || has(state.skippedRings)
             let hearsSome = hearsAll || has(state.promptedRings)
-            result.isInferred = true
-            switch (isHeard, hearsSome) {
-            case (true, true) where roster.members.count > 2:
-                result.hosts = brokenHop(of: host, since: observation.from)
-                result.apply(.heardAndHearing)
-            case (true, true):
-                result.apply(.twoNodesHearEachOther)
-                result.mayBeBystanders = true
-            case (true, false): result.apply(.heardButNotHearing)
-            case (false, true) where roster.members.count == 2:
-                result.hosts = others.map(\.host)
-                result.apply(.heardButNotHearing)
-            case (false, true) where hearsAll: result.apply(.hearingButNotHeard)
-            case (false, true):
-                result.apply(.hearingSomeNodes)
-                result.mayBeBystanders = true
-            case (false, false) where state.tokenLost != nil && !others.isEmpty:
-                result.apply(.stillGathering)
-                result.mayBeBystanders = true
-            case (false, false):
-                result.apply(.neitherSideHears)
-                result.isInferred = false
-            }
+            let isGathering = state.tokenLost != nil && !others.isEmpty
+            let rules = rules(isHeard: isHeard, hearsSome: hearsSome, hearsAll: hearsAll, isGathering: isGathering)
+            if let rule = rules.first(where: \.holds) { result.apply(rule) }
+            result.isInferred = !result.has(.neitherSideHears)
+            if result.has(.twoNodesHearEachOther, .hearingSomeNodes, .stillGathering) { result.mayBeBystanders = true }
+            if result.has(.heardAndHearing) { result.hosts = brokenHop(of: host, since: observation.from) }
+            if result.has(.heardButNotHearing), !isHeard { result.hosts = others.map(\.host) }
         }
         let cameBack = states.values.contains {
             $0.recoveries.from(observation.from - timeouts.pause, by: \.time).first?.time ?? .max <= observation.until
         }
-        if !observation.isOpen || cameBack { result.apply(.linkCameBack) }
-        if isBrief { result.apply(.briefLossOfRunningNode) }
+        result.apply(
+            .linkCameBack,
+            when: !observation.isOpen || cameBack,
+            .adds([.packetLoss]),
+            "a link came back by itself"
+        )
+        result.apply(
+            .briefLossOfRunningNode,
+            when: isBrief,
+            .adds([.nodePaused]),
+            "corosync does not log a pause that is shorter than its threshold"
+        )
         return result
+    }
+
+    /// Without knet. The first that holds decides.
+    private func rules(isHeard: Bool, hearsSome: Bool, hearsAll: Bool, isGathering: Bool) -> [Rule] {
+        [
+            Rule(
+                .heardAndHearing,
+                when: isHeard && hearsSome && roster.members.count > 2,
+                .leaves([.pairBlocked]),
+                "the node hears the ring and is heard by it, so only one hop is broken"
+            ),
+            Rule(
+                .twoNodesHearEachOther,
+                when: isHeard && hearsSome,
+                .leaves(Cause.deafness.union([.packetLoss])),
+                "each of the two nodes heard something of the other"
+            ),
+            Rule(
+                .heardButNotHearing,
+                when: isHeard || hearsSome && roster.members.count == 2,
+                .leaves(Cause.deafness),
+                "the other nodes tried to merge with the node, and it did not react"
+            ),
+            Rule(
+                .hearingButNotHeard,
+                when: hearsAll,
+                .leaves([.oneWay]),
+                "the node tried to merge with the other nodes, and they did not react"
+            ),
+            Rule(
+                .hearingSomeNodes,
+                when: hearsSome,
+                .leaves([.oneWay, .pairBlocked]),
+                "the node heard joins, and the other nodes may not have tried to merge with it yet"
+            ),
+            Rule(
+                .stillGathering,
+                when: isGathering,
+                .leaves(Cause.deafness.union([.nodeIsolated, .pairBlocked])),
+                "the node was still gathering at the end, so it may hear the other nodes"
+            ),
+            Rule(
+                .neitherSideHears,
+                .leaves(Cause.deafness.union([.nodeIsolated])),
+                "a break in one direction ends the other direction too, as soon as ARP fails"
+            ),
+        ]
     }
 
     private func keepsReforming(since start: Int64) -> Bool {

@@ -17,7 +17,9 @@ struct LoggedOutsiders {
         }
         guard let main = running.max(by: { rank($0) < rank($1) }) else { return }
         let rejecting = running.filter { $0.rejections.count >= 2 }
-        let outsiders = running.filter { $0.host != main.host && $0.started != nil && !$0.met.contains(main.host) }
+        let outsiders = running.filter {
+            $0.host != main.host && $0.started != nil && $0.members != [] && !$0.met.contains(main.host)
+        }
         let (settings, sender) = Self.reason(for: rejecting.flatMap(\.rejections))
         let open = settings.filter { !agreed.contains($0) }
         for state in outsiders {
@@ -37,11 +39,31 @@ struct LoggedOutsiders {
                 // Over multicast, any host with the key gets into the ring, whatever its nodelist.
                 let possible: [Setting] = state.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
                 apart.settings = possible.filter { !agreed.contains($0) }
-                apart.apply(state.met.count > 1 ? .startedWithOthers : .startedAlone)
-                if !apart.settings.isEmpty { apart.apply(.portOrNodelistUnknown) }
+                apart.apply(
+                    .startedWithOthers,
+                    when: state.met.count > 1,
+                    .leaves([.partition]),
+                    "the node met some of the nodes, but never the largest ring"
+                )
+                apart.apply(
+                    .startedAlone,
+                    when: state.met.count <= 1,
+                    .leaves([.nodeIsolated, .oneWay, .firewallReject]),
+                    "the node met no other node, and none logged rejected packets"
+                )
+                apart.apply(
+                    .portOrNodelistUnknown,
+                    when: !apart.settings.isEmpty,
+                    .adds([.configMismatch]),
+                    "another port or nodelist leaves no log line, and these settings could not be compared"
+                )
             } else {
                 apart.settings = open
-                apart.apply(.packetsWereRejected)
+                apart.apply(
+                    .packetsWereRejected,
+                    .leaves([.configMismatch]),
+                    "packets arrive, and corosync rejects them"
+                )
             }
             evidence.observations.append(apart)
         }
@@ -63,9 +85,12 @@ struct LoggedOutsiders {
             )
             rejection.settings = open
             // Every node whose log is here is a member, so the packets come from elsewhere.
-            if outsiders.isEmpty, state.settings[.transport] == "udp" {
-                rejection.apply(.rejectedSenderIsNoMember)
-            }
+            rejection.apply(
+                .rejectedSenderIsNoMember,
+                when: outsiders.isEmpty && state.settings[.transport] == "udp",
+                .decides([.foreignCluster]),
+                "every node is a member, so the rejected packets come from elsewhere"
+            )
             evidence.observations.append(rejection)
         }
     }

@@ -13,6 +13,7 @@ struct NodeLogReader {
     /// Whether any node has logged one of knet's links.
     private let hasLinks: Bool
     private let hasAllLogs: Bool
+    private let hasRings: Bool
 
     init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.timeouts = timeouts
@@ -21,6 +22,7 @@ struct NodeLogReader {
         quotes = LogQuotes(roster: roster, wording: wording)
         tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
         hasLinks = log.events.contains(where: Self.isAboutLink)
+        hasRings = log.events.contains { if case .membership = $0.kind { true } else { false } }
         hasAllLogs = Set(log.events.map { roster[$0] }).isSuperset(of: roster.members)
     }
 
@@ -68,16 +70,30 @@ struct NodeLogReader {
         }
         func stall(before: Int64) -> Observation {
             var stall = quotes.observation(.stalled, event, about: [], before: before)
-            stall.apply(.lateTokenHasNoReason)
+            stall.apply(
+                .lateTokenHasNoReason,
+                .leaves(Cause.poorService.union([.nodePaused, .configMismatch])),
+                "corosync logs that the token is late, but not why"
+            )
             stall.settings = [.timeouts]
             return stall
+        }
+        if event.kind == .lastLine { return state.lastLines.append(event) }
+        if case .pacemaker(.peer(let name, let isMember)) = event.kind {
+            // Without lists of members, a lost token and then a name are all that shows a loss.
+            let hasFailed = state.tokenLost.map { now.time - $0.time < timeouts.recovery } ?? false
+            if !hasRings, isMember || hasFailed { process(peer: name, isMember: isMember, event, &state, &evidence) }
+            return
         }
         defer { state.last = event }
         if state.tokenLost == nil { state.tokenLine = Citation(event) }
         switch event.kind {
         case .started(let version):
             endShutdown(at: now, &state, &evidence)
-            note(state.isRunning == true ? .restarted : .appeared, after: DaemonTime.start)
+            let isRejected = following.first.map { ChainRules.rejections.contains($0.kind) } ?? false
+            if state.isRunning == true || !isRejected {
+                note(state.isRunning == true ? .restarted : .appeared, after: DaemonTime.start)
+            }
             stop(&state, at: now, &evidence)
             if state.met.count > 1 { state.former = (state.settings, state.met.subtracting([host])) }
             state.isRunning = true
@@ -92,6 +108,9 @@ struct NodeLogReader {
             if state.isRunning != false { note(.saidGoodbye, after: DaemonTime.stop) }
             stop(&state, at: now, &evidence)
         case .shutDownByAdministrator(let node): note(.saidGoodbye, about: [.node(node)], after: DaemonTime.stop)
+        case _ where ChainRules.rejections.contains(event.kind): stop(&state, at: now, &evidence)
+        case .peerLeft(let name, isClean: true): note(.saidGoodbye, about: [roster[name: name]], after: DaemonTime.stop)
+        case .peerLeft(let name, _) where !hasRings: process(peer: name, isMember: false, event, &state, &evidence)
         case .crashed, .exited, .corosyncGone:
             if state.isRunning != false, event.kind != .exited(status: 0) {
                 note(.crashed, after: timeouts.crashNoticed)
@@ -220,6 +239,34 @@ struct NodeLogReader {
         }
     }
 
+    /// A change of the membership that is logged by name, as kernel cman and fenced do.
+    private func process(
+        peer name: String,
+        isMember: Bool,
+        _ event: LogEvent,
+        _ state: inout NodeLogState,
+        _ evidence: inout Evidence
+    ) {
+        let peer = roster[name: name]
+        let now = Moment(time: event.time)
+        if isMember { state.met.formUnion([peer, state.host]) }
+        guard peer != state.host, isMember == (state.open[peer] != nil) else { return }
+        evidence.consequences.append(
+            Consequence(
+                kind: isMember ? .nodeRejoined : .membershipChanged,
+                moment: now,
+                hosts: [peer],
+                text: "\(wording.host(peer)) \(isMember ? "rejoined" : "was removed"): \(Wording.line(event.text))",
+                line: Citation(event)
+            )
+        )
+        if let ended = state.open.removeValue(forKey: peer) { return evidence.breaks.append(ended.ended(at: now)) }
+        let since = state.tokenLost.flatMap { now.time - $0.time < timeouts.recovery ? $0 : nil } ?? now
+        state.removals.append(now)
+        state.activity.append(now)
+        state.lose(peer, since: since, event)
+    }
+
     private func processMembership(
         _ event: LogEvent,
         following: ArraySlice<LogEvent>,
@@ -240,11 +287,12 @@ struct NodeLogReader {
         }
         let members = (state.members ?? roster.members).subtracting(left).union(joined + [host])
         let id = representative.map { RingID(representative: $0, sequence: sequence) }
-        let ring = id.map(wording.ring) ?? "\(sequence)"
+        let ring = id.map(wording.ring) ?? (sequence == 0 ? View.unnumbered : "\(sequence)")
         let gone = left.filter { !joined.contains($0) }
         // A node that gets a join before its own timeout logs nothing until the new ring.
         let previous: Int64 = max(state.views.last?.moment.time ?? 0, now.time - timeouts.gathering)
         let lossElsewhere: Int64 = tokenLosses.from(previous + 1, by: \.time).first?.time ?? now.time
+        if sequence == 0, lossElsewhere < now.time { failed = left }
         if joined != [host] {
             state.views.append(
                 View(
@@ -277,7 +325,11 @@ struct NodeLogReader {
             evidence.observations.append(
                 quotes.observation(.foreignRing, event, about: [], before: Threshold.unrest, after: Threshold.unrest)
                     .inferred.with {
-                        $0.apply(.ownIDLeftTheRing)
+                        $0.apply(
+                            .ownIDLeftTheRing,
+                            .adds([.duplicateNodeID]),
+                            "a node never leaves its own ring, so another host has its id"
+                        )
                         $0.mayBeBystanders = true
                     }
             )
@@ -317,16 +369,7 @@ struct NodeLogReader {
         // With knet, the link messages show which node cannot reach which.
         for peer in failed where !state.usesKnet && peer != host && !joined.contains(peer) && !isExcludedByJoins {
             let since = state.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
-            state.open[peer] = Break(
-                asker: host,
-                target: peer,
-                manner: .logged,
-                lastContact: since,
-                onset: since,
-                until: now,
-                isOpen: true,
-                line: Citation(event)
-            )
+            state.lose(peer, since: since, event)
         }
         for peer in joined {
             if let ended = state.open.removeValue(forKey: peer) { evidence.breaks.append(ended.ended(at: now)) }
@@ -430,6 +473,7 @@ struct NodeLogReader {
         state.openLinks = [:]
         state.lateTokens = []
         if !isEnd {
+            state.ends.append(now)
             state.isRunning = false
             state.isQuorate = false
             state.hasLostQuorum = false
@@ -445,7 +489,7 @@ struct NodeLogReader {
         func over(_ period: [LogEvent], _ sign: Sign, about hosts: [Host]? = nil) -> Observation {
             let length = Moment(time: period[period.count - 1].time).time - Moment(time: period[0].time).time
             return quotes.observation(sign, period[0], about: hosts, after: length).with {
-                if period.count > 1 { $0.text += ", \(period.count) times" }
+                if period.count > 1 { $0.text += ", \(period.reduce(0) { $0 + $1.count }) times" }
             }
         }
         for period in periods(state.pauses) {
@@ -528,4 +572,12 @@ private enum Threshold {
     static let deviceStart = 5 * Span.second
     /// The retransmissions that a new ring causes end within this time.
     static let newRing = 500 * Span.millisecond
+}
+
+extension Rule {
+    fileprivate static let strangersDisturbMulticast = Rule(
+        .strangersDisturbMulticast,
+        .adds([.foreignCluster, .duplicateNodeID]),
+        "over multicast, the joins of any host can break up the ring"
+    )
 }

@@ -18,6 +18,8 @@ struct NodeLogState {
     /// The line that began a clean shutdown which is still in progress.
     var shutdown: LogEvent?
     var views: [View] = []
+    /// When it logged the loss of a member by name.
+    var removals: [Moment] = []
     var open: [Host: Break] = [:]
     var openLinks: [Host: [UInt8: Break]] = [:]
     /// When it logged that it was still working: a timeout or a new ring.
@@ -52,6 +54,10 @@ struct NodeLogState {
     /// The rings that it formed with the same members again, although no node had lost the token.
     var needlessRings: [LogEvent] = []
     var pauses: [LogEvent] = []
+    /// The last line before each boot.
+    var lastLines: [LogEvent] = []
+    /// When corosync ended or started, or the host booted.
+    var ends: [Moment] = []
     var retransmits: [LogEvent] = []
     var rejections: [LogEvent] = []
     var deviceLost: LogEvent?
@@ -60,4 +66,17 @@ struct NodeLogState {
     var settings: [Setting: String] = [:]
     /// The settings of its latest earlier run in which it had met other nodes, and those nodes.
     var former: (settings: [Setting: String], peers: Set<Host>)?
+
+    mutating func lose(_ peer: Host, since: Moment, _ event: LogEvent) {
+        open[peer] = Break(
+            asker: host,
+            target: peer,
+            manner: .logged,
+            lastContact: since,
+            onset: since,
+            until: Moment(time: event.time),
+            isOpen: true,
+            line: Citation(event)
+        )
+    }
 }

@@ -1,0 +1,216 @@
+import ClusterLogs
+import Reporting
+
+/// A line among its neighbours.
+struct LineFacts {
+    let events: [LogEvent]
+    let index: Int
+
+    /// A healthy cluster holds fewer elections than this in a minute.
+    static let electionLoop = 15
+    private static let nearby = 60 * Span.second
+    private static let neighbourLimit = 200
+    /// A daemon logs the reason for its exit within this time, and its clients notice the exit.
+    private static let lastWords = 5 * Span.second
+
+    var event: LogEvent { events[index] }
+    var kind: LogEvent.Kind { events[index].kind }
+
+    private var before: [LogEvent] {
+        events[..<index].suffix(Self.neighbourLimit).filter { event.time - $0.time <= Self.nearby }
+    }
+
+    private var near: [LogEvent] {
+        before + events[index...].prefix(Self.neighbourLimit).filter { $0.time - event.time <= Self.nearby }
+    }
+
+    private var ownLastWords: [LogEvent] {
+        before.filter { $0.host == event.host && event.time - $0.time <= Self.lastWords }
+    }
+
+    fileprivate var isAmidElections: Bool { near.contains(where: \.isElectionLoop) }
+
+    fileprivate var newerCIB: LogEvent? {
+        near.first { if case .pacemaker(.newerCIB(_?)) = $0.kind { true } else { false } }
+    }
+
+    fileprivate var followsStopOfCorosyncAlone: Bool {
+        ownLastWords.contains { $0.kind == .stopping }
+            && !before.contains {
+                $0.host == event.host && [.pacemaker(.stopping), .pacemaker(.stopped)].contains($0.kind)
+            }
+            && near.contains { if case .fencing = $0.kind { true } else { false } }
+    }
+
+    /// The line that has the details.
+    var witness: LogEvent {
+        switch kind {
+        case .exited: ownLastWords.last { $0.kind == .unrecognised || $0.kind == .configRejected } ?? event
+        case .pacemaker(.gaveUp): ownLastWords.first { $0.level == .error } ?? event
+        case .pacemaker(.election): newerCIB ?? event
+        default: event
+        }
+    }
+
+    /// The hosts that the line is about.
+    func hosts(_ roster: Roster) -> [Host] {
+        switch witness.kind {
+        case .pacemaker(.incompatible(let name)), .pacemaker(.newerCIB(let name)),
+            .pacemaker(.notInstalled(_, let name)),
+            .cman(.joinRefused(let name)), .cman(.returnedWithState(let name)):
+            [roster[name, in: event]]
+        case .cman(.evicted(let node)): [.node(node)]
+        case .pacemaker(.activeTwice(let resource)):
+            Set(
+                near.compactMap {
+                    if case .pacemaker(.foundRunning(resource, let name)) = $0.kind {
+                        roster[name, in: $0]
+                    } else {
+                        nil
+                    }
+                }
+            ).sorted()
+        case .pacemaker(.election), .pacemaker(.maintenance): []
+        default: [roster[event]]
+        }
+    }
+}
+
+extension LogEvent {
+    var isElectionLoop: Bool { kind == .pacemaker(.election) && count >= LineFacts.electionLoop }
+}
+
+extension ChainRules {
+    /// COROSYNC_DONE_LOGCONFIGREAD and COROSYNC_DONE_MAINCONFIGREAD of exec/util.h, and the parser's own line.
+    static let rejections: [LogEvent.Kind] = [.exited(status: 7), .exited(status: 8), .configRejected]
+
+    /// Lines that state a cause. Each replaces a vaguer diagnosis of its host at that time.
+    static let causes: [ChainRule<LineFacts>] = [
+        .init("configRejected", .warning, [.configRejected], "corosync could not start on {node}: {line}") {
+            rejections.contains($0.kind)
+        },
+        .init(
+            "corosyncOutOfMemory",
+            .warning,
+            [.daemonDied],
+            "the OOM killer ended corosync on {node}",
+            advice: Cause.outOfMemory.advice
+        ) { $0.kind == .trouble(.outOfMemory(process: "corosync")) },
+        .init("expelled", .warning, [.nodeKilled], "another node expelled {node}: {line}") {
+            if case .killed(_?) = $0.kind { true } else { false }
+        },
+        .init("guardActed", .critical, [.relayFailed], "the relay failed on {node}: {line}") { $0.kind == .guardActed },
+        .init(
+            "corosyncStoppedFirst",
+            .warning,
+            [.daemonDied],
+            "corosync was stopped on {node} while the resource manager still ran",
+            advice: "stop Pacemaker or rgmanager before corosync"
+        ) { $0.kind == .corosyncGone && $0.followsStopOfCorosyncAlone },
+        .init("lockedOut", .warning, [.versionLockout], "{node} is locked out by its version of Pacemaker: {line}") {
+            if case .pacemaker(.incompatible) = $0.kind { true } else { false }
+        },
+        .init(
+            "newerCIBWins",
+            .critical,
+            [.electionLoop],
+            "the elections repeat, because the DC cannot read the CIB of {node}: {line}"
+        ) { $0.event.isElectionLoop && $0.newerCIB != nil },
+        .init("electionsRepeat", .critical, [.electionLoop], "the elections of a DC repeat: {line}") {
+            $0.event.isElectionLoop
+        },
+        .init(
+            "cibIsTooNew",
+            .warning,
+            [.versionLockout],
+            "Pacemaker on {node} is too old for the cluster's CIB: {line}"
+        ) { $0.kind == .pacemaker(.newerCIB(from: nil)) && !$0.isAmidElections },
+        .init(
+            "activeTwice",
+            .critical,
+            [.activeTwice],
+            "{resource} was active on several nodes, which can corrupt its data"
+        ) { if case .pacemaker(.activeTwice) = $0.kind { true } else { false } },
+        .init("heuristicFailed", .warning, [.nodeIsolated], "a heuristic of qdiskd failed on {node}: {line}") {
+            $0.kind == .cman(.heuristicFailed)
+        },
+        .init(
+            "evicted",
+            .warning,
+            [.hostDown, .nodePaused, .storageError],
+            "qdiskd evicted {node}, which had stopped writing to the quorum disk",
+            advice: "read that node's log: it went down, was frozen, or lost its path to the disk"
+        ) { if case .cman(.evicted) = $0.kind { true } else { false } },
+        .init(
+            "returnedWithState",
+            .critical,
+            [.nodeIsolated, .nodePaused],
+            "{node} was cut off or frozen, and cman refused its return without a restart: {line}"
+        ) { if case .cman(.returnedWithState) = $0.kind { true } else { false } },
+        .init("joinRefused", .warning, [.joinRefused], "{node} could not join: {line}") {
+            if case .cman(.joinRefused) = $0.kind { true } else { false }
+        },
+        .init("transitionStuck", .critical, [.transitionStuck], "{node} gave up a transition that did not end") {
+            $0.kind == .cman(.transitionStuck)
+        },
+    ]
+
+    /// These are steps of their host's incident, if it has one.
+    static let deaths: [ChainRule<LineFacts>] = [
+        .init("daemonDied", .warning, [.pacemakerDied], "a daemon of Pacemaker died on {node}: {line}") {
+            if case .pacemaker(.daemonDied) = $0.kind { true } else { false }
+        },
+        .init(
+            "pacemakerGaveUp",
+            .warning,
+            [.pacemakerDied],
+            "Pacemaker ended on {node} after a fatal error: {line}",
+            advice: "correct that error, and start Pacemaker again"
+        ) { $0.kind == .pacemaker(.gaveUp) },
+    ]
+
+    /// Trouble of a host is a finding only if it triggers no other.
+    static let circumstances: [ChainRule<LineFacts>] = [
+        .init("outOfMemory", .warning, [.outOfMemory], "the OOM killer ended {process} on {node}") {
+            if case .trouble(.outOfMemory) = $0.kind { true } else { false }
+        },
+        .init("hungTask", .warning, [.storageError], "{process} hung in the kernel on {node}, usually on I/O") {
+            if case .trouble(.hungTask) = $0.kind { true } else { false }
+        },
+        .init("ioErrors", .warning, [.storageError], "the kernel of {node} reported I/O errors") {
+            $0.kind == .trouble(.storageError)
+        },
+        .init("lockup", .warning, [.nodePaused], "a CPU of {node} was stuck") { $0.kind == .trouble(.lockup) },
+        .init("highLoad", .notice, [.nodeOverloaded], "Pacemaker found a high load on {node}") {
+            $0.kind == .trouble(.highLoad)
+        },
+        .init(
+            "sbdServant",
+            .warning,
+            [.selfFenced],
+            "a servant of sbd on {node} was unhealthy, which can reset the host"
+        ) { $0.kind == .trouble(.sbdServant) },
+        .init("cardHung", .warning, [.linkDown], "a network card of {node} hung") {
+            $0.kind == .trouble(.networkCardHang)
+        },
+        .init(
+            "watchdogStarved",
+            .warning,
+            [.selfFenced],
+            "sbd on {node} stopped feeding the watchdog, and recovered in time"
+        ) { if case .watchdogStarved = $0.kind { true } else { false } },
+        .init(
+            "quorumDiskFailed",
+            .warning,
+            [.qdeviceLost],
+            "{node} could not use the quorum disk in time: {line}",
+            advice: Cause.qdeviceLost.adviceForCman
+        ) { $0.kind == .cman(.quorumDiskFailed) },
+        .init("notInstalled", .notice, [.agentMissing], "{node} cannot run {resource}: {line}") {
+            if case .pacemaker(.notInstalled) = $0.kind { true } else { false }
+        },
+        .init("maintenance", .notice, [.maintenance], "maintenance mode was switched on") {
+            $0.kind == .pacemaker(.maintenance(isOn: true))
+        },
+    ]
+}

@@ -1,0 +1,212 @@
+import ClusterLogs
+import Reporting
+
+/// Follows each node to the end of the input: by its own lines, by those of its peers, and by its packets.
+struct NodeFates {
+    private struct Node {
+        /// How its corosync or its host ended, unless it has started since.
+        var end: Fate?
+        /// The same for Pacemaker or rgmanager.
+        var manager: Fate?
+        /// What its peers last logged about it.
+        var report: Fate?
+        var ring: (members: Set<Host>, sighting: Sighting)?
+        var started: Sighting?
+        var lastDeath: Sighting?
+        /// When a peer last saw it return.
+        var rejoined: Int64?
+        var isShuttingDown = false
+    }
+
+    private let analysis: CaptureAnalysis
+    private let outline: Outline
+    private var roster: Roster { outline.roster }
+    private var nodes: [Host: Node] = [:]
+    /// When rgmanager last logged the shutdown of a member, which it does not name.
+    private var lastShutdown: Int64?
+    private var lastTokenLoss: Int64?
+
+    /// Lines within this time of each other are about one departure.
+    private static let sameDeparture = 120 * Span.second
+    /// A node that is alone for no longer than this after its start may be about to join.
+    private static let joining = 5 * Span.second
+
+    init(_ analysis: CaptureAnalysis, _ events: [LogEvent], _ outline: Outline) {
+        self.analysis = analysis
+        self.outline = outline
+        var fences = outline.fences.filter { !$0.isPresumed }.sorted { $0.reset ?? $0.begin < $1.reset ?? $1.begin }[
+            ...
+        ]
+        for event in events {
+            while let fence = fences.first, fence.reset ?? fence.begin < event.time { process(fences.removeFirst()) }
+            let sighting = Sighting(event, roster)
+            Self.process(own: event, sighting, &nodes[outline.roster[event], default: Node()])
+            processPeers(event, sighting)
+        }
+        for fence in fences { process(fence) }
+    }
+
+    func isShuttingDown(_ host: Host) -> Bool { nodes[host]?.isShuttingDown == true }
+
+    var all: [Host: Fate] {
+        let captured = CapturedFates(analysis: analysis, outline: outline).all
+        let main = mainRing
+        var fates: [Host: Fate] = [:]
+        for host in roster.members.union(nodes.keys).union(captured.keys) {
+            let logged = fate(of: host, main)
+            let isDecided = logged.map {
+                $0.state == .down || $0.state == .stopped || $0.time > captured[host]?.time ?? 0
+            }
+            fates[host] =
+                isDecided == true ? logged : captured[host] ?? logged ?? Fate(.unknown, "no membership is shown", nil)
+        }
+        return fates
+    }
+
+    /// The largest ring that none of its members has since replaced with one that lacks the writer.
+    private var mainRing: (members: Set<Host>, sighting: Sighting)? {
+        let current = nodes.sorted { $0.key < $1.key }.filter { host, node in
+            guard let ring = node.ring, node.end == nil else { return false }
+            return ring.members.compactMap { nodes[$0]?.ring }.allSatisfy {
+                $0.members.contains(host) || host.isName || $0.sighting.time < ring.sighting.time
+            }
+        }
+        return current.compactMap(\.value.ring).max {
+            ($0.members.count, $0.sighting.time) < ($1.members.count, $1.sighting.time)
+        }
+    }
+
+    private func fate(of host: Host, _ main: (members: Set<Host>, sighting: Sighting)?) -> Fate? {
+        let node = nodes[host] ?? Node()
+        if node.end?.state == .down { return node.end }
+        if node.manager?.state == .down { return node.manager }
+        if let end = node.end { return end }
+        if let main, main.members.contains(host),
+            node.report?.state ?? .running == .running || node.report?.time ?? 0 <= main.sighting.time
+                || main.sighting.host == host
+        {
+            return node.manager
+                ?? Fate(.running, "in a ring of \(Phrase.count(main.members.count, "node"))", main.sighting)
+        }
+        if let main, let ring = node.ring {
+            if ring.members.isDisjoint(with: main.members),
+                ring.members.count > 1 || node.started?.time ?? 0 < node.report?.time ?? 0
+            {
+                return Fate(.down, "in a separate ring", ring.sighting)
+            }
+            if host.isName, ring.members == main.members {
+                return Fate(.running, "one of the nodes above", ring.sighting)
+            }
+        }
+        guard let started = node.started, started.time > node.report?.time ?? 0 else {
+            return node.report ?? node.manager
+        }
+        // A log that ends with the start shows no more than that the node had not joined yet.
+        let isApart = main != nil && !host.isName && outline.whole.evidence.end.time - started.time > Self.joining
+        return Fate(isApart ? .down : .unknown, "started, and not seen to join", started)
+    }
+
+    private mutating func process(_ fence: Fence) {
+        guard fence.reset != nil || fence.failure != nil && !fence.wasMember else { return }
+        let sighting =
+            (fence.success ?? fence.failure)?.sighting ?? fence.request ?? Sighting(Moment(time: fence.begin))
+        guard fence.rejoin == nil else { return }
+        nodes[fence.target, default: Node()].end = Fate(
+            .down,
+            fence.reset == nil ? "lost, and not fenced" : "fenced",
+            sighting
+        )
+    }
+
+    private static func process(own event: LogEvent, _ sighting: Sighting, _ node: inout Node) {
+        func fate(_ state: EndState, _ text: String) -> Fate { Fate(state, text, sighting) }
+        switch event.kind {
+        case .started:
+            node.end = nil
+            node.ring = nil
+            node.started = sighting
+        case .stopping, .exited(status: 0): node.end = node.end ?? fate(.stopped, "stopped cleanly")
+        case _ where ChainRules.rejections.contains(event.kind), .configVersion, .cman(.joinRefused(nil)):
+            node.end = fate(.down, "its start failed")
+        case .crashed, .exited, .corosyncGone: node.end = node.end ?? fate(.down, "corosync ended")
+        case .killed, .cman(.transitionStuck): node.end = fate(.down, "expelled from the cluster")
+        case .booted where node.ring != nil || node.started != nil:
+            node.end = node.end ?? fate(node.isShuttingDown ? .stopped : .down, "rebooted, and not started again")
+        case .hostShuttingDown, .pacemaker(.stopping): node.isShuttingDown = node.manager?.state != .down
+        case .pacemaker(.started):
+            node.manager = nil
+            node.lastDeath = nil
+            node.isShuttingDown = false
+        case .pacemaker(.gaveUp), .pacemaker(.daemonDied("pacemakerd")):
+            node.manager = fate(.down, "Pacemaker ended with an error")
+        case .pacemaker(.incompatible(nil)): node.manager = fate(.down, "Pacemaker did not join")
+        case .pacemaker(.daemonDied) where !node.isShuttingDown: node.lastDeath = sighting
+        case .pacemaker(.stopped) where node.manager == nil:
+            let hasFailed = node.lastDeath.map { event.time - $0.time < sameDeparture } ?? false
+            node.manager = fate(hasFailed ? .down : .stopped, "its resource manager was shut down")
+            node.isShuttingDown = !hasFailed
+        case .pacemaker(.result), .fencing, .peerLeft:
+            if node.report == nil, node.started == nil, event.frame == nil {
+                node.report = fate(.running, "acts as a member")
+            }
+        // Without member lists, quorum is all that a node logs of its own membership.
+        case .quorum(true) where node.ring == nil && node.end == nil: node.report = fate(.running, "quorate")
+        default: break
+        }
+    }
+
+    private mutating func processPeers(_ event: LogEvent, _ sighting: Sighting) {
+        let writer = roster[event]
+        func isRecent(_ time: Int64?) -> Bool { time.map { event.time - $0 < Self.sameDeparture } ?? false }
+        func leave(_ host: Host, isClean: Bool) {
+            guard host != writer else { return }
+            // A node whose Pacemaker gives up leaves cleanly too.
+            if isClean, isRecent(nodes[host]?.rejoined), !isShuttingDown(host) {
+                nodes[host]?.report = Fate(.unknown, "left again soon after it had joined", sighting)
+                return
+            }
+            nodes[host, default: Node()].report = Fate(
+                isClean ? .stopped : .down,
+                isClean ? "left cleanly" : "lost",
+                sighting
+            )
+        }
+        func join(_ host: Host) {
+            var node = nodes[host] ?? Node()
+            if node.report?.state == .stopped {
+                node.rejoined = event.time
+                node.isShuttingDown = false
+            }
+            node.report = Fate(.running, "joined", sighting)
+            // Its own log may have ended before its return.
+            if let end = node.end, host != writer, event.time - end.time > Self.joining {
+                node = Node(report: node.report)
+            }
+            nodes[host] = node
+        }
+        switch event.kind {
+        case .tokenLost: lastTokenLoss = event.time
+        case .members(let members): nodes[writer]?.ring = (Set(members.map(Host.node)), sighting)
+        case .membership(_, _, let joined, let left):
+            let hasWaited = lastTokenLoss.map { event.time - $0 <= outline.timeouts.detection } ?? false
+            for node in left { leave(.node(node), isClean: !hasWaited) }
+            for node in joined where .node(node) != writer { join(.node(node)) }
+            nodes[writer]?.ring?.members.subtract(left.map(Host.node))
+            nodes[writer]?.ring?.members.formUnion(joined.map(Host.node))
+        case .failedToLeave(let failed):
+            for host in failed.map(Host.node) where nodes[host]?.report?.state != .running {
+                leave(host, isClean: false)
+            }
+        case .peerLeft(let name, let isClean): leave(roster[name: name], isClean: isClean)
+        case .pacemaker(.shutdownRequested(let name?)):
+            nodes[outline.roster[name: name], default: Node()].isShuttingDown = true
+        case .pacemaker(.shutdownRequested): lastShutdown = event.time
+        case .pacemaker(.peer(let name, isMember: true)): join(roster[name: name])
+        case .pacemaker(.peer(let name, isMember: false)) where nodes[writer]?.ring == nil:
+            let host = roster[name: name]
+            guard nodes[host]?.report?.state ?? .running == .running else { break }
+            leave(host, isClean: isShuttingDown(host) || isRecent(lastShutdown))
+        default: break
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import ClusterLogs
+
+/// How a node or a service is at the end of the input, the worst first.
+enum EndState: Comparable {
+    case down, unknown
+    /// With evidence that this was intended.
+    case stopped
+    case running
+}
+
+/// An end state, and what shows it.
+struct Fate {
+    var state: EndState
+    var text: String
+    var sighting: Sighting?
+
+    init(_ state: EndState, _ text: String, _ sighting: Sighting?) {
+        self.state = state
+        self.text = text
+        self.sighting = sighting
+    }
+
+    var time: Int64 { sighting?.time ?? 0 }
+}
+
+/// The state of each node and service at the end of the input. It needs no knowledge of causes.
+struct Outcome {
+    let nodes: [Host: Fate]
+    private(set) var services: [String: Fate] = [:]
+    /// The outages that left a service down.
+    private(set) var lasting: [ResourceHistory.Outage] = []
+
+    private let hasAllLogs: Bool
+    /// Whether the resource manager was stopped on every node that has a log.
+    private let isShutDown: Bool
+    /// Until when a capture would have shown a start.
+    private let capturedUntil: Int64
+
+    /// The DC begins the next action within this time.
+    private static let nextAction = 3 * Span.second
+
+    init(_ analysis: CaptureAnalysis, _ events: [LogEvent], _ outline: Outline, _ resources: ResourceHistory) {
+        let fates = NodeFates(analysis, events, outline)
+        let writers = analysis.log.hosts.map { outline.roster[$0] }
+        nodes = fates.all
+        hasAllLogs = writers.count > 1 && writers.count >= outline.roster.members.count
+        isShutDown = !writers.isEmpty && writers.allSatisfy(fates.isShuttingDown)
+        capturedUntil = outline.whole.evidence.views.last?.members.count == 1 ? 0 : analysis.recording.last?.time ?? 0
+        for (resource, runs) in Dictionary(grouping: resources.runs, by: \.resource)
+        where !resources.isFenceDevice(resource) {
+            services[resource] = fate(of: runs, outline)
+        }
+        for outage in resources.outages where outage.end == nil && !outage.isOfInstance {
+            let state = state(after: outage)
+            let loss =
+                outage.beginning == .nodeLost
+                ? "lost" : outage.beginning == .failed ? "failed" : outage.needsPromotion ? "demoted" : "stopped"
+            let sequel =
+                switch state {
+                case .stopped: outage.isDisabled ? "by an administrator" : "with the whole cluster"
+                case .down: "and not \(outage.needsPromotion ? "promoted" : "started") again"
+                case .running, .unknown: "and the input shows no recovery"
+                }
+            let text = "\(loss) on \(outline.wording.host(outage.host)), \(sequel)"
+            services[outage.resource] = Fate(state, text, Sighting(outage.from, outline.roster))
+            if state == .down { lasting.append(outage) }
+        }
+    }
+
+    private func fate(of runs: [ResourceHistory.Run], _ outline: Outline) -> Fate {
+        let live = runs.filter {
+            $0.until == nil && nodes[$0.host]?.state != .down && nodes[$0.host]?.state != .stopped
+        }
+        guard let start = live.last?.start else {
+            return Fate(.unknown, "last seen on \(outline.wording.hosts(runs.suffix(1).map(\.host)))", nil)
+        }
+        return Fate(
+            .running,
+            "on \(outline.wording.hosts(Set(live.map(\.host)).sorted()))",
+            Sighting(start, outline.roster)
+        )
+    }
+
+    func state(after outage: ResourceHistory.Outage) -> EndState {
+        guard outage.end == nil else { return .running }
+        guard outage.hasStopped, !outage.isOfInstance else { return .unknown }
+        if outage.from.frame != nil {
+            // Packets show neither the scheduler's decisions nor, as a rule, those of an administrator.
+            let hasFault = outage.lastFailure != nil || outage.missingAgent != nil
+            return hasFault && capturedUntil - outage.latest.time >= Self.nextAction ? .down : .unknown
+        }
+        if outage.isDisabled { return .stopped }
+        if isShutDown, outage.beginning == .stopped, outage.lastFailure == nil {
+            return hasAllLogs ? .stopped : .unknown
+        }
+        return outage.isGivenUp || hasAllLogs && (!outage.isPending || outage.lastFailure != nil) ? .down : .unknown
+    }
+}

@@ -1,0 +1,88 @@
+import ClusterLogs
+import Reporting
+
+/// Makes sure that each node and service that stayed down has a finding, whether or not a rule knows why.
+struct OutcomeFindings {
+    let outcome: Outcome
+    let events: [LogEvent]
+    let roster: Roster
+    let wording: Wording
+
+    /// What happens within this time of a loss may have to do with it.
+    private static let margin = 120 * Span.second
+    /// Only the latest incidents can explain the end of the input.
+    private static let lookback = 256
+
+    func complete(_ incidents: inout [Incident]) {
+        let faults = incidents.indices.filter { incidents[$0].finding.severity != .notice }
+        var latest = Array(faults.sorted { incidents[$0].lastStep < incidents[$1].lastStep }.suffix(Self.lookback))
+        func owner(at time: Int64, where fits: (Incident) -> Bool) -> Int? {
+            latest.suffix(Self.lookback).last { index in
+                let incident = incidents[index]
+                return incident.time <= time + Self.margin
+                    && time <= max(incident.until, incident.lastStep) + Self.margin && fits(incident)
+            }
+        }
+        func begin(_ kind: Consequence.Kind, of hosts: [Host], _ name: String, _ fate: Fate) -> Int {
+            latest.append(incidents.count)
+            incidents.append(unexplained(kind, of: hosts, name, fate))
+            return incidents.count - 1
+        }
+        for (host, fate) in outcome.nodes.sorted(by: { $0.key < $1.key }) where fate.state == .down {
+            guard let sighting = fate.sighting else { continue }
+            let text = "\(wording.host(host)) was down at the end of the input"
+            let step = Consequence(
+                kind: .nodeDown,
+                moment: sighting.moment,
+                hosts: [host],
+                text: text,
+                line: sighting.line
+            )
+            if let index = owner(
+                at: fate.time,
+                where: { $0.involved.contains(host) && !$0.reasons.isEmpty && $0.resource == nil }
+            ) {
+                if !incidents[index].has(.nodeFenced) { incidents[index].add([step]) }
+            } else if owner(at: fate.time, where: { $0.explainsLoss(of: host) }) == nil {
+                let index = begin(.nodeDown, of: [host], wording.host(host), fate)
+                // Only its own log can show that nobody stopped the node.
+                if sighting.host == host { incidents[index].add([step]) }
+            }
+        }
+        let reported = Set(
+            faults.flatMap { incidents[$0].consequences }.filter { $0.kind == .resourceDown }.map(\.resource)
+        )
+        let writer = ChainWriter(roster: roster, wording: wording)
+        for outage in outcome.lasting where !reported.contains(outage.resource) {
+            guard let fate = outcome.services[outage.resource] else { continue }
+            let known = owner(at: fate.time) {
+                $0.has(.resourceDown) || $0.has(.quorumLost) && $0.time <= fate.time + Episode.slack
+            }
+            let index = known ?? begin(.resourceDown, of: [], outage.resource.visible, fate)
+            if known == nil { incidents[index].resource = outage.resource }
+            incidents[index].add(writer.steps(of: outage, since: fate.time, state: .down))
+        }
+    }
+
+    private func unexplained(_ kind: Consequence.Kind, of hosts: [Host], _ name: String, _ fate: Fate) -> Incident {
+        let near = events.from(fate.time - Self.margin, by: \.time).prefix { $0.time <= fate.time + Self.margin }
+        return Incident(
+            .warning,
+            kind.rawValue,
+            [.unknown],
+            of: hosts,
+            at: fate.time,
+            "\(name) is down for no known reason: \(fate.text)",
+            details: ErrorDigest(near, roster, around: fate.time).lines,
+            frames: [fate.sighting?.moment.frame],
+            advice: wording.advice(.unknown)
+        )
+    }
+}
+
+extension Incident {
+    /// A fault of the ring can cost any node, and may know this one by another identity.
+    fileprivate func explainsLoss(of host: Host) -> Bool {
+        candidates != [.unknown] && (resource == nil || involved.contains(host) && has(.nodeFenced, .fencingFailed))
+    }
+}

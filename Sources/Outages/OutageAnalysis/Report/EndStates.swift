@@ -1,0 +1,115 @@
+import ClusterLogs
+import Dissection
+import Reporting
+
+import struct Dissection.TextTable
+
+extension AnalysisReport {
+    public enum Verdict: String, Encodable, Sendable {
+        /// Each node and service was seen to run, or to be stopped on purpose.
+        case good
+        case bad, unknown
+    }
+
+    /// A node or a service at the end of the input.
+    public struct State: Encodable, Sendable {
+        public var name: String
+        public var node: UInt32?
+        /// `running`, `stopped`, `down` or `unknown`.
+        public var state: String
+        public var summary: String
+        /// When and where the input shows it.
+        public var time: String?
+        public var localTime: String?
+        public var source: String?
+    }
+
+    public struct Ending: Encodable, Sendable {
+        public var verdict: Verdict
+        public var nodes: [State]
+        public var services: [State]
+        /// The versions that changed, and the feature sets in a capture if they differ.
+        public var versions: [String]
+        /// The distinct errors and warnings, unless a finding lists them.
+        public var errors: [String]
+    }
+
+    /// The text lists no more services than this, those that are down first.
+    private static let serviceLimit = 20
+
+    var endTable: TitledTable? {
+        guard !end.nodes.isEmpty || !end.services.isEmpty else { return nil }
+        var table = TextTable(["node or service", "state", "since", "evidence"], numbers: [])
+        for entry in end.nodes + end.services.prefix(Self.serviceLimit) {
+            let since = (entry.localTime ?? entry.time).map { Self.clock($0, withDate: true) } ?? ""
+            let source = entry.source.map { " (\($0.split(separator: "/").suffix(2).joined(separator: "/")))" } ?? ""
+            table.add([entry.name, entry.state, since, entry.summary + source])
+        }
+        let omitted = end.services.count - Self.serviceLimit
+        return TitledTable(
+            title: "At the end of the input",
+            table: table,
+            remark: omitted > 0 ? "and \(omitted) more services (`--json` has all)" : nil
+        )
+    }
+
+    /// The lists that follow the findings.
+    var endLists: [(title: String, lines: [String])] {
+        [("Versions", Array(end.versions.suffix(Self.serviceLimit))), ("Distinct errors and warnings", end.errors)]
+            .filter { !$0.1.isEmpty }
+    }
+}
+
+extension CaptureAnalysis {
+    /// Errors within this time of a start or a stop are part of it.
+    private static let settling = 60 * Span.second
+
+    func ending(_ diagnosis: Diagnosis) -> AnalysisReport.Ending {
+        let outcome = diagnosis.outcome
+        let faults = diagnosis.incidents.filter { $0.severity != .notice }
+        let fates = Array(outcome.nodes.values) + outcome.services.values
+        // An observation says nothing about the time after a later error.
+        let lastError = log.events.last { $0.level == .error }?.time ?? 0
+        let isShown =
+            fates.allSatisfy { $0.state != .unknown } && fates.contains { $0.time + Self.settling > lastError }
+        let isBad = faults.contains { $0.rank < 2 || $0.severity == .critical }
+        let services = outcome.services.sorted { ($0.value.state, $0.key) < ($1.value.state, $1.key) }
+        return AnalysisReport.Ending(
+            verdict: isBad ? .bad : isShown && faults.isEmpty ? .good : .unknown,
+            nodes: outcome.nodes.sorted { $0.key < $1.key }.map {
+                state(diagnosis.wording.host($0), $1, node: $0.node)
+            },
+            services: services.map { state($0.visible, $1, node: nil) },
+            versions: diagnosis.versions.changes.map(sentence) + featureSets(diagnosis.wording),
+            errors: faults.contains { $0.candidates == [.unknown] }
+                ? [] : ErrorDigest(log.events, diagnosis.roster, around: faults.first?.time).lines
+        )
+    }
+
+    private func state(_ name: String, _ fate: Fate, node: UInt32?) -> AnalysisReport.State {
+        let source = fate.sighting.flatMap { $0.line ?? ($0.moment.frame > 0 ? .frame($0.moment.frame) : nil) }
+        return AnalysisReport.State(
+            name: name,
+            node: node,
+            state: "\(fate.state)",
+            summary: fate.text,
+            time: fate.sighting.map { CalendarTime(nanoseconds: $0.time).text },
+            localTime: fate.sighting.flatMap { local($0.time) },
+            source: source?.text
+        )
+    }
+
+    private func sentence(_ change: Consequence) -> String {
+        let time = local(change.moment.time) ?? CalendarTime(nanoseconds: change.moment.time).text
+        return "\(AnalysisReport.clock(time, withDate: true)) \(change.text) (\(change.citation?.text ?? ""))"
+    }
+
+    private func featureSets(_ wording: Wording) -> [String] {
+        let watch = fencing.controllers
+        guard Set(watch.controllers.values.map(\.featureSet)).count > 1 else { return [] }
+        return watch.controllers.sorted { $0.key < $1.key }.map {
+            "\(wording.node($0)) has the feature set \($1.featureSet.visible)"
+                + ($0 == watch.coordinator ? ", and is the DC" : "")
+        }
+    }
+}

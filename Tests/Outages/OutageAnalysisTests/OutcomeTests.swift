@@ -1,0 +1,139 @@
+import Captures
+import ClusterLogs
+import TestSupport
+import Testing
+
+@testable import OutageAnalysis
+
+/// The end states, failed upgrades, and the logs of cman clusters.
+@Suite struct OutcomeTests {
+    private static let folder = "\(TestSupport.folder)/../Tests/Captures"
+
+    static func logs(_ names: String...) throws -> CaptureAnalysis {
+        var analysis = CaptureAnalysis(inputs: [])
+        analysis.log = try LogReader().read(names.map { LogInput(path: "\(folder)/outages/\($0)") })
+        return analysis
+    }
+
+    static func alarms(_ lines: [String]) throws -> [AnalysisReport.Entry] {
+        RebuiltOutageTests.alarms(try ChainTests.analysis(lines).report())
+    }
+
+    @Test(arguments: [
+        ("written/corosync-will-not-start.log", "config-rejected", "authkey: No such file"),
+        ("written/older-node-refused.log", "version-lockout", "birch"),
+        ("written/agent-missing.log", "agent-missing", "mail is down, because birch"),
+        ("written/rhel4-node-lost.log", "undecided", "birch was fenced; web started on alder"),
+        ("written/rhel6-fencing-fails.log", "undecided", "qdiskd evicted node 2 (birch)"),
+        ("written/rhel6-service-failed.log", "stop-failed", "webdata"),
+        ("written/new-node-id.log", "fence-requested", "node 2 (birch) was fenced"),
+        ("old-schema.tar.xz", "version-lockout", "validate-with"),
+        ("forgotten-ban.tar.xz", "unknown", "writer is down"),
+    ])
+    func whatStaysDownIsReportedWithAndWithoutRules(_ name: String, _ cause: String, _ text: String) throws {
+        var analysis = try Self.logs(name)
+        let alarms = RebuiltOutageTests.alarms(analysis.report())
+        try #require(alarms.map(\.cause) == [cause], "\(alarms.map(\.summary))")
+        #expect(alarms[0].severity == "critical" && "\(alarms[0].summary) \(alarms[0].outcome ?? "")".contains(text))
+        analysis.namesCauses = false
+        let bare = analysis.report()
+        #expect(bare.end.verdict == .bad && Set(RebuiltOutageTests.alarms(bare).map(\.cause)) == ["unknown"])
+    }
+
+    @Test(arguments: [
+        ("written/uplink-lost.log", ["attribute-changed"]),
+        ("written/repaired-failure-blamed.log", ["undecided", "resource-failed"]),
+        ("newer-cib.tar.xz", ["election-loop"]), ("started-at-boot.tar.xz", ["active-twice"]), ("upgrade.tar.xz", []),
+        ("disabled.tar.xz", []),
+    ])
+    func logsNameTheCause(_ name: String, _ causes: [String]) throws {
+        let report = try Self.logs(name).report()
+        #expect(RebuiltOutageTests.alarms(report).map(\.cause) == causes)
+        #expect(report.end.verdict == (causes.isEmpty ? .good : .bad))
+    }
+
+    @Test(arguments: [
+        ("locked-out", ["version-lockout"]), ("election-loop", ["election-loop"]),
+        ("resource-down", ["resource-failed"]), ("mixed-join", []),
+    ])
+    func packetsNameTheCause(_ name: String, _ causes: [String]) throws {
+        let source = try PacketReader(path: "\(Self.folder)/pacemaker-\(name).pcap.gz")
+        let alarms = RebuiltOutageTests.alarms(try RebuiltOutageTests.analysis(of: source, keys: []).report())
+        #expect(alarms.map(\.cause) == causes && alarms.allSatisfy { $0.severity == "critical" && !$0.frames.isEmpty })
+    }
+
+    @Test func aStopWhoseSequelIsInAMissingLogIsNotGood() throws {
+        let report = try ChainTests.analysis(["5 elm crmd[5]: notice: Result of stop operation for db on elm: ok"])
+            .report()
+        #expect(report.end.verdict == .unknown && report.calm.hasSuffix("does not show the state of db"))
+    }
+
+    @Test func aPackageLogAddsVersionsAndNoHost() throws {
+        let report = try Self.logs("written/package-log").report()
+        #expect(report.examined?.hosts == ["alder"] && report.findings[0].candidates.contains("node-isolated"))
+        #expect(report.end.versions.count == 1 && report.end.versions.joined().contains("in place of 3.1.7-1 "))
+    }
+
+    @Test func errorsAreFoldedAndComeBeforeWarnings() throws {
+        let warnings = (1...300).map { "\($0) elm pengine: [4]: WARN: unpack_nodes: Odd thing \($0)" }
+        let errors = try ChainTests.analysis(warnings + ["301 elm cib: [3]: ERROR: main: No space"]).report().end.errors
+        #expect(
+            errors == [
+                "error on elm: No space (messages:301)", "warning on elm: Odd thing 1 (300 times, first at messages:1)",
+            ]
+        )
+    }
+
+    @Test(arguments: [
+        ("kernel: Out of memory: Killed process 812 (corosync) total-vm:9000kB", "daemon-died"),
+        ("ringbridge[6]: the relay is gone: killed corosync to prevent a split brain; start it again", "relay-failed"),
+        ("qdiskd[6]: <info> Heuristic: 'ping -c1 gateway' DOWN (3/3)", "node-isolated"),
+        ("kernel: CMAN: Join request from fir rejected, config version local 4 remote 3", "join-refused"),
+    ])
+    func oneLineIsEnough(_ line: String, _ cause: String) throws {
+        #expect(try Self.alarms(["5 elm \(line)"]).map(\.cause) == [cause])
+    }
+
+    @Test func anOrderlyRestartAndARelocationUnderCmanAreCalm() throws {
+        let alarms = try Self.alarms([
+            "1 elm clurgmgrd[3]: <notice> Stopping service web", "3 elm clurgmgrd[3]: <notice> Service web is stopped",
+            "6 fir clurgmgrd[3]: <notice> Service web started", "20 elm kernel: CMAN: we are leaving the cluster. ",
+            "20 fir kernel: CMAN: removing node elm from the cluster : Shutdown",
+            "90 elm kernel: CMAN: Waiting to join or form a Linux-cluster", "94 fir kernel: CMAN: node elm rejoining",
+            "94 elm kernel: CMAN: got node fir", "95 elm kernel: CMAN: quorum regained, resuming activity",
+        ])
+        #expect(alarms.map(\.summary) == [])
+    }
+
+    @Test(arguments: [true, false]) func theAddressesOfOpenaisGetTheNamesOfFenced(_ isFencedFirst: Bool) throws {
+        let fencing = "15 fir fenced[3]: fencing node \"elm\""
+        let report = try ChainTests.analysis([
+            "10 fir openais[2]: [TOTEM] The token was lost in the OPERATIONAL state.",
+            "15 fir openais[2]: [CLM  ] Members Left:",
+            isFencedFirst ? fencing : "15 fir cron[1]: job", "15 fir openais[2]: [CLM  ] \tr(0) ip(10.0.0.1)",
+            isFencedFirst ? "15 fir cron[1]: job" : fencing,
+            "25 fir fenced[3]: fence \"elm\" success",
+            "200 fir openais[2]: [CLM  ] Members Joined:", "200 fir openais[2]: [CLM  ] #011r(0) ip(10.0.0.1)",
+        ]).report()
+        #expect(RebuiltOutageTests.alarms(report).map(\.outcome) == ["elm was fenced"])
+        #expect(report.end.nodes.first { $0.name == "elm" }?.state == "running")
+    }
+
+    @Test func aStopOfCorosyncUnderPacemakerExplainsTheFence() throws {
+        let stop = [
+            "15 elm corosync[9]: [MAIN  ] Node was shut down by a signal",
+            "16 elm pacemakerd[2]: error: Connection to the CPG API failed: Library error (2)",
+        ]
+        #expect(try Self.alarms(stop + ChainTests.fencing).map { $0.fired("corosyncStoppedFirst") } == [true])
+    }
+
+    @Test func downtimeCountsFromTheLoss() throws {
+        let results = [(20, "stop", "elm"), (31, "start", "fir")].map {
+            "\($0) \($2) crmd[5]: notice: Result of \($1) operation for db on \($2): ok"
+        }
+        #expect(
+            try Self.alarms(ChainTests.loss + ChainTests.fencing + results).first?.outcome?.hasSuffix("up to 20 s")
+                == true
+        )
+    }
+}
