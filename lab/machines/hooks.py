@@ -54,7 +54,7 @@ _STATE = (
 # What the driver tells the hooks.
 _PATCH = ("RINGBRIDGE_PATCH=yes", "RINGBRIDGE_REBOOT=never")
 _RELEASE = (f"RINGBRIDGE_RELEASE={images.NEW_RELEASE}", f"RINGBRIDGE_CODENAME={images.NEW_SUITE}")
-_UNAVAILABLE_RELEASE = ("RINGBRIDGE_RELEASE=debian-14", "RINGBRIDGE_CODENAME=forky")
+_SKIPPING_RELEASE = ("RINGBRIDGE_RELEASE=debian-14", "RINGBRIDGE_CODENAME=forky")
 
 
 class Trial:
@@ -74,13 +74,14 @@ class Trial:
         await self._expect("bookworm 1 changed 1 /boot/vmlinuz-1 bookworm")
         await self._hook("healthy")
         await self._hook("check", prints="ringbridge-update site 1 2")
+        await self._hook("snapshot")
 
     async def _take_snapshot(self) -> None:
         await self._hook("healthy", settings="""health_command=(test 'a  $(b)";' = 'a  $(b)";')""")
         await self._hook("healthy", settings="health_command=(false)", error="the health check 'false' exited")
         await self._hook("restore-system", error="system/root-before-upgrade does not exist")
         await self._hook("check", settings="snapshot_size=1T", error="change snapshot_size")
-        await self._hook("check", _UNAVAILABLE_RELEASE, error="forky")
+        await self._hook("check", _SKIPPING_RELEASE, error="not to 14")
         await self._hook("check", _RELEASE, prints="ringbridge-update site 1 3")
         await self._expect("bookworm 1 changed 1 /boot/vmlinuz-1 bookworm")
         await self._hook("snapshot")
@@ -100,7 +101,7 @@ class Trial:
     async def _upgrade_release(self) -> None:
         share = self._cluster.share
         await self._hook("upgrade-system", settings="release='trixie; reboot'", error="must be empty or a code name")
-        await self._hook("upgrade-system", _UNAVAILABLE_RELEASE, error="forky")
+        await self._hook("upgrade-system", _SKIPPING_RELEASE, error="not to 14")
         await self._hook("prepare", _RELEASE, prints="ringbridge-update site 2 3")
         await self._expect("bookworm 2 changed 2 /boot/vmlinuz-1 /boot/vmlinuz-2 bookworm")
 

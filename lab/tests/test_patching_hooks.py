@@ -139,3 +139,16 @@ class ShippedHookTests(unittest.TestCase):
             warning = f"ringbridge-warning node1 leaves out updates that are held or cannot be resolved: {names}\n"
             self.assertEqual(call(script, f"ID={system}", TEXT=text), (0, warning))
         self.assertIn("it is unknown", call("dnf() { return 1; }; touch updates; report_omissions", "ID=rhel")[1])
+
+    def test_a_snapshot_that_is_being_merged_is_waited_for(self):
+        tools = """. "${0%/*}/lvm.sh"; system_volumes() { echo vg/root; }; mountpoint() { true; }
+            lvs() { [ ! -e merged ] && echo "$ATTRIBUTES"; }; dmsetup() { echo "0 8 $TARGET"; }
+            lvchange() { touch merged; }; vgs() { echo 2000000; }"""
+        script = f"{tools}; check_snapshots 1M; complete_restoration vg/root; check_snapshots 1M"
+        code, text = call(script, hooks="apt", ATTRIBUTES="Owi-aos---", TARGET="snapshot-merge")
+        self.assertEqual((code, text.count("is still merging")), (0, 1))
+        # An ordinary snapshot, and one whose merge waits for a reboot.
+        for attributes in ("owi-aos---", "Owi-aos---"):
+            self.assertIn(
+                "already exists", call(script, hooks="apt", ATTRIBUTES=attributes, TARGET="snapshot-origin")[1]
+            )

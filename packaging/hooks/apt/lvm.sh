@@ -20,6 +20,23 @@ system_volumes() {
     done | sort --unique
 }
 
+# Whether the volume has booted from its snapshot, which LVM deletes once it has merged it in the background.
+is_being_restored() {
+    [[ $(volume_field lv_attr "$1") == O* && $(dmsetup table "$(volume_field lv_dm_path "$1")") == *snapshot-merge* ]]
+}
+
+# Waits up to an hour for that.
+complete_restoration() {
+    local tries=1800
+    is_being_restored "$1" || return 0
+    echo "waiting until LVM has merged $(snapshot_of "$1")"
+    lvchange --poll y -- "$1"
+    while volume_field lv_name "$(snapshot_of "$1")" > /dev/null; do
+        ((--tries)) || fail "LVM is still merging $(snapshot_of "$1"); watch it with lvs --all, and apply again"
+        sleep 2
+    done
+}
+
 # Fails unless a snapshot of size $1 can be taken of every system volume.
 check_snapshots() {
     local size=${1^^} volumes volume group free bytes
@@ -33,7 +50,10 @@ check_snapshots() {
     [[ $size != *[0-9] ]] || size+=M
     bytes=$(numfmt --from=iec "${size%B}") || fail "'$1' is no size such as 10G; change snapshot_size in settings.sh"
     for volume in $volumes; do
-        if volume_field lv_name "$(snapshot_of "$volume")" > /dev/null; then
+        if is_being_restored "$volume"; then
+            warn "LVM is still merging $(snapshot_of "$volume"); the hook snapshot will wait, and then check the space"
+            continue
+        elif volume_field lv_name "$(snapshot_of "$volume")" > /dev/null; then
             fail "the snapshot $(snapshot_of "$volume") already exists;" \
                 "if you no longer need it, remove it with lvremove"
         fi
