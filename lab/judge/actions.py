@@ -5,7 +5,8 @@ from datetime import datetime
 from typing import NamedTuple
 
 RESULT = re.compile(
-    r"^(\w+ +\d+ [\d:]+)(\.\d+)?.* Result of (start|stop|promote|demote) operation for (\S+) on node(\d+): (?:ok|0 \(ok\))",
+    r"^(\w+ +\d+ [\d:]+)(\.\d+)?.* Result of (start|stop|promote|demote|migrate_from)"
+    r" operation for (\S+) on node(\d+): (?:ok|0 \(ok\))",
     re.MULTILINE | re.IGNORECASE,
 )
 
@@ -27,8 +28,10 @@ def log_time(stamp: str, start: float) -> float:
 
 
 def parse_actions(log: str, start: float) -> list[Action]:
-    """The actions that one node's controller has logged."""
+    """The actions that one node's controller has logged. A migration ends with the resource started on its target."""
     return [
-        Action(log_time(stamp, start) + float(fraction or 0), task, resource, int(node))
+        Action(
+            log_time(stamp, start) + float(fraction or 0), task.replace("migrate_from", "start"), resource, int(node)
+        )
         for stamp, fraction, task, resource, node in RESULT.findall(log)
     ]

@@ -125,6 +125,10 @@ class ForecastTests(UpgradeCase):
         first, second = parse_actions("\n".join(lines), 86_400)
         self.assertEqual((first.task, second), ("start", Action(first.time + 0.5, "stop", "a", 1)))
 
+    def test_a_migration_starts_the_resource_on_its_target(self):
+        line = "Jan 02 00:00:01.000 node2 notice: Result of migrate_from operation for node3 on node2: ok"
+        self.assertEqual(parse_actions(line, 86_400)[0][1:], ("start", "node3", 2))
+
 
 class ReportTests(UpgradeCase):
     def test_the_report_is_at_most_a_second_below_the_clients_pause(self):
