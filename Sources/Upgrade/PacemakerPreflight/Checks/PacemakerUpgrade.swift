@@ -23,6 +23,7 @@ public struct PacemakerUpgrade {
         case replicas, applications, constraints, stickiness, fencing
         case twoNodeFencing = "two nodes: fencing"
         case fenceRace = "two nodes: delay"
+        case twoNodeGuard = "two nodes: guard"
         case resources, agents, scheduler, sbd, dlm
         case untested = "not tried"
     }
@@ -101,6 +102,9 @@ extension [Finding] {
 }
 
 extension Finding {
+    /// Nil if it is not one of the Pacemaker checks.
+    package var section: PacemakerUpgrade.Subject? { PacemakerUpgrade.Subject(rawValue: subject) }
+
     /// The same finding with `details`.
     func listing(_ details: [String]) -> Finding {
         Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)

@@ -28,7 +28,7 @@ extension PreflightInput {
     private var guardReminder: Finding {
         Finding(
             .notice,
-            about: "two nodes: guard",
+            about: PacemakerUpgrade.Subject.twoNodeGuard.rawValue,
             "without the guard, a relay failure makes both nodes fence each other",
             remedy:
                 "install corosync's drop-in from /usr/share/ringbridge on the upgraded node: it starts the guard, "

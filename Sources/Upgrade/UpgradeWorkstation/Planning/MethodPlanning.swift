@@ -74,9 +74,8 @@ extension Planner {
 
     /// Adopts the findings of `check`, except those that `apply` handles automatically.
     func adopt(_ found: [Finding], mayRaiseFeatureSet: Bool) {
-        let race = PacemakerUpgrade.Subject.fenceRace.rawValue
         let isRaceRelevant = mayRaiseFeatureSet && plan.system != nil
-        if isRaceRelevant, found.contains(where: { $0.subject == race && $0.severity == .warning }) {
+        if isRaceRelevant, found.contains(where: { $0.section == .fenceRace && $0.severity == .warning }) {
             plan.fenceDelays = (pacemakerUpgrade?.fenceDelayChanges ?? []).map { change in
                 CIBChange(
                     change.device.map { .parameter(resource: $0, name: change.name) } ?? .property(name: change.name),
@@ -85,19 +84,19 @@ extension Planner {
             }
         }
         findings += found.compactMap { finding in
-            switch PacemakerUpgrade.Subject(rawValue: finding.subject) {
+            switch finding.section {
             case .fenceRace where !plan.fenceDelays.isEmpty:
                 let text =
                     "`apply` changes the fence delays so that \(plan.clusterNodes[1].name) wins a fence race, "
                     + "and restores them at the end"
-                return Finding(.notice, about: race, text)
+                return Finding(.notice, about: finding.subject, text)
             case .fenceRace: return isRaceRelevant ? finding : nil
-            case nil where finding.subject == "two nodes: guard": return nil
+            case .twoNodeGuard: return nil
             case .pacemaker where !plan.hasPacemaker: return nil
             case .scheduler where finding.severity == .notice:
                 return Finding(
                     .notice,
-                    about: "scheduler",
+                    about: finding.subject,
                     "`apply` asks the new scheduler before the point of no return"
                 )
             case .sbd where finding.severity == .notice, .dlm where finding.severity == .notice:

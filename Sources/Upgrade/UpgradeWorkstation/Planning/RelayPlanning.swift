@@ -159,8 +159,8 @@ extension Planner {
         }
         // The CIB has the old ids until the nodes are renumbered, so it is checked with those.
         if !plan.stages.isEmpty, let current = pacemakerUpgrade?.findings() {
-            let subjects = Set(current.map(\.subject) + ["cib", "names"])
-            merged = merged.filter { !subjects.contains($0.subject) } + current
+            let sections = Set(current.compactMap(\.section) + [.cib, .names])
+            merged = merged.filter { $0.section.map(sections.contains) != true } + current
         }
         adopt(merged, mayRaiseFeatureSet: true)
     }

@@ -32,7 +32,7 @@ extension Planner {
         progress("asking the applications")
         let obstacles = driver.replicaObstacles()
         // This replaces what `check` has found in the CIB alone.
-        findings.removeAll { $0.subject == PacemakerUpgrade.Subject.replicas.rawValue }
+        findings.removeAll { $0.section == .replicas }
         findings += obstacles.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
         if obstacles.isEmpty, !request.accepted.contains(.replicas) {
             findings.append(.ok("no replica of \(Phrase.commaList(names)) is known to be behind", about: "replicas"))
