@@ -74,6 +74,14 @@ class Agent:
             case "simulate":
                 settings = [planned["change"]["setting"] for planned in fields["_0"][0]]
                 return {"simulation": [[self._takeover([setting["standby"]["node"] for setting in settings])]]}
+            case "simulateStart":
+                return {
+                    "simulation": [[[{"task": "start", "resource": SERVICE, "node": fields["node"], "seconds": 0}]]]
+                }
+            case "awaitIdle":
+                return {"flag": True}
+            case "readUnits":
+                return {"units": []}
             case "probeResources":
                 return {"probes": {SERVICE: {"monitor": 7, "validation": 0, "isInstalled": True}}}
             case "readServices":

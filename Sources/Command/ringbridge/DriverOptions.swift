@@ -77,6 +77,7 @@ struct DriverOptions: ParsableArguments {
         options.settle = Double(settle)
         options.isSystemDone = systemDone
         options.expendable = overrides.allowStop
+        options.directory = plan.directory
         options.takesOver = takeOver
         options.accepted = overrides.accepted
         return options
@@ -100,7 +101,8 @@ struct DriverOptions: ParsableArguments {
             let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
             try display.start { [path = directory.path, hooks = site.hooks] in
                 let progress = try? PlanDirectory(path).progress()
-                return progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
+                let notice = progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
+                return options.completingCommands(in: notice)
             }
             let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
             var outcome = try body(driver)

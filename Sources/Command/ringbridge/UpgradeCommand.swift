@@ -82,12 +82,20 @@ struct UpgradeCommand: ParsableCommand {
         )
         var confirmFenced: String?
 
+        @Option(help: ArgumentHelp("Fence this lost node, and start the other one of two alone.", valueName: "node"))
+        var fence: String?
+
+        @Flag(help: "Keep the new system on the node that is being rolled back, and go on with the upgrade.")
+        var cancelRollback = false
+
         @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
         var dryRun = false
 
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
-            if dryRun, confirmFenced != nil { throw ValidationError("--confirm-fenced has no dry run") }
+            guard [dryRun, fence != nil, confirmFenced != nil, cancelRollback].count(where: \.self) <= 1 else {
+                throw ValidationError("use only one of --dry-run, --fence, --confirm-fenced and --cancel-rollback")
+            }
             if deadline != nil, deadlineTime == nil { throw ValidationError("--deadline needs \(Deadline.forms)") }
             if let release, let error = ReleaseName.error(in: release) {
                 throw ValidationError("--release \(release): \(error)".visible)
@@ -101,7 +109,9 @@ struct UpgradeCommand: ParsableCommand {
             options.deadline = deadlineTime
             options.nodeTime = nodeTime.map(Double.init)
             options.limit = limit
-            options.fencedNode = confirmFenced
+            options.fencedNode = fence ?? confirmFenced
+            options.fences = fence != nil
+            options.cancelsRollback = cancelRollback
             options.node = node
             options.passesPointOfNoReturn = pastPointOfNoReturn
             if dryRun { return try driver.dryRun(options) }
@@ -171,7 +181,9 @@ struct UpgradeCommand: ParsableCommand {
             let rollout = try directory.plan()
             try rollout.checkInputs()
             let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
-            let driver = Driver(rollout, progress: try directory.progress(), site: site)
+            var options = Driver.Options()
+            options.directory = plan.directory
+            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
             let status = try driver.status(isRunning: directory.isBeingDriven, current: directory.currentStep)
             let text = json ? try JSON.line(status) : status.text { DriverDisplay.clock($0, format: "%F %T") }
             print(text, terminator: "")

@@ -4,6 +4,8 @@ package struct ReplicaFault: Sendable, Equatable {
     package var summary: String
     package var remedy = "wait for it, or repair the replica"
     package var isCatchingUp = false
+    /// Every copy is in sync, but commits need the one that would leave.
+    package var blocksCommits = false
 
     package var text: String { "\(summary): \(remedy)" }
 }
@@ -49,7 +51,13 @@ extension ReplicatedService {
         let losesOne = primaries.contains(leaving) || quorum.standbys[leaving.lowercased()] != nil
         guard quorum.standbys.count - (losesOne ? 1 : 0) < quorum.required else { return [] }
         let summary = "without \(leaving), \(resource) would lack a synchronous standby, and its commits would hang"
-        return [ReplicaFault(summary: summary, remedy: "add a standby, or relax synchronous_standby_names")]
+        return [
+            ReplicaFault(
+                summary: summary,
+                remedy: "add a standby, or relax synchronous_standby_names",
+                blocksCommits: true
+            )
+        ]
     }
 
     private func fault(of copy: Copy, _ state: SyncState) -> ReplicaFault? { state.fault(of: resource, on: copy.node) }

@@ -105,6 +105,10 @@ package final class Agent {
             return .verdicts(try NodeChecks.examine(cib, as: envelope.node, uninstalled: uninstalled))
         case .probeResources(let cib): return .probes(try ResourceProbes.run(cib: cib, on: envelope.node))
         case .simulate(let script): return .simulation(try SchedulerSimulation.run(script))
+        case .simulateStart(let node, let others):
+            return .simulation([try SchedulerSimulation.start(on: node, without: others)])
+        case .awaitIdle(let dc): return .flag(NodeObserver.awaitIdle(dc))
+        case .readUnits(let names): return .units(try SystemService.read(names))
         case .readServices:
             return .services(try PacemakerCIB(text: CIBTools.query(), file: "live CIB").replicatedServices)
         case .askApplication(let service):
@@ -124,8 +128,7 @@ package final class Agent {
                 throw Obstacle(.stepFailed, "/etc/os-release names no known distribution")
             }
             return .packages(try PackageInventory(of: manager))
-        case .readHostSetup(let ring):
-            return .hostSetup(try HostInspection.setup(addresses: envelope.addresses, ring: ring))
+        case .readHostSetup: return .hostSetup(try HostInspection.setup(ring: envelope.ring))
         case .probePort(let address, let port): return .flag(try HostInspection.isReachable(address, port: port))
         case .listen(let sources, let addresses):
             return .heard(try WireListener.listen(sources: sources, addresses: addresses))
@@ -146,7 +149,7 @@ package final class Agent {
         let runner = OperationRunner(
             program: program,
             contents: envelope.contents,
-            addresses: envelope.addresses,
+            ring: envelope.ring,
             relay: relay
         )
         if case .release = change {

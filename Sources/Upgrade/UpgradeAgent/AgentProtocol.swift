@@ -24,8 +24,7 @@ package enum AgentProtocol {
         var node: String
         /// The host that it is meant for, if that is known.
         var host: String?
-        /// Its addresses in the ring.
-        package var addresses: [String] = []
+        package var ring = RingAddresses()
         /// The content of the request's files, by name. Keys travel here, and never in an argument list.
         var contents: [String: [UInt8]]
 

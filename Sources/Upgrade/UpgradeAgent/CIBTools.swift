@@ -1,4 +1,5 @@
 import DaemonQueries
+import FoundationEssentials
 import UpgradeDriver
 import UpgradeModel
 
@@ -55,8 +56,23 @@ enum CIBTools {
             section.first { $0.name == "node" && $0["uname"] == node }?.value(of: "standby", in: "instance_attributes")
         case .parameter(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "instance_attributes")
         case .meta(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "meta_attributes")
-        case .location: section.first { $0.name == "rsc_location" && $0["id"] == setting.constraintID }?["score"]
+        case .location:
+            section.first { $0.name == "rsc_location" && $0["id"] == setting.constraintID }.map { location in
+                let end = location.descendants("date_expression").first?["end"]
+                return location["score"] ?? CIBChange.expiryPrefix + (end ?? "")
+            }
         }
+    }
+
+    /// The ban outlasts a demotion and a promotion that both take as long as they may.
+    static func setExpiring(_ change: CIBChange) throws {
+        guard case .location(let resource, _, _) = change.setting else { return }
+        let margin = 60.0
+        let catalog = try ResourceCatalog(cib: query(scope: "configuration"))
+        let timeouts = (catalog.members[resource] ?? [resource]).compactMap { catalog.primitives[$0]?.timeout }
+        let end = Date(timeIntervalSinceNow: 2 * timeouts.reduce(0, +) + margin)
+        let words = change.command(until: end.formatted(.iso8601))
+        try Tool.run(words[0], Array(words.dropFirst()))
     }
 
     /// The node's element, with its permanent attributes.

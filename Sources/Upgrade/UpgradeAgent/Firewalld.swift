@@ -8,14 +8,19 @@ final class Firewalld {
     /// The exit status of `firewall-cmd --state`.
     private static let notRunning: Int32 = 252
 
-    private let addresses: [String]
-    private let ring: [IPAddress]
+    private let ring: RingAddresses
+    private let command: ([String]) throws -> String
     /// Each call takes a third of a second.
-    private var services: [String: String] = [:]
+    private var answers: [[String]: String] = [:]
 
-    /// Nil if firewalld does not run. `addresses` are the node's own in the ring. A rule for certain sources
-    /// counts if one of `ring` is among them.
-    init?(addresses: [String], ring: [String]) throws {
+    /// `command` runs firewall-cmd.
+    init(ring: RingAddresses, command: @escaping ([String]) throws -> String) {
+        self.ring = ring
+        self.command = command
+    }
+
+    /// Nil if firewalld does not run.
+    static func running(for ring: RingAddresses) throws -> Firewalld? {
         guard ClusterTool.path(of: "firewall-cmd") != nil else { return nil }
         do { try Tool.run("firewall-cmd", ["--state"]) } catch let failure as Tool.Failure {
             // firewall-cmd cannot answer without D-Bus.
@@ -24,32 +29,37 @@ final class Firewalld {
             guard isStopped || failure.status == Self.notRunning && !state.contains("=activ") else { throw failure }
             return nil
         }
-        self.addresses = addresses
-        self.ring = ring.compactMap { IPAddress($0) }
+        return Firewalld(ring: ring) { try Tool.run("firewall-cmd", $0, isParsed: true) }
     }
 
-    /// The zone of each ring's interface. What a zone for the other nodes' addresses opens counts for all of them.
+    /// What the zone of each ring's interface admits from each other node, with the zones for that node's address.
     func ringZones(isPermanent: Bool = false) throws -> [FirewallZone] {
-        let bySource = try Self.zones(forSources: ring, in: ask("--get-active-zones")).map { try zone($0, isPermanent) }
-        let names = try addresses.isEmpty ? [defaultZone()] : addresses.map(zoneName)
-        return try names.map { name in
-            var zone = try zone(name, isPermanent)
-            for other in bySource where other.name != name {
-                zone.acceptsAll = zone.acceptsAll || other.acceptsAll
-                zone.openings += other.openings
+        let addresses: [String?] = ring.own.isEmpty ? [nil] : ring.own
+        return try addresses.flatMap { address in
+            let name = try address.map(zoneName) ?? defaultZone()
+            let partners = ring.partners(of: address)
+            let peers: [IPAddress?] = partners.isEmpty ? [nil] : partners
+            return try peers.map { peer in
+                var own = try zone(name, for: peer, isPermanent)
+                own.peer = peer?.description
+                for other in try Self.zones(forSource: peer, in: ask("--get-active-zones")) where other != name {
+                    let bySource = try zone(other, for: peer, isPermanent)
+                    own.acceptsAll = own.acceptsAll || bySource.acceptsAll
+                    own.openings += bySource.openings
+                }
+                return own
             }
-            return zone
         }
     }
 
     /// A zone's name is followed by indented lines for its interfaces and its sources.
-    static func zones(forSources ring: [IPAddress], in listing: String) -> [String] {
+    static func zones(forSource peer: IPAddress?, in listing: String) -> [String] {
         var names: [String] = []
         var current: Substring?
         for line in listing.split(whereSeparator: \.isNewline) {
             if line.first?.isWhitespace == false { current = line.prefix { !$0.isWhitespace } }
             let sources = FirewallZone.values(of: "sources", in: String(line))
-            if let current, sources.contains(where: { source($0, includesOneOf: ring) }) {
+            if let current, sources.contains(where: { source($0, includes: peer) }) {
                 names.append(String(current))
             }
         }
@@ -57,17 +67,11 @@ final class Firewalld {
     }
 
     /// `text` is an address or a network. An ipset or a MAC address may stand for any node.
-    static func source(_ text: Substring, includesOneOf ring: [IPAddress]) -> Bool {
+    static func source(_ text: Substring, includes peer: IPAddress?) -> Bool {
         let parts = text.split(separator: "/")
         guard let network = parts.first.flatMap({ IPAddress(String($0)) }) else { return true }
-        let own = network.networkBytes
-        let length = parts.dropFirst().first.map { Int($0) ?? 0 } ?? own.count * 8
-        return ring.contains { address in
-            address.family == network.family
-                && zip(address.networkBytes, own).enumerated().allSatisfy { index, bytes in
-                    (bytes.0 ^ bytes.1).leadingZeroBitCount >= min(8, max(length, 0) - 8 * index)
-                }
-        }
+        let length = parts.dropFirst().first.map { Int($0) ?? 0 } ?? network.networkBytes.count * UInt8.bitWidth
+        return peer?.commonBits(with: network).map { $0 >= length } == true
     }
 
     private func zoneName(of address: String) throws -> String {
@@ -84,16 +88,17 @@ final class Firewalld {
 
     private func defaultZone() throws -> String { try ask("--get-default-zone").filter { !$0.isWhitespace } }
 
-    private func zone(_ name: String, _ isPermanent: Bool) throws -> FirewallZone {
-        let options = (isPermanent ? ["--permanent"] : []) + ["--zone=\(name)", "--list-all"]
-        let listing = try Tool.run("firewall-cmd", options, isParsed: true)
-        let isForRing = { [ring] in Self.source($0, includesOneOf: ring) }
-        return try FirewallZone(name: name, listing: listing, isForRing: isForRing) { service in
-            let description = try services[service] ?? ask("--info-service=\(service)")
-            services[service] = description
-            return description
-        }
+    private func zone(_ name: String, for peer: IPAddress?, _ isPermanent: Bool) throws -> FirewallZone {
+        let listing = try ask((isPermanent ? ["--permanent"] : []) + ["--zone=\(name)", "--list-all"])
+        let isForPeer = { Self.source($0, includes: peer) }
+        return try FirewallZone(name: name, listing: listing, isForRing: isForPeer) { try ask("--info-service=\($0)") }
     }
 
-    private func ask(_ option: String) throws -> String { try Tool.run("firewall-cmd", [option], isParsed: true) }
+    private func ask(_ option: String) throws -> String { try ask([option]) }
+
+    private func ask(_ options: [String]) throws -> String {
+        let answer = try answers[options] ?? command(options)
+        answers[options] = answer
+        return answer
+    }
 }

@@ -6,17 +6,17 @@ import UpgradeDriver
 enum HostInspection {
     private static let probeMilliseconds: Int32 = 5000
 
-    /// `ring` has the addresses of all cluster nodes.
-    static func setup(addresses: [String], ring: [String]) throws -> HostSetup {
+    static func setup(ring: RingAddresses) throws -> HostSetup {
         var setup = HostSetup()
-        if let firewalld = try Firewalld(addresses: addresses, ring: ring) {
+        if let firewalld = try Firewalld.running(for: ring) {
             let saved = try firewalld.ringZones(isPermanent: true)
             let zones = try firewalld.ringZones()
             setup.zones = zones
-            setup.unsaved = zip(zones, saved).flatMap { zone, saved in
+            let unsaved = zip(zones, saved).flatMap { zone, saved in
                 zone.acceptsAll && !saved.acceptsAll
                     ? ["the ring's interface"] : zone.openings.filter { !saved.has($0) }.map(\.text)
             }
+            setup.unsaved = Set(unsaved).sorted()
         }
         setup.certificates = certificates()
         return setup

@@ -78,6 +78,18 @@ final class NodeObserver {
         report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
     }
 
+    /// Whether the DC has become idle within three seconds. That takes one small process at a time.
+    static func awaitIdle(_ dc: String) -> Bool {
+        let period: UInt32 = 700_000
+        let deadline = MonotonicClock.now() + .seconds(3)
+        repeat {
+            usleep(period)
+            let answer = try? ClusterTool.run("crmadmin", ["--status=\(dc)"], withErrors: true, until: deadline)
+            if answer?.output.contains("S_IDLE") == true { return true }
+        } while MonotonicClock.now() + .seconds(1) < deadline
+        return false
+    }
+
     /// From the XML of crm_mon, without the build that follows the numbers.
     static func dcVersion(in status: CIBElement) -> String? {
         let version = status.first { $0.name == "current_dc" }?["version"]

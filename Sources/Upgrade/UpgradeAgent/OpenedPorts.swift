@@ -9,14 +9,14 @@ final class OpenedPorts {
         var zone: String?
     }
 
-    private let addresses: [String]
-    private lazy var firewalld = Result { try Firewalld(addresses: addresses, ring: addresses) }
+    private let ring: RingAddresses
+    private lazy var firewalld = Result { try Firewalld.running(for: ring) }
     /// As they were before the request's first change. A port must stay open across a reload, too.
     private lazy var zones = Result {
         try firewalld.get().map { try $0.ringZones() + $0.ringZones(isPermanent: true) } ?? []
     }
 
-    init(addresses: [String]) { self.addresses = addresses }
+    init(ring: RingAddresses) { self.ring = ring }
 
     func isClosed(_ port: UInt16) throws -> Bool { try !unrecorded(port).isEmpty }
 

@@ -26,8 +26,13 @@ final class OperationRunner {
     private lazy var units = Result { try Systemd.states() }
     private let ports: OpenedPorts
 
-    init(program: String, contents: [String: [UInt8]], addresses: [String] = [], relay: Agent.RelayCommands) {
-        ports = OpenedPorts(addresses: addresses)
+    init(
+        program: String,
+        contents: [String: [UInt8]],
+        ring: RingAddresses = RingAddresses(),
+        relay: Agent.RelayCommands
+    ) {
+        ports = OpenedPorts(ring: ring)
         self.program = program
         self.contents = contents
         self.relay = relay
@@ -50,6 +55,7 @@ final class OperationRunner {
         case .writtenByDriver(let path): NodeFiles.text(of: path)?.hasPrefix(Self.heading) == true
         case .empty(let directory): (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty == true
         case .differs(let change): try CIBTools.value(of: change.setting) != change.value
+        case .expires(let setting): try CIBTools.value(of: setting)?.hasPrefix(CIBChange.expiryPrefix) == true
         case .hasOtherID(let node, let id): try CIBTools.hasNode(named: node, withIDOtherThan: id)
         case .lacksNodeState(let id): try !CIBTools.hasNodeState(id: id)
         case .portClosed(let port): try ports.isClosed(port)
@@ -71,6 +77,7 @@ final class OperationRunner {
             try write(unit: BridgeUnit.text(spareAddress: address), to: NodePaths.bridgeUnitFile)
         case .systemctl(let verb, let unit):
             try Tool.run("systemctl", [verb.rawValue, unit.rawValue], seconds: Self.systemctlSeconds)
+        case .setExpiring(let change): try CIBTools.setExpiring(change)
         case .reloadCorosync: try Tool.repeatWhileRingChanges { try Tool.run("corosync-cfgtool", ["-R"]) }
         case .write(let file):
             guard let bytes = contents[file.name] else { throw Obstacle(.stepFailed, "\(file.name) was not sent") }

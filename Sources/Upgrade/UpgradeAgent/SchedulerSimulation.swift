@@ -21,10 +21,25 @@ struct SchedulerSimulation {
 
     /// For each list of changes, the operations of each transition until the cluster is at rest.
     static func run(_ script: [[PlannedChange]]) throws -> [[[ResourceOperation]]] {
+        let text = try CIBTools.query()
+        return try run(script, on: text, services: PacemakerCIB(text: text, file: "live CIB").replicatedServices)
+    }
+
+    /// The transitions after `node` has left standby in a cluster that runs nothing. Agents set a node's attributes
+    /// only while they run there, so without them the answer is the same in standby as in service.
+    static func start(on node: String, without others: [String]) throws -> [[ResourceOperation]] {
+        var root = try CIBElement(CIBTools.query())
+        root.removeAttributes(of: node)
+        let standbys = (others + [node]).map { PlannedChange(CIBChange(.standby(node: $0), "on")) }
+        let online = PlannedChange(CIBChange(.standby(node: node), "off"))
+        return try run([standbys, [online]], on: root.text, services: [])[1]
+    }
+
+    private static func run(_ script: [[PlannedChange]], on text: String, services: [ReplicatedService]) throws
+        -> [[[ResourceOperation]]]
+    {
         let directory = try NodeFiles.privateDirectory()
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let text = try CIBTools.query()
-        let services = try PacemakerCIB(text: text, file: "live CIB").replicatedServices
         let candidates = Dictionary(services.map { ($0.resource, $0.application.lateCandidates(of: $0)) }) { $1 }
         var simulation = SchedulerSimulation(directory: directory, services: services, candidates: candidates)
         try SmallFile.replace(simulation.cib, with: Array(text.utf8))
@@ -137,6 +152,14 @@ extension CIBElement {
                 let pair = ["id": "\(id)-\(name)", "name": name, "value": value]
                 set.children.append(CIBElement(name: "nvpair", attributes: pair))
             }
+        }
+    }
+
+    mutating func removeAttributes(of node: String) {
+        if self["uname"] == node {
+            children.removeAll { $0.name == "instance_attributes" || $0.name == "transient_attributes" }
+        } else if ["cib", "configuration", "nodes", "status"].contains(name) {
+            for index in children.indices { children[index].removeAttributes(of: node) }
         }
     }
 

@@ -8,6 +8,8 @@ struct Administrator {
 
     let cluster: ModelCluster
     var plan: UpgradePlan
+    /// That of a gate. Every three seconds of it cost a survey.
+    var timeout = 90.0
     var driverListener: (Driver) -> Void = { _ in }
 
     /// The service starts on the node with the highest id.
@@ -49,7 +51,7 @@ struct Administrator {
 
     func driver(_ configure: (inout Driver.Options) -> Void = { _ in }) throws -> Driver {
         var options = Driver.Options()
-        options.timeout = 90
+        options.timeout = timeout
         options.settle = 0
         configure(&options)
         let driver = Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options)

@@ -54,8 +54,48 @@ import UpgradeModel
         }
         let outcome = try admin.apply()
         #expect(
-            outcome.gate == .next && outcome.node == node && outcome.text.contains(loss.rawValue),
+            outcome.gate == (loss == .instance ? .next : .online) && outcome.node == node
+                && outcome.text.contains(loss.rawValue),
             "\(outcome.text)"
         )
+    }
+
+    /// exporter.service is enabled, and has `state` after the update. corosync-notifyd stops with corosync.
+    private func runUnits(on admin: Administrator, state: SystemService.State, startsOnDemand: Bool = false) {
+        var stopped: Set<String> = []
+        admin.cluster.interceptor = { node, request, reply in
+            if case .change(.stop) = request { stopped.insert(node) }
+            if case .change(.startServices(["corosync-notifyd.service"])) = request { stopped.remove(node) }
+            guard case .query(.readUnits(let names)) = request else { return reply }
+            let isUpdated = admin.cluster.update.nodes.contains(node)
+            var exporter = SystemService("exporter.service", isUpdated ? state : .running)
+            exporter.isEnabled = true
+            exporter.startsOnDemand = startsOnDemand
+            var notifier = SystemService("corosync-notifyd.service", stopped.contains(node) ? .stopped : .running)
+            notifier.requirements = ["corosync.service"]
+            let session = SystemService("user@0.service", isUpdated ? .stopped : .running)
+            return .units([exporter, notifier, session].filter { names?.contains($0.name) != false })
+        }
+    }
+
+    @Test(arguments: [SystemService.State.running, .stopped, .failed, .missing], [false, true])
+    func aLostUnitKeepsTheNodeInStandby(_ state: SystemService.State, startsOnDemand: Bool) throws {
+        runUnits(on: admin, state: state, startsOnDemand: startsOnDemand)
+        let isLost = state != .running && !(state == .stopped && startsOnDemand)
+        #expect(try admin.apply().seen.map { $0.text.hasPrefix("exporter.service") } == (isLost ? [true] : []))
+        #expect(admin.cluster.settings == (isLost ? [.standby(node: "node1"): "on"] : [:]))
+    }
+
+    @Test func aNewReleaseMayDropAUnit() throws {
+        let admin = Administrator(.rolling, size: 2)
+        runUnits(on: admin, state: .missing)
+        #expect(try admin.complete().outcome == .finished)
+    }
+
+    @Test func aNodeThatIsNeededLeavesStandbyDespiteItsLoss() throws {
+        runUnits(on: admin, state: .failed)
+        try admin.apply()
+        admin.cluster.nodes[1].isOn = false
+        #expect(try admin.apply().gate == .next && admin.cluster.serviceNode == "node1")
     }
 }

@@ -116,7 +116,8 @@ import UpgradeDriver
     @Test(arguments: shapes)
     func whenAnotherNodeFailsNoSecondOneIsStopped(_ method: UpgradePlan.Method, _ size: UInt32) throws {
         for moment in try moments(method, size) {
-            let admin = Administrator(method, size: size)
+            var admin = Administrator(method, size: size)
+            admin.timeout = 3
             let victim = moment % Int(size)
             admin.at(moment) {
                 admin.cluster.nodes[victim].isOn = false

@@ -108,4 +108,61 @@ import UpgradeModel
         #expect(try admin.apply().seen.last?.check == .caughtUp && admin.cluster.serviceNode == "node1")
         expectRetreat(admin, try admin.driver { $0.accepted = [.caughtUp] }.apply())
     }
+
+    @Test(arguments: [ApplicationKind.drbd, .pgsqlms], [ModelUpdate.Defect.failsToStart, .keepsRestarting(after: 0)])
+    func aPrimaryThatReturnsToItsNodeIsOnTrialToo(_ kind: ApplicationKind, _ defect: ModelUpdate.Defect) throws {
+        let admin = administrator(kind, defect)
+        admin.cluster.replication?.resyncTime = 0
+        let preference = CIBSetting.location(resource: "database", node: "node1", role: nil)
+        admin.cluster.stepListener = { step in
+            _ = admin.cluster.serviceNode
+            admin.cluster.settings[preference] = step == .settle ? "INFINITY" : nil
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.gate == .next)
+        expectRetreat(admin, outcome)
+    }
+
+    @Test func aFailureBetweenTwoNodesIsNotWaitedOut() throws {
+        let admin = administrator(.drbd, nil)
+        admin.cluster.listener = { if $0.step == .end { admin.cluster.update.failures["node1"] = "monitor_10000" } }
+        expectRetreat(admin, try admin.apply())
+    }
+
+    @Test func onlyTheBanOfACopyThatHasAllWritesExpires() throws {
+        for (kind, expected) in [(ApplicationKind.pgsqlms, [true, false]), (.sapHANA, [false])] {
+            let admin = administrator(kind, .keepsRestarting(after: 9))
+            var expiring: [Bool] = []
+            admin.cluster.interceptor = { _, request, reply in
+                if case .change(.set(let ban)) = request, case .location(_, "node2", _) = ban.setting, ban.value != nil
+                {
+                    expiring.append(ban.expires == true)
+                }
+                return reply
+            }
+            try admin.apply()
+            #expect(expiring == expected)
+        }
+    }
+
+    @Test func theInterruptionByAFailedMonitorIsUnknown() throws {
+        let outcome = try administrator(nil, .dies(after: 9)).apply()
+        #expect(outcome.interruptions.map(\.isObserved) == [true, false] && outcome.text.contains("unknown: "))
+        #expect(outcome.report.map(\.isObserved) == [true, false])
+    }
+
+    @Test func aFailureInABundleCountsForItsHostAndPromotesNoStaleCopy() throws {
+        var admin = administrator(.other, .keepsRestarting(after: 9))
+        admin.plan.services?[0].isInBundle = true
+        admin.editReports { report in
+            var connection = ResourceInstance("shop-0", on: "node1")
+            connection.bundlePart = "shop remote"
+            guard report.observed.pacemaker.value?.failures.isEmpty == false else { return }
+            report.instances.append(connection)
+            report.editPacemaker { $0.failures = ["database_monitor_10000 on shop-0"] }
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.seen.map(\.check) == [.servicesSurvive, .caughtUp] && outcome.seen.first?.node == "node1")
+        #expect(admin.cluster.serviceNode == "node1")
+    }
 }

@@ -61,12 +61,12 @@ import WireFormat
     }
 
     @Test func onlyWhatLetsTheOtherNodesInCounts() throws {
-        let ring = [try #require(IPAddress("10.1.2.3"))]
+        let peer = IPAddress("10.1.2.3")
         let sources: [Substring] = ["10.1.2.3", "10.0.0.0/15", "ipset:nodes", "10.88.0.0/16", "10.1.2.2", "fd00::/0"]
-        #expect(sources.map { Firewalld.source($0, includesOneOf: ring) } == [true, true, true, false, false, false])
+        #expect(sources.map { Firewalld.source($0, includes: peer) } == [true, true, true, false, false, false])
         let active =
             "public (default)\n  interfaces: eth0\ntrusted\n  sources: 10.88.0.0/16\nring\n  sources: 10.0.0.0/8\n"
-        #expect(Firewalld.zones(forSources: ring, in: active) == ["ring"])
+        #expect(Firewalld.zones(forSource: peer, in: active) == ["ring"])
         let rules = #"rule source address="10.9.9.9" accept\#nrule icmp-type name="echo-request" accept"#
         let zone = FirewallZone(name: "public", listing: rules, isForRing: { _ in false }, describe: { $0 })
         #expect(!zone.acceptsAll && zone.openings.isEmpty)
@@ -84,6 +84,42 @@ import WireFormat
             let expected = (first...first + 3).allSatisfy { port in ranges.contains { $0.contains(port) } }
             #expect(zone.passes(try #require(FirewallZone.Ports("\(first)-\(first + 3)/udp"))) == expected)
         }
+    }
+
+    @Test func eachPeerMustBeLetIn() throws {
+        var ring = RingAddresses()
+        ring.peers = [["10.0.0.2"], ["10.0.0.3"]]
+        func trusting(_ sources: String) throws -> HostSetup {
+            let answers = [
+                "--get-default-zone": "public", "--get-active-zones": "trusted\n  sources: \(sources)",
+                "--zone=trusted": "target: ACCEPT",
+            ]
+            var setup = HostSetup()
+            setup.zones = try Firewalld(ring: ring) { answers[$0[0]] ?? "" }.ringZones()
+            return setup
+        }
+        let before = try trusting("10.0.0.0/24")
+        #expect(try faults(trusting("10.0.0.2 10.0.0.3"), before).isEmpty)
+        #expect(try faults(trusting("10.0.0.1 10.0.0.2"), before).contains("the ring from 10.0.0.3"))
+        #expect(try trusting("10.0.0.1").zones?.map(\.acceptsAll) == [false, false])
+        ring.peers = [["10.0.0.2", "10.1.0.2", "fd00::2"], []]
+        #expect(ring.partners(of: "10.1.0.1").map(\.description) == ["10.1.0.2"])
+    }
+
+    @Test(arguments: 1...5 as ClosedRange<UInt64>) func systemdListsPropertiesInAnyOrder(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let blocks = [
+            "Id=a.service,SubState=running,UnitFileState=enabled,TriggeredBy=,Requires=",
+            "Id=b.service,SubState=running,UnitFileState=disabled,Requires=x.slice corosync.service",
+            "Id=c.service,SubState=running,PartOf=b.service,TriggeredBy=c.socket",
+            "Id=pacemaker.service,SubState=running,UnitFileState=enabled,Requires=corosync.service",
+            "Id=d.service,SubState=auto-restart,LoadState=loaded", "Id=e.service,SubState=dead,LoadState=not-found",
+        ].map { $0.split(separator: ",").shuffled(using: &random).joined(separator: "\n") }
+        let services = SystemService.list(properties: blocks.joined(separator: "\n\n"))
+        let units = ActiveUnits(among: services)
+        #expect(units.enabled == ["a.service"] && units.dependents == ["b.service", "c.service"])
+        #expect(services.suffix(2).map(\.state) == [.failed, .missing])
+        #expect(services.filter(\.startsOnDemand).map(\.name) == ["c.service"])
     }
 
     @Test func certificatesMustBeReadableIfTheyWere() {

@@ -35,6 +35,7 @@ struct AgentTarget: FuzzTarget {
         _ = CmanStatus(text).membership(nodes: text)
         _ = CmanOutput.services(clustat: text)
         _ = CmanOutput.addresses(text)
+        _ = SystemService.list(properties: text)
         _ = PackageInventory(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }
         _ = ApplicationOutput.acceptances(of: text)

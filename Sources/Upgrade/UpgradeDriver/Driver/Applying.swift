@@ -1,3 +1,5 @@
+import Reporting
+
 /// `ringbridge upgrade apply` and `finish`.
 extension Driver {
     /// Upgrades nodes until the next hold.
@@ -8,6 +10,7 @@ extension Driver {
         return try drive {
             if progress.isBeingAbandoned { return try conclude(.rollback) }
             if plan.method == .reload { return try reload(to: plan.stages.count - 1) }
+            try cancelRollback()
             try refuseDuringRollback()
             if let outcome = try resumeRetreat() { return outcome }
             try run(procedure.readmission)
@@ -41,12 +44,12 @@ extension Driver {
         if plan.method.leavesCman { return try finishMigration() }
         return try drive {
             guard mayFinish else {
-                let remedy = "Run `ringbridge upgrade apply` or `rollback`."
+                let remedy = "Run `ringbridge upgrade apply` or `ringbridge upgrade rollback`."
                 return DriverOutcome(.unusable, "The upgrade is not complete.", remedy: remedy)
             }
             if progress.visit == nil { try verify() }
             try run(procedure.relayRemoval)
-            if let visit = procedure.currentVisit { try run(visit) }
+            if let visit = procedure.currentVisit, !hasGivenUpVisit { try run(visit) }
             if restarts, progress.hasDone(.retire) {
                 for node in plan.clusterNodes where !progress.restarted.contains(node.name) {
                     try run(procedure.visit(node, .restart))
@@ -66,12 +69,18 @@ extension Driver {
         if plan.method == .reload { return procedure.nextStage(towards: plan.stages.count - 1) == nil }
         if procedure.nextVisit == nil || progress.hasStarted(.detach) { return true }
         // Nodes can be left out as long as none depends on a relay.
-        return progress.visit == nil && (plan.method == .rolling || progress.upgraded.isEmpty)
+        return hasGivenUpVisit || progress.visit == nil && (plan.method == .rolling || progress.upgraded.isEmpty)
+    }
+
+    /// Whether the visited node had returned, and a retreat has followed.
+    private var hasGivenUpVisit: Bool {
+        guard plan.method == .rolling, let visit = progress.visit, visit.purpose == .upgrade else { return false }
+        return visit.hasDone(.online) && !progress.withdrawn.isEmpty && !progress.isRetreating
     }
 
     func refuseDuringRollback() throws {
         guard let visit = progress.visit, visit.purpose == .rollback else { return }
-        let remedy = "Complete that with `ringbridge upgrade rollback`."
+        let remedy = "Complete that with `ringbridge upgrade rollback \(Shell.word(visit.node))`.\(cancellationAdvice)"
         throw DriverOutcome(.unusable, "\(visit.node) is being rolled back.", remedy: remedy)
     }
 

@@ -22,8 +22,12 @@ package final class Driver {
         package var passesPointOfNoReturn = false
         /// The administrator has changed the system of the node that waits.
         package var isSystemDone = false
-        /// The node that the administrator has switched off.
+        /// The node that is lost. Unless the driver `fences` it, the administrator has switched it off.
         package var fencedNode: String?
+        package var fences = false
+        package var cancelsRollback = false
+        /// The plan's directory, for the commands that the driver advises.
+        package var directory: String?
         package var takesOver = false
         /// The checks that the administrator overrides.
         package var accepted: [Check] = []
@@ -58,6 +62,8 @@ package final class Driver {
     var options: Options
     var lastOpening: Opening?
     var currentStep: StepStatus?
+    /// The DC, while it may be moving services for the driver.
+    var movingDC: String?
     /// The output of the current step's hook.
     var hookOutput: HookOutput?
     var availability: Availability
@@ -99,6 +105,7 @@ package final class Driver {
             try storeObservations()
         }
         addSummary(to: &outcome)
+        outcome.remedy = outcome.remedy.map(options.completingCommands)
         return outcome
     }
 
@@ -187,6 +194,15 @@ package final class Driver {
 
     func readCatalog(on snapshot: ClusterSnapshot) throws(Obstacle) -> ResourceCatalog {
         try site.ask(.readCatalog, on: snapshot.cibNode(besides: nil), for: \.asCatalog)
+    }
+
+    /// A survey runs a dozen tools on every node, which would prolong the clients' pause during a move. `node` waits
+    /// for the DC, so that the loss of the DC is noticed no later for it.
+    func yieldToMove(from node: UpgradePlan.Node?) {
+        defer { movingDC = nil }
+        guard let movingDC, let node, node.kind == .cluster else { return }
+        latest = nil
+        _ = try? site.ask(.awaitIdle(dc: movingDC), on: node.name, for: \.asFlag)
     }
 
     func sleep(_ seconds: Double) {

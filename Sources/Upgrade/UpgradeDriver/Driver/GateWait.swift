@@ -38,9 +38,12 @@ struct GateWait {
     /// Returns the snapshot on which the gate opened, or on which its own or the step's condition no longer held.
     mutating func run(while condition: Condition?, retreats: Bool = false) throws -> ClusterSnapshot {
         while true {
+            driver.yieldToMove(from: gate.node)
             let snapshot = driver.surveyCluster()
             try driver.recordPromotions(in: snapshot)
-            let harm = retreats ? snapshot.harm : []
+            // A failure from before this run, with every node in service, may have nothing to do with the update.
+            let isWatched = driver.lastOpening != nil || snapshot.progress.visit != nil
+            let harm = retreats && isWatched ? snapshot.harm : []
             guard harm.isEmpty else { throw driver.failure(at: gate.name, gate.node, harm, on: snapshot) }
             guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {
                 return snapshot
@@ -64,6 +67,10 @@ struct GateWait {
             report(obstacles, on: snapshot)
             var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
             if obstacles.isEmpty { backoff = min(backoff, timer.remaining(at: site.now)) }
+            if gate.name == .stop, obstacles.contains(where: { $0.isOf(.notMoved) }), snapshot.transition != nil {
+                driver.movingDC = snapshot.dc?.name
+                backoff = 0
+            }
             driver.sleep(max(backoff, Self.pollInterval.lowerBound))
         }
     }

@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 /// Runs the steps of a retreat, and says how it has ended.
 extension Driver {
@@ -53,6 +54,7 @@ extension Driver {
         if site.hooks.contains(.restoreSystem), !surveyCluster().isPastPointOfNoReturn {
             lines.append("To undo the update, run `ringbridge upgrade rollback`.")
         }
+        if plan.method == .rolling { lines.append("To end the run as it is, run `ringbridge upgrade finish`.") }
         return lines.joined(separator: "\n")
     }
 
@@ -68,7 +70,7 @@ extension Driver {
     }
 
     private func endRetreat() throws {
-        if progress.nodeInStandby != nil, let visit = progress.visit, let current = procedure.currentVisit {
+        if let visit = progress.visit, !visit.hasDone(.stop), let current = procedure.currentVisit {
             try run(current.abandonment(of: visit))
         } else {
             try run([procedure.constraintRemoval()])
@@ -85,16 +87,28 @@ extension Driver {
         var outcome = failure
         outcome.remedy = advice
         let snapshot = surveyCluster()
-        guard !outageRecord.outages.isEmpty, let dc = snapshot.dc, !snapshot.failedActions.isEmpty else {
-            return outcome
-        }
-        let cleanups = snapshot.failedActions.map {
+        let cleanups = (outageRecord.outages.isEmpty ? [] : snapshot.failedActions).map {
             Shell.line(["crm_resource", "--cleanup", "--resource=\($0.resource)", "--node=\($0.node)"])
         }
-        let commands = Set(cleanups).sorted()
+        let bans = lastingBans(on: snapshot)
+        let commands = bans + Set(cleanups).sorted()
+        guard let dc = snapshot.dc, !commands.isEmpty else { return outcome }
         outcome.commands = commands.map { DriverOutcome.Command(node: dc.name, command: $0) }
-        let lead = "To let Pacemaker start what is down, run as root on \(dc.name):"
-        outcome.remedy = ([lead] + commands.map { "    \($0)" } + [advice]).joined(separator: "\n")
+        let lead = "To let Pacemaker recover the services, run as root on \(dc.name):"
+        let undoing =
+            bans.isEmpty ? [] : ["After the repair, repeat each ban's command with --clear in place of --ban."]
+        outcome.remedy = ([lead] + commands.map { "    \($0)" } + undoing + [advice]).joined(separator: "\n")
         return outcome
+    }
+
+    /// Keeps the failed services off the updated nodes that stay in service, such as the last synchronous standby.
+    /// A ban can move a primary, so none is advised while a copy may still be stale.
+    private func lastingBans(on snapshot: ClusterSnapshot) -> [String] {
+        guard !progress.isRetreating, !snapshot.onlineNodes.isSubset(of: progress.updated) else { return [] }
+        let failed = Set(snapshot.failedActions.map(\.resource))
+        let nodes = snapshot.onlineNodes.intersection(progress.updated).sorted()
+        return snapshot.expectedInstances.filter { !$0.isClone }.resources.filter(failed.contains).flatMap { resource in
+            nodes.map { Shell.line(["crm_resource", "--ban", "--resource=\(resource)", "--node=\($0)"]) }
+        }
     }
 }

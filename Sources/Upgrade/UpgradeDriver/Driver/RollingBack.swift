@@ -9,6 +9,7 @@ extension Driver {
         return try drive {
             if plan.method == .reload { return try reload(to: 0) }
             try completeRetreat()
+            try cancelRollback()
             if let visit = progress.visit, let node = plan[visit.node] {
                 guard name == nil || name == node.name else {
                     let remedy = "Roll it back first, or complete its upgrade."
@@ -39,7 +40,8 @@ extension Driver {
             }
             guard let name else { return try conclude(.rollback) }
             let summary = "\(name) is rolled back to its state before the upgrade."
-            let remedy = "Run `ringbridge upgrade apply` to continue, or `rollback` without a node to end the upgrade."
+            let remedy =
+                "Run `ringbridge upgrade apply` to continue, or `ringbridge upgrade rollback` to end the upgrade."
             return DriverOutcome(.rolledBack, summary, node: name, remedy: remedy)
         }
     }

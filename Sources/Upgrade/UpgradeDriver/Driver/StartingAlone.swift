@@ -2,27 +2,28 @@ import Applications
 import Reporting
 import UpgradeModel
 
-/// `ringbridge upgrade apply --confirm-fenced`: one of two nodes is lost while the other is out of the cluster.
+/// `ringbridge upgrade apply --fence` and `--confirm-fenced`: one of two nodes is lost while the other is out.
 extension Driver {
     func startAlone(without name: String) throws -> DriverOutcome {
         try drive {
             let snapshot = surveyCluster()
             guard let visit = procedure.currentVisit, let peer = snapshot.lostPeer, peer.name == name else {
                 let summary =
-                    "--confirm-fenced needs the method rolling and two nodes: "
+                    "--fence and --confirm-fenced need two nodes: "
                     + "one that the driver has stopped, and \(name), which does not answer."
                 return DriverOutcome(.unusable, summary, remedy: "See `ringbridge upgrade status`.")
             }
             let node = visit.node
             let loss = lostWrites(on: node)
             if let loss, !options.accepted.contains(.primaryRuns) {
-                let remedy = "Recover \(name) if you can. To give those writes up, add --accept primary."
+                let command = survivorCommand(without: name, givingUpWrites: true)
+                let remedy = "Recover \(name) if you can. To give those writes up, run `\(command)`."
                 return DriverOutcome(.failed, loss, node: node.name, remedy: remedy)
             }
             // A hook that is still running decides which Pacemaker the node has.
             try run(visit.systemChange)
             try checkOwnStack(of: node, without: peer)
-            try run(visit.startingAlone(without: peer))
+            try run(visit.startingAlone(without: peer, fences: options.fences))
             let summary = "\(node.name) runs the services alone.\(loss.map { " \($0)" } ?? "")"
             let rebuild = loss == nil ? "" : ", and rebuild its copies from \(node.name) before its Pacemaker starts"
             let remedy = "Repair \(name)\(rebuild). Once it has rejoined, run `ringbridge upgrade apply`."
@@ -30,12 +31,18 @@ extension Driver {
         }
     }
 
+    private func survivorCommand(without name: String, givingUpWrites: Bool) -> String {
+        var words = ["ringbridge", "upgrade", "apply", options.fences ? "--fence" : "--confirm-fenced", name]
+        if givingUpWrites { words += ["--accept", Check.primaryRuns.rawValue] }
+        if options.passesPointOfNoReturn { words.append("--past-point-of-no-return") }
+        return Shell.line(words)
+    }
+
     /// Nil if no data is replicated.
     private func lostWrites(on node: UpgradePlan.Node) -> String? {
         let names = plan.replicated.map(\.resource) + (plan.drbd?.keys.sorted() ?? [])
         guard !names.isEmpty, let visit = progress.visit else { return nil }
-        let since =
-            visit.entries.first { $0.step == .switchover || $0.step == .standby }?.time ?? visit.period.lowerBound
+        let since = visit.leftServiceAt ?? visit.period.lowerBound
         return "\(node.name) lacks the writes to \(Phrase.commaList(names)) since \(site.clock(since))."
     }
 
@@ -44,7 +51,9 @@ extension Driver {
         if snapshot.isLastOldNode(peer), !options.passesPointOfNoReturn {
             let summary =
                 "\(node.name) has a newer Pacemaker, so \(peer.name) would have to be upgraded by hand to rejoin."
-            throw DriverOutcome(.failed, summary, node: node.name, remedy: "To go on, add --past-point-of-no-return.")
+            let command = survivorCommand(without: peer.name, givingUpWrites: options.accepted.contains(.primaryRuns))
+            let remedy = "To go on, run `\(command) --past-point-of-no-return`."
+            throw DriverOutcome(.failed, summary, node: node.name, remedy: remedy)
         }
         let cib = try require { try site.ask(.readFile(path: NodePaths.cib), on: node.name, for: \.asOptionalFile) }
         guard cib?.firstRange(of: "<primitive".utf8) == nil else { return }
@@ -56,7 +65,8 @@ extension Driver {
 extension ClusterSnapshot {
     /// The other one of two nodes, if it does not answer and the visited node cannot return without it.
     var lostPeer: UpgradePlan.Node? {
-        guard plan.method == .rolling, plan.hasPacemaker, let visit = progress.visit, visit.purpose == .upgrade,
+        guard plan.method == .rolling || plan.method == .relay, plan.hasPacemaker, let visit = progress.visit,
+            visit.purpose == .upgrade,
             visit.hasDone(.stop), !visit.hasDone(.online)
         else { return nil }
         let peers = plan.peers(of: plan[visit.node])
@@ -64,9 +74,11 @@ extension ClusterSnapshot {
     }
 
     var lostPeerAdvice: String? {
-        guard let name = lostPeer?.name, instances == nil else { return nil }
-        let command = "ringbridge upgrade apply --confirm-fenced \(Shell.word(name))"
-        return "If \(name) cannot be recovered, switch it off, and run `\(command)`."
+        guard let name = lostPeer.map({ Shell.word($0.name) }), instances == nil || !uncleanNodes.isEmpty else {
+            return nil
+        }
+        return "If \(name) cannot be recovered, run `ringbridge upgrade apply --fence \(name)`. "
+            + "If its fence device fails, switch it off, and run `ringbridge upgrade apply --confirm-fenced \(name)`."
     }
 
     /// A node that ssh does not reach may still run the services.
@@ -76,7 +88,7 @@ extension ClusterSnapshot {
                 return [Obstacle(.notJoined, "corosync has no ring: read `journalctl -u corosync` there")]
             }
             guard ring.members.count > 1 || lostPeer == nil else { return [] }
-            return [Obstacle(.stepFailed, "the other node is alive: repeat the command without --confirm-fenced").final]
+            return [Obstacle(.stepFailed, "the other node is alive: omit --fence or --confirm-fenced").final]
         }
     }
 }

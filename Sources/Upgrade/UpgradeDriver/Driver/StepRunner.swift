@@ -101,6 +101,13 @@ extension Driver {
                 "Not compared: the probes of \(Phrase.shortList(names)) on \(node.name), "
                     + "which did not answer \"not running\" before the update."
             ]
+        case .recordUnits:
+            guard !options.accepted.contains(.capabilities), progress.visit?.hasStarted(.stop) == false else { return }
+            do {
+                entry.units = ActiveUnits(among: try site.ask(.readUnits(names: nil), on: node.name, for: \.asUnits))
+            } catch {
+                entry.warnings = ["Not compared: the systemd units of \(node.name) (\(error.text))."]
+            }
         case .recordDefinition:
             entry.definition =
                 try progress.visit?.definition
@@ -133,7 +140,9 @@ extension Driver {
                 if change.setting.constraintID != nil { entry.original?.value = nil }
                 try record(entry)
             }
+            availability.requestedAt = site.now
             try send(.set(change), to: [cibNode()])
+            movingDC = observed().dc?.name
         case .restore(let setting):
             if let original = progress.original(of: setting) { try send(.set(original), to: [cibNode()]) }
         case .renumber(let node, let id):
@@ -147,6 +156,10 @@ extension Driver {
             try send(.renumber(node: node, id: id, definition: definition), to: [cibNode()])
         case .saveCIB(let node):
             _ = try site.save(cib: require { try site.ask(.readCIB, on: node, for: \.asText) }, as: Self.lastCIB)
+        case .startDependents:
+            guard let visit = progress.visit, let names = visit.units?.dependents else { return }
+            // The check `capabilities` decides whether one that does not start matters.
+            for name in names { _ = site.make(.startServices([name]), on: [visit.node]) }
         case .hook(let hook): try call(hook, in: step)
         case .skipIfIdle: if let node = step.node, hookOutput.map(plan.hasNothingToDo) == true { try skip(node) }
         case .manual(let hook): throw waitingOutcome(for: hook, node: step.node)

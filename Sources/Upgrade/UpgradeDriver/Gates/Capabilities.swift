@@ -6,8 +6,10 @@ import UpgradeModel
 struct Capabilities: Codable, Sendable {
     /// For each knet link, the other nodes that it is connected to.
     var links: [Int: [UInt32]]
-    /// The services that the scheduler would give it if every other node were in standby; nil if it was not asked.
+    /// The services that the scheduler could give it; nil if it was not asked.
     var services: [String]?
+    /// What it could start whatever its attributes are. Unlike `services`, that can be asked again in standby.
+    var startable: [String]?
 }
 
 extension UpgradeSite {
@@ -30,17 +32,44 @@ extension UpgradeSite {
     func capabilities(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot, simulates: Bool) throws(Obstacle)
         -> Capabilities
     {
-        let links = try ask(.observe(paths: [], links: true), on: node.name, for: \.asReport).links
-        guard simulates else { return Capabilities(links: links) }
-        let alone = try placement(without: snapshot.plan.order.filter { $0 != node.name }, on: snapshot)
-        return Capabilities(links: links, services: alone.filter { $0.node == node.name && $0.isService }.resources)
+        var capabilities = Capabilities(links: try links(of: node))
+        guard simulates else { return capabilities }
+        let present = snapshot.instances?.filter { $0.node == node.name && $0.isService && !$0.isClone }
+        capabilities.services = try services(for: node, preferring: present?.resources ?? [], on: snapshot)
+        if node.kind == .cluster { capabilities.startable = try startableResources(of: node, on: snapshot) }
+        return capabilities
     }
 
-    /// Where the DC's scheduler would run the resources with the nodes `names` in standby.
-    func placement(without names: [String], on snapshot: ClusterSnapshot) throws(Obstacle) -> [ResourceInstance] {
+    fileprivate func links(of node: UpgradePlan.Node) throws(Obstacle) -> [Int: [UInt32]] {
+        try ask(.observe(paths: [], links: true), on: node.name, for: \.asReport).links
+    }
+
+    /// What a cluster node would run alone. A remote node needs the others, so it gets a preference for `resources`.
+    fileprivate func services(for node: UpgradePlan.Node, preferring resources: [String], on snapshot: ClusterSnapshot)
+        throws(Obstacle) -> [String]
+    {
+        let standbys = snapshot.plan.order.filter { $0 != node.name }.map { CIBChange(.standby(node: $0), "on") }
+        let preferences = resources.map { CIBChange(.location(resource: $0, node: node.name, role: nil), "INFINITY") }
+        let instances = try placement(after: node.kind == .cluster ? standbys : preferences, on: snapshot)
+        let services = instances.filter { $0.node == node.name && $0.isService }.resources
+        return node.kind == .cluster ? services : services.filter(resources.contains)
+    }
+
+    fileprivate func startableResources(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(Obstacle)
+        -> [String]
+    {
+        guard let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        let query = NodeQuery.simulateStart(node: node.name, others: snapshot.plan.order.filter { $0 != node.name })
+        let operations = try ask(query, on: dc.name) { $0.asSimulation(count: 1) }[0].joined()
+        return Set(operations.filter { $0.task == .start && $0.node == node.name }.map(\.resource)).sorted()
+    }
+
+    /// Where the DC's scheduler would run the resources after `changes`.
+    func placement(after changes: [CIBChange], on snapshot: ClusterSnapshot) throws(Obstacle) -> [ResourceInstance] {
         guard let instances = snapshot.instances, let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
-        let changes = names.map { PlannedChange(CIBChange(.standby(node: $0), "on")) }
-        let simulation = try ask(.simulate([changes]), on: dc.name) { $0.asSimulation(count: 1) }
+        let simulation = try ask(.simulate([changes.map { PlannedChange($0) }]), on: dc.name) {
+            $0.asSimulation(count: 1)
+        }
         var after = instances
         for operations in simulation[0] { after.apply(operations, like: instances) }
         return after
@@ -66,27 +95,63 @@ extension GateEvaluation {
         guard let before = snapshot.progress.visit?.departure?.capabilities, snapshot.lockedOut.isEmpty else {
             return []
         }
-        let now = try site.capabilities(of: node, on: snapshot, simulates: before.services != nil)
-        var losses: [String] = []
-        for (link, ids) in before.links.sorted(by: { $0.key < $1.key }) {
-            let lost = Set(ids).subtracting(now.links[link] ?? [])
+        let isInStandby = gate.name == .online
+        // Until the node's probes have ended, the scheduler assumes that they succeed.
+        if isInStandby, snapshot.transition != nil {
+            return [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
+        }
+        var losses = try lostLinks(of: node, since: before)
+        losses += try lostUnits(of: node)
+        let remedy = "see `crm_simulate --live-check --show-scores`"
+        let lost: Set<String>
+        if isInStandby {
+            lost = try lostStarts(of: node, since: before)
+        } else {
+            lost = try lostServices(of: node, since: before)
+            losses += reducedResources.map { "\($0) has fewer instances than before the update: \(remedy)" }
+        }
+        if !lost.isEmpty { losses.append("can no longer run \(Phrase.commaList(lost.sorted())): \(remedy)") }
+        return losses.map { loss($0, of: node, .capabilities) }
+    }
+
+    private func lostLinks(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> [String] {
+        let now = try site.links(of: node)
+        return before.links.sorted { $0.key < $1.key }.compactMap { link, ids in
+            let lost = Set(ids).subtracting(now[link] ?? [])
             let names = snapshot.plan.clusterNodes.filter { lost.contains(snapshot.progress.id(of: $0)) }.map(\.name)
-            if !lost.isEmpty {
-                losses.append("link \(link) no longer reaches \(Phrase.commaList(names)): check its interface")
+            return lost.isEmpty ? nil : "link \(link) no longer reaches \(Phrase.commaList(names)): check its interface"
+        }
+    }
+
+    private func lostUnits(of node: UpgradePlan.Node) throws(Obstacle) -> [String] {
+        guard let names = snapshot.progress.visit?.units?.names, !names.isEmpty else { return [] }
+        return try site.ask(.readUnits(names: names), on: node.name, for: \.asUnits).compactMap { unit in
+            unit.regression(isSameRelease: snapshot.plan.isPatchRun).map {
+                "\(unit.name) \($0), and ran before the update: read `journalctl -u \(Shell.word(unit.name))` there"
             }
         }
-        let remedy = "see `crm_simulate --live-check --show-scores`"
-        losses += reducedResources.map { "\($0) has fewer instances than before the update: \(remedy)" }
-        let lost = Set(before.services ?? []).subtracting(now.services ?? []).intersection(
-            snapshot.expectedInstances.resources
-        )
+    }
+
+    private func lostStarts(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> Set<String> {
+        guard let startable = before.startable else { return [] }
+        // Any replica of a bundle may be the one that starts.
+        let replicas = snapshot.expectedInstances.filter { $0.bundlePart != nil }.resources
+        let now = try site.startableResources(of: node, on: snapshot)
+        return required(among: startable).subtracting(now + replicas)
+    }
+
+    private func lostServices(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> Set<String> {
+        guard let services = before.services.map(required) else { return [] }
+        let lost = services.subtracting(try site.services(for: node, preferring: services.sorted(), on: snapshot))
         // These agents let only one replica be promoted, and whatever follows the primary depends on that.
         let isElected = snapshot.plan.replicated.contains {
             lost.contains($0.resource) && !$0.kind.application.promotesAnyReplica && $0.copies.count > 2
         }
-        let required = lost.subtracting(options.expendable).sorted()
-        if !isElected, !required.isEmpty { losses.append("can no longer run \(Phrase.commaList(required)): \(remedy)") }
-        return losses.map { loss($0, of: node, .capabilities) }
+        return isElected ? [] : lost
+    }
+
+    private func required(among resources: [String]) -> Set<String> {
+        Set(resources).intersection(snapshot.expectedInstances.resources).subtracting(options.expendable)
     }
 
     /// The checks of the replicas have their own timeouts and overrides.

@@ -142,7 +142,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .servicesRun: "every service runs again"
         case .alone: "the node has a ring of its own, and the other node is silent"
         case .probes: "the agents probe and validate the resources as before the update"
-        case .capabilities: "the node has its former links and instances, and can run what it could"
+        case .capabilities: "the node has its former links, units and instances, and can run what it could"
         case .fencing: "Pacemaker can fence every node"
         case .dcKnown: "the DC's version is known"
         }

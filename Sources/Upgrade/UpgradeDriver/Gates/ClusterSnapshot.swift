@@ -5,11 +5,26 @@ import UpgradeModel
 ///
 /// Its checks return their obstacles. Whatever is unknown is an obstacle, so only an empty list is a pass.
 struct ClusterSnapshot {
+    typealias ManagedNode = (node: UpgradePlan.Node, report: NodeReport, pacemaker: PacemakerState)
+
     static let noDC = Obstacle(Problem(.pacemakerStopped, "no node has a Pacemaker with a DC: start it"))
 
     let plan: UpgradePlan
     let progress: UpgradeProgress
     let survey: ClusterSurvey
+    private let managed: [ManagedNode]
+
+    init(plan: UpgradePlan, progress: UpgradeProgress, survey: ClusterSurvey) {
+        self.plan = plan
+        self.progress = progress
+        self.survey = survey
+        managed = plan.clusterNodes.reversed().compactMap { node in
+            guard let report = survey[node.name], let pacemaker = report.observed.pacemaker.value, pacemaker.dc != nil,
+                report.observed.corosync.value?.quorum?.isQuorate != false || pacemaker.ignoresQuorum
+            else { return nil }
+            return (node, report, pacemaker)
+        }
+    }
 
     /// Why `node` gave no report.
     func silence(of node: UpgradePlan.Node) -> Obstacle {
@@ -39,17 +54,8 @@ struct ClusterSnapshot {
     }
 
     /// The cluster nodes besides `node` on which Pacemaker has a DC, the one that is upgraded last first.
-    func nodesWithDC(besides node: UpgradePlan.Node? = nil) -> [(
-        node: UpgradePlan.Node, report: NodeReport, pacemaker: PacemakerState
-    )] {
-        plan.clusterNodes.reversed().compactMap { other in
-            guard other.name != node?.name, let report = survey[other.name],
-                let pacemaker = report.observed.pacemaker.value,
-                pacemaker.dc != nil,
-                report.observed.corosync.value?.quorum?.isQuorate != false || pacemaker.ignoresQuorum
-            else { return nil }
-            return (other, report, pacemaker)
-        }
+    func nodesWithDC(besides node: UpgradePlan.Node? = nil) -> [ManagedNode] {
+        node == nil ? managed : managed.filter { $0.node.name != node?.name }
     }
 
     /// The state of `node` according to Pacemaker on another node.

@@ -75,7 +75,7 @@ final class GateEvaluation {
         case .application: isLockedOut ? [] : try application(on: node)
         case .replication: hasNothingToHandOver ? [] : try replication()
         case .replicas: hasNothingToHandOver ? [] : try replicas()
-        case .primaryRuns: snapshot.missingPrimaries(for: try node)
+        case .primaryRuns: snapshot.missingPrimaries(for: try node, clock: site.clock)
         case .replicaCanStart: try manualSteps()
         case .switchedOver: gate.node.map(snapshot.pendingSwitchovers) ?? snapshot.strays(primaries: true)
         case .servicesHome: snapshot.strays(primaries: false)

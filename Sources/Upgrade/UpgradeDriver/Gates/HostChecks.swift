@@ -1,9 +1,5 @@
 import UpgradeModel
 
-extension UpgradePlan {
-    package var hostSetupQuery: NodeQuery { .readHostSetup(ring: clusterNodes.flatMap(\.addresses)) }
-}
-
 /// Whether a node that may have been reinstalled has all that it had at `plan`.
 extension GateEvaluation {
     private static let dlmPort = FirewallZone.Ports.dlm.first
@@ -53,7 +49,7 @@ extension GateEvaluation {
 
     private func setup(of node: UpgradePlan.Node) throws(Obstacle) -> HostSetup {
         if let hostSetup { return hostSetup }
-        let setup = try site.ask(snapshot.plan.hostSetupQuery, on: node.name, for: \.asHostSetup)
+        let setup = try site.ask(.readHostSetup, on: node.name, for: \.asHostSetup)
         hostSetup = setup
         return setup
     }

@@ -32,7 +32,8 @@ extension GateEvaluation {
         guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
         guard instances.contains(where: { $0.node == node.name && !$0.isFenceDevice }) else { return [] }
         let before = instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
-        let down = node.stranded(before, now: try site.placement(without: [node.name], on: snapshot))
+        let standby = CIBChange(.standby(node: node.name), "on")
+        let down = node.stranded(before, now: try site.placement(after: [standby], on: snapshot))
         let text = "no other node would take over \(Phrase.commaList(down)): \(before.remedy(forStranded: down))"
         return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
     }
@@ -84,7 +85,12 @@ extension GateEvaluation {
             switch verdicts[check] {
             case .passed: []
             case .failed(let texts), .unknown(let texts):
-                [Obstacle(.preflight, "\(check.rawValue): \(texts.joined(separator: "; "))\(override)").final]
+                [
+                    Obstacle(
+                        .preflight,
+                        "\(check.rawValue): " + Secrets.masked(texts.joined(separator: "; ")) + override
+                    ).final
+                ]
             case nil: [Obstacle(.preflight, "\(check.rawValue): no result; run `ringbridge check` there").final]
             }
         }

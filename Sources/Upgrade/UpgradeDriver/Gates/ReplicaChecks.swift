@@ -104,6 +104,9 @@ extension GateEvaluation {
     private func obstacle(_ fault: ReplicaFault) -> Obstacle {
         var obstacle = Obstacle(Problem(.replica, fault.text), node: fault.node)
         obstacle.progress = fault.isCatchingUp ? fault.summary : nil
+        if gate.name == .retreat, fault.blocksCommits, snapshot.transition == nil {
+            return obstacle.lasting(ClusterSnapshot.recoveryTimeout)
+        }
         return gate.name == .retreat && fault.isCatchingUp ? obstacle : limited(obstacle)
     }
 
@@ -117,9 +120,10 @@ extension ClusterSnapshot {
     func pendingSwitchovers(from node: UpgradePlan.Node) -> [Obstacle] {
         guard let peer = nodesWithDC(besides: node).first else { return [Self.noDC] }
         let evicted = plan.switchable(on: node).filter { plan.eviction(of: $0, from: node.name) != nil }
+        let before = progress.visit == nil ? progress.baseline : progress.visit?.departure?.instances
         let pending = evicted.map(\.resource).filter { resource in
             let primaries = peer.report.instances.filter { $0.resource == resource && $0.isPromoted }
-            let hadPrimary = progress.visit?.departure?.instances.contains { $0.resource == resource && $0.isPromoted }
+            let hadPrimary = before?.contains { $0.resource == resource && $0.isPromoted }
             let hasMoved = primaries.contains(where: \.isRunning) && !primaries.contains { $0.node == node.name }
             return hadPrimary == true && !hasMoved
         }

@@ -15,10 +15,17 @@ extension ClusterSnapshot {
         Set(nodesWithDC().first?.pacemaker.nodes.filter { $0.state == .unclean }.map(\.name) ?? [])
     }
 
+    /// The node that runs the container if `name` is that of a bundle's replica, or else `name`.
+    func host(of name: String) -> String {
+        guard !plan.order.contains(name) else { return name }
+        return ((instances ?? []) + progress.baseline).first { $0.resource == name && $0.bundlePart != nil }?.node
+            ?? name
+    }
+
     /// The expected instances that no node but those in `excluded` is known to stand in for.
     func missingInstances(excluding excluded: Set<String> = [], expendable: [String] = []) -> [ResourceInstance] {
         let ignored = uncleanNodes.union(excluded)
-        let present = (instances ?? []).filter { !ignored.contains($0.node) }
+        let present = (instances ?? []).filter { !ignored.contains($0.node) && !ignored.contains(host(of: $0.node)) }
         return expectedInstances.filter { !expendable.contains($0.resource) }.missing(from: present)
     }
 }

@@ -6,16 +6,18 @@ import UpgradeModel
 extension ClusterSnapshot {
     /// Why `node` must stay in standby. Its copy has missed the writes since it stopped, but keeps its promotion score,
     /// so Pacemaker would promote it if there is no primary.
-    func missingPrimaries(for node: UpgradePlan.Node) -> [Obstacle] {
+    func missingPrimaries(for node: UpgradePlan.Node, clock: (Double) -> String) -> [Obstacle] {
         guard instances != nil else { return [Self.noDC] }
-        return plan.switchable(on: node).compactMap { service in
+        return plan.singlePrimaries(for: node).compactMap { service in
             guard isHeldBack(node, from: service), primaries(of: service.resource, orOn: node).isEmpty,
                 !hasNewestCopy(node, of: service)
             else { return nil }
             let lost = lockedOut.map(\.name).filter(service.nodes.contains)
             let recovery = lost.isEmpty ? "recover the primary" : "upgrade \(Phrase.commaList(lost)) by hand"
+            let since = progress.visit?.node == node.name ? progress.visit?.leftServiceAt : nil
+            let writes = since.map { "the writes since \(clock($0))" } ?? "its last writes"
             let text =
-                "\(service.resource) has no primary, and the copy on \(node.name) may lack its last writes: "
+                "\(service.resource) has no primary, and the copy on \(node.name) may lack \(writes): "
                 + "\(recovery), or give those writes up with --accept primary"
             let obstacle = Obstacle(Problem(.replica, text), node: node.name)
             return progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle
@@ -78,6 +80,9 @@ extension ClusterSnapshot {
 }
 
 extension Visit {
+    /// From when on the node's copies may have missed writes.
+    var leftServiceAt: Double? { entries.first { $0.step == .switchover || $0.step == .standby }?.time }
+
     /// Whether the node had the primary, and the journal knows of no successor.
     func mayHaveNewestCopy(of resource: String) -> Bool {
         guard !hasDone(.switchover), !hasStarted(.stop) else { return false }

@@ -31,17 +31,17 @@ extension ClusterSnapshot {
         }
     }
 
-    /// The failures on updated nodes that call for a retreat. The visit's first gate saw none, so they are new.
+    /// The failures on updated nodes that call for a retreat. An earlier gate saw none, so they are new.
     var harm: [Obstacle] {
         var failures = failedActions
-        if progress.visit?.hasDone(.stop) == true {
-            // A returning replica that fails takes no service away, and can be repaired where it is.
+        if progress.nodeInStandby == nil {
+            // The probe of a copy that has crashed fails with any version, and Pacemaker recovers the copy.
             let replicated = Set(plan.replicated.map(\.resource))
-            failures.removeAll { replicated.contains($0.resource) }
+            failures.removeAll { replicated.contains($0.resource) && $0.key.hasSuffix("_monitor_0") }
         }
         let obstacles = failures.map { failure in
             let text = "\(failure.resource) has failed on the new system (\(failure.key)): read its agent's log there"
-            var obstacle = Obstacle(Problem(.pacemakerFailure, text), node: failure.node)
+            var obstacle = Obstacle(Problem(.pacemakerFailure, text), node: host(of: failure.node))
             obstacle.check = .servicesSurvive
             return blamingUpdate(obstacle)
         }.filter(\.callsForRetreat)
@@ -52,28 +52,31 @@ extension ClusterSnapshot {
     /// Marks `obstacle` if its node has the update, and the visited node is in a state to retreat from that.
     func blamingUpdate(_ obstacle: Obstacle) -> Obstacle {
         guard let name = obstacle.node, progress.updated.contains(name), onlineNodes.contains(name),
-            !progress.retreatingFrom.contains(name), let visit = progress.visit, let visited = plan[visit.node],
-            [.online, .standby].contains(state(of: visited))
+            !progress.retreatingFrom.contains(name)
         else { return obstacle }
+        if let visit = progress.visit {
+            let isMember = [.online, .standby].contains(plan[visit.node].flatMap(state))
+            guard isMember, !visit.hasStarted(.stop) || visit.hasDone(.online) else { return obstacle }
+        }
         var obstacle = obstacle
-        obstacle.callsForRetreat = visit.hasStarted(.stop) ? visit.hasDone(.online) : progress.nodeInStandby != nil
+        obstacle.callsForRetreat = true
         return obstacle
     }
 
-    /// Whether the visited node has given up the primary of `resource`, and its successor cannot be promoted.
+    /// Whether `resource` has lost its primary, and no successor has taken a write.
     func promotionKeepsFailing(of resource: String) -> Bool {
-        progress.visit?.mayHaveNewestCopy(of: resource) == true && haveOnlyPromotionsFailed
-            && primaries(of: resource).isEmpty
+        let hasNewestCopy = progress.nodeInStandby == nil || progress.visit?.mayHaveNewestCopy(of: resource) == true
+        return hasNewestCopy && haveOnlyPromotionsFailed && primaries(of: resource).isEmpty
     }
 
     /// Promotion scores do not show that a copy has the writes that it has just missed.
     func unverifiableCopies() -> [Obstacle] {
         guard let visit = progress.visit, visit.hasStarted(.standby), let node = plan[visit.node] else { return [] }
-        let unverifiable = plan.switchable(on: node).filter { $0.kind.application.respondents == .nobody }
+        let unverifiable = plan.singlePrimaries(for: node).filter { $0.kind.application.respondents == .nobody }
         return unverifiable.filter { !primaries(of: $0.resource).contains(node.name) }.map { service in
             let text =
-                "Ringbridge cannot tell whether its copy of \(service.resource) has caught up, and keeps it from being "
-                + "promoted: verify that, then pass --accept caught-up"
+                "Ringbridge cannot tell whether its copy of \(service.resource) has caught up: "
+                + "verify that, then pass --accept caught-up"
             return Obstacle(Problem(.replica, text), node: node.name).final
         }
     }

@@ -18,7 +18,7 @@ extension ClusterSnapshot {
 
     /// Whether `node` has left a cluster that it cannot rejoin before it is upgraded.
     func isLockedOut(_ node: UpgradePlan.Node) -> Bool {
-        node.kind == .cluster && isDCNewer(than: knownSystem(of: node)) && isOut(node)
+        node.kind == .cluster && isOut(node) && isDCNewer(than: knownSystem(of: node))
     }
 
     /// The locked-out nodes that answer, and whose visit is still to come.

@@ -6,6 +6,10 @@ extension Driver {
     var migration: MigrationState? { MigrationState(plan, progress) }
 
     func applyMigration() throws -> DriverOutcome {
+        guard !options.fences, !options.cancelsRollback else {
+            let remedy = "Fence a lost node yourself, and pass --confirm-fenced. Complete a rollback that has begun."
+            return DriverOutcome(.unusable, "--fence and --cancel-rollback do not work with cman.", remedy: remedy)
+        }
         let upgradedBefore = progress.upgraded.count
         return try driveMigration {
             if let name = progress.migration.fencedNodes.intersection(progress.upgraded).min() {

@@ -221,7 +221,8 @@ package final class ModelCluster: UpgradeSite {
         }
         if replication != nil {
             let copies = managed.map(\.name).filter {
-                settings[.standby(node: $0)] == nil && scores(on: $0, roles: [nil]).isEmpty && !update.excludes($0)
+                settings[.standby(node: $0)] == nil && scores(on: $0, roles: [nil]) != ["-INFINITY"]
+                    && !update.excludes($0)
             }
             harm += replication?.advance(to: now, copies: copies, primary: service) ?? []
         }
@@ -254,6 +255,9 @@ package final class ModelCluster: UpgradeSite {
                 ResourceOperation(replication == nil ? .start : .promote, "database", on: $0.name)
             }
             return .simulation([[[ResourceOperation(.stop, "database", on: name)] + takeover]])
+        case .simulateStart(let name, _):
+            return .simulation([[bans.contains(name) ? [] : [ResourceOperation(.start, "database", on: name)]]])
+        case .readUnits: return .units([])
         case .probeResources:
             return .probes(["database": ProbeResult(monitor: ProbeResult.notRunning, validation: ProbeResult.success)])
         case .readServices: return .services(services)
@@ -264,7 +268,7 @@ package final class ModelCluster: UpgradeSite {
         case .readPackages:
             return .packages(PackageInventory(versions: ["linux": node.hasNewSystem ? "2" : "1"], sources: ""))
         case .readHostSetup: return .hostSetup(hostSetup)
-        case .probePort: return .flag(true)
+        case .probePort, .awaitIdle: return .flag(true)
         case .listen(let sources, _):
             return .heard(Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) }))
         case .readFile(NodePaths.cib): return .file(Array("<primitive/>".utf8))
@@ -308,8 +312,9 @@ package final class ModelCluster: UpgradeSite {
             }
             node.hasRelay = false
         case .delete(let paths): for path in paths { node.digests[path] = nil }
-        case .confirmFencing(let name):
+        case .confirmFencing(let name), .fence(let name):
             if ring.contains(where: { $0.name == name }) { harm.append("\(name) was confirmed as fenced while it ran") }
+        case .startServices: break
         case .release: node.isLocked = false
         case .claim, .write, .suspendCopying, .setCIBAside, .reload, .renumber, .removeDropIns, .deleteRecordings: break
         }

@@ -34,6 +34,7 @@ package enum AgentReply: Codable, Sendable {
     case hostSetup(HostSetup)
     /// By resource.
     case probes([String: ProbeResult])
+    case units([SystemService])
     case flag(Bool)
     case catalog(ResourceCatalog)
     case storage(NodeStorage)
@@ -59,6 +60,7 @@ package enum AgentReply: Codable, Sendable {
     var asPackages: PackageInventory? { if case .packages(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
+    var asUnits: [SystemService]? { if case .units(let value) = self { value } else { nil } }
     var asFlag: Bool? { if case .flag(let value) = self { value } else { nil } }
     package var asCatalog: ResourceCatalog? {
         if case .catalog(let value) = self, value.isPlausible { value } else { nil }
@@ -109,9 +111,9 @@ package struct CodableFinding: Codable, Sendable {
         subject = finding.subject
         file = finding.place?.file
         line = finding.place?.line
-        summary = finding.summary
+        summary = Secrets.masked(finding.summary)
         remedy = finding.remedy
-        details = finding.details
+        details = finding.details.map(Secrets.masked)
     }
 
     package var finding: Finding {

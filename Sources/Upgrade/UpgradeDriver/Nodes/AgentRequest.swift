@@ -51,6 +51,12 @@ package enum NodeQuery: Codable, Sendable {
     case probeResources(cib: String)
     /// Asks for the scheduler's actions after each list of changes, on a copy of the CIB.
     case simulate([[PlannedChange]])
+    /// Asks what the scheduler would start on `node` alone, without the node's attributes.
+    case simulateStart(node: String, others: [String])
+    /// Answers when the DC is idle, or after a few seconds.
+    case awaitIdle(dc: String)
+    /// The services `names`, or else all.
+    case readUnits(names: [String]?)
     case readServices
     case askApplication(ReplicatedService)
     /// Why a replica that is away for `absence` seconds might never catch up.
@@ -59,7 +65,7 @@ package enum NodeQuery: Codable, Sendable {
     case readDRBD(isExpected: Bool)
     case readManualStep(ReplicatedService)
     case readPackages
-    case readHostSetup(ring: [String])
+    case readHostSetup
     case probePort(address: String, port: UInt16)
     /// Captures corosync's packets until `sources` addresses were heard, among them `addresses`.
     case listen(sources: Int, addresses: [String])
@@ -87,6 +93,7 @@ package enum NodeChange: Codable, Sendable {
     /// Unmasks the stack, enables `enabled`, and with `relayPorts` installs the relay.
     case install([UpgradePlan.File], enabled: [ServiceUnit], relayPorts: [UInt16]?)
     case start([ServiceUnit])
+    case startServices([String])
     case enable([ServiceUnit])
     /// Stops csync2, or lets it run again.
     case suspendCopying(Bool)
@@ -96,6 +103,8 @@ package enum NodeChange: Codable, Sendable {
     case reopen
     /// Tells Pacemaker that `node` is off, and lets corosync have quorum without having seen it.
     case confirmFencing(node: String)
+    /// The same, after a fence device has switched `node` off.
+    case fence(node: String)
     case removeDropIns
     /// Stops and removes the relay, and closes those of `ports` that the driver opened.
     case removeRelay(ports: [UInt16])

@@ -21,6 +21,11 @@ package enum CIBSetting: Codable, Sendable, Hashable {
 package struct CIBChange: Codable, Sendable, Hashable {
     package var setting: CIBSetting
     package var value: String?
+    /// Whether a constraint ends by itself, in case the driver dies.
+    var expires: Bool?
+
+    /// The value of such a constraint in the CIB is this, followed by its end.
+    package static let expiryPrefix = "until "
 
     package init(_ setting: CIBSetting, _ value: String?) {
         self.setting = setting
@@ -44,12 +49,55 @@ extension CIBChange {
         // Without --force the tool would change the parent or a child, if that has the attribute.
         case .meta(let id, let name): return resource(id, name) + ["--meta", "--force"]
         // `crm_resource --ban` would replace, and `--clear` remove, the administrator's own constraints.
-        case .location(let id, let node, let role):
-            let content = [("rsc", id), ("role", role), ("node", node), ("score", value)]
-            let pairs = [("id", setting.constraintID)] + (value == nil ? [] : content)
-            let attributes = pairs.compactMap { name, text in text.map { " \(name)=\"\(PageText.html($0))\"" } }
-            let edit = value == nil ? ["--delete"] : ["--modify", "--allow-create"]
-            return ["cibadmin"] + edit + ["--scope=constraints", "--xml-text=<rsc_location\(attributes.joined())/>"]
+        case .location: return Self.constraintCommand(value == nil ? ["--delete"] : Self.creation, constraint)
         }
+    }
+
+    /// The same, expiring if that is safe. A copy that is only kept from being promoted goes on replicating, but one
+    /// that a ban has stopped misses writes.
+    var expiringIfSafe: CIBChange {
+        guard case .location(_, _, .some) = setting else { return self }
+        var change = self
+        change.expires = true
+        return change
+    }
+
+    /// Sets a constraint that ends at `end`, an ISO 8601 time.
+    package func command(until end: String) -> [String] {
+        guard case .location(let resource, let node, let role) = setting, let id = setting.constraintID else {
+            return command
+        }
+        let place = Self.element(
+            "expression",
+            ["id": "\(id)-node", "attribute": "#uname", "operation": "eq", "value": node]
+        )
+        let time = Self.element("date_expression", ["id": "\(id)-end", "operation": "lt", "end": end])
+        let rule = Self.element("rule", ["id": "\(id)-rule", "role": role, "score": value], around: place + time)
+        let location = Self.element("rsc_location", ["id": id, "rsc": resource], around: rule)
+        return Self.constraintCommand(Self.creation, location)
+    }
+
+    /// Makes an expiring constraint last, without a moment in which there is none.
+    var replacementCommand: [String] { Self.constraintCommand(["--replace"], constraint) }
+
+    private static let creation = ["--modify", "--allow-create"]
+
+    private var constraint: String {
+        let id = setting.constraintID
+        guard case .location(let resource, let node, let role) = setting, let value else {
+            return Self.element("rsc_location", ["id": id])
+        }
+        return Self.element("rsc_location", ["id": id, "rsc": resource, "role": role, "node": node, "score": value])
+    }
+
+    private static func constraintCommand(_ edit: [String], _ xml: String) -> [String] {
+        ["cibadmin"] + edit + ["--scope=constraints", "--xml-text=\(xml)"]
+    }
+
+    private static func element(_ name: String, _ pairs: KeyValuePairs<String, String?>, around content: String = "")
+        -> String
+    {
+        let attributes = pairs.compactMap { key, text in text.map { " \(key)=\"\(PageText.html($0))\"" } }.joined()
+        return content.isEmpty ? "<\(name)\(attributes)/>" : "<\(name)\(attributes)>\(content)</\(name)>"
     }
 }

@@ -8,13 +8,16 @@ extension NodeChange {
     private static let relayUnits: [ServiceUnit] = [.guard, .relay]
     private static let unitsWithDropIn: [ServiceUnit] = [.corosync, .pacemaker, .dlm]
     static let daemonReload = NodeOperation(.run(["systemctl", "daemon-reload"]))
+    private static let quorumRelease = Operation(
+        .run(["corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"])
+    )
 
     package var operations: [NodeOperation] {
         switch self {
         case .claim: []
         case .shell(let change): change.commands.map { Operation(.shell($0)) }
         case .migration(let change): change.operations
-        case .set(let change): [Operation(.run(change.command), if: .differs(change))]
+        case .set(let change): Self.setting(change)
         case .stop: Self.stoppingStack
         case .write(let files):
             // Keys first: a corosync that starts in between must find the one that its file names.
@@ -22,6 +25,7 @@ extension NodeChange {
         case .delete(let paths): paths.map { Operation(.delete($0)) }
         case .install(let files, let enabled, let ports): Self.installing(files, enabled: enabled, relayPorts: ports)
         case .start(let units): units.map { Operation(.systemctl(.start, $0)) }
+        case .startServices(let names): names.map { Operation(.run(["systemctl", "start", "--", $0])) }
         case .enable(let units): units.map { Operation(.systemctl(.enable, $0)) }
         case .suspendCopying(true):
             [
@@ -43,11 +47,8 @@ extension NodeChange {
                 Operation(.createNode(id: id, definition: definition)),
             ]
         case .reopen: [Operation(.reopen)]
-        case .confirmFencing(let node):
-            [
-                Operation(.run(["stonith_admin", "--confirm=\(node)"])),
-                Operation(.run(["corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"])),
-            ]
+        case .confirmFencing(let node): [Operation(.run(["stonith_admin", "--confirm=\(node)"])), Self.quorumRelease]
+        case .fence(let node): [Operation(.run(["stonith_admin", "--fence=\(node)"])), Self.quorumRelease]
         case .removeDropIns: Self.removingDropIns
         case .removeRelay(let ports): Self.removingRelay(ports: ports)
         case .deleteRecordings:
@@ -56,6 +57,13 @@ extension NodeChange {
                 + Self.clearing(NodePaths.relayState)
         case .release: [NodePaths.programs, NodePaths.lockDirectory].map { Operation(.deleteTree($0)) }
         }
+    }
+
+    private static func setting(_ change: CIBChange) -> [Operation] {
+        guard change.expires != true else { return [Operation(.setExpiring(change), if: .differs(change))] }
+        let plain = Operation(.run(change.command), if: .differs(change))
+        guard case .location(_, _, .some) = change.setting, change.value != nil else { return [plain] }
+        return [Operation(.run(change.replacementCommand), if: .expires(change.setting)), plain]
     }
 
     /// The stack stops from the top. Only then is it disabled, so a stack that still runs is as it was.

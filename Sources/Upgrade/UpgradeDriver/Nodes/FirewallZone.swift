@@ -43,6 +43,8 @@ public struct FirewallZone: Codable, Sendable, Equatable {
     static let clusterService = "high-availability"
 
     package var name: String
+    /// The address of the node that this holds for; nil if it is unknown, or in a plan of version 0.2.0.
+    package var peer: String?
     package var acceptsAll = false
     package var openings: [Opening] = []
 

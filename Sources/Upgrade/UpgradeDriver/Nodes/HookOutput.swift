@@ -10,6 +10,7 @@ public struct HookOutput: Sendable {
 
     private static let quotedLines = 4
     private static let lineLimit = 500
+    private static let maskingLimit = 16_384
     /// How apt, dpkg, dnf and zypper begin an error.
     private static let errorPrefixes = ["E:", "dpkg: error", "Error", "error:", "Problem"]
 
@@ -27,39 +28,34 @@ public struct HookOutput: Sendable {
         var listed: [PackageChange] = []
         // By bytes, which is much faster for the log of a release upgrade.
         for bytes in text.utf8.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
-            let line = String(decoding: Self.maskingPasswords(in: bytes).prefix(Self.lineLimit), as: UTF8.self)
+            let line = String(decoding: bytes, as: UTF8.self)
             let words = line.hasPrefix("ringbridge-") ? line.split(separator: " ").map(String.init) : []
             switch words.first.flatMap(Keyword.init) {
-            case .update where words.count == 4:
+            case .update where words.count == 4 && bytes.count <= Self.lineLimit:
                 let versions = words.suffix(2).map { $0 == "-" ? nil : $0 }
                 listed.append(PackageChange(name: words[1], from: versions[0], to: versions[1]))
             case .count:
                 updates = words.count == 2 && Int(words[1]) == listed.count ? listed : nil
                 listed = []
             case .reboot: reboots = words.last == "yes" ? true : words.last == "no" ? false : nil
-            case .rebootCause: rebootCauses += words.dropFirst()
-            case .warning: warnings.append(words.dropFirst().joined(separator: " "))
+            case .rebootCause: rebootCauses += words.dropFirst().map(Self.presentable)
+            case .warning: warnings.append(Self.presentable(words.dropFirst().joined(separator: " ")))
             case .update, nil: addProgress(line)
             }
         }
     }
 
-    package var latestLine: String? { lastLines.last }
+    package var latestLine: String? { lastLines.last.map(Self.presentable) }
 
     /// The first errors and the last lines. A package manager prints much after the cause of its failure.
-    public var quotation: String { (errors.filter { !lastLines.contains($0) } + lastLines).joined(separator: " | ") }
+    public var quotation: String {
+        (errors.filter { !lastLines.contains($0) } + lastLines).map(Self.presentable).joined(separator: " | ")
+    }
 
-    /// dnf prints the `user:password@` of a repository that fails, and the reports go into a change ticket.
-    private static func maskingPasswords(in line: Substring.UTF8View) -> [UInt8] {
-        guard line.contains(UInt8(ascii: "@")) else { return Array(line.prefix(lineLimit)) }
-        let words = Array(line).split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
-        let masked = words.map { word -> [UInt8] in
-            guard let start = word.firstRange(of: "://".utf8)?.upperBound,
-                let end = word[start...].lastIndex(of: UInt8(ascii: "@"))
-            else { return Array(word) }
-            return Array(word[..<start]) + Array("***".utf8) + Array(word[end...])
-        }
-        return Array(masked.joined(separator: [UInt8(ascii: " ")]))
+    /// The masking comes first, because the end of a line may show what is a password.
+    private static func presentable(_ line: String) -> String {
+        let head = String(decoding: line.utf8.prefix(maskingLimit), as: UTF8.self)
+        return String(decoding: Secrets.masked(head).utf8.prefix(lineLimit), as: UTF8.self)
     }
 
     private mutating func addProgress(_ line: String) {

@@ -12,7 +12,7 @@ package struct HostSetup: Codable, Sendable, Equatable {
 
     package static let certificateDirectory = "/etc/corosync/qdevice/net/nssdb"
 
-    /// The zones of firewalld that the ring's interfaces are in; nil if it does not run.
+    /// The zones of firewalld that the ring's interfaces are in, once for each other node; nil if it does not run.
     package var zones: [FirewallZone]?
     /// Ports and services that are open now, but not in the permanent configuration.
     package var unsaved: [String] = []
@@ -24,13 +24,18 @@ package struct HostSetup: Codable, Sendable, Equatable {
     /// The necessary traffic that the firewall blocks. `before` is nil in a plan of version 0.1.0.
     func faults(comparedTo before: HostSetup?, usesDLM: Bool, openedByDriver: [UInt16]) -> [String] {
         var faults: [String] = []
-        for (ring, zone) in (zones ?? []).enumerated() where !zone.acceptsAll {
+        let zones = zones ?? []
+        for (index, zone) in zones.enumerated() where !zone.acceptsAll {
+            // A fault that concerns all nodes alike is reported once.
+            let isUniform = zones.allSatisfy { $0.name != zone.name || !$0.acceptsAll && $0.openings == zone.openings }
+            let source = zone.peer.flatMap { isUniform ? nil : " from \($0)" } ?? ""
             var missing: [FirewallZone.Opening] = []
             if let before {
-                let earlier = before.zones.flatMap { $0.dropFirst(ring).first ?? $0.last }
+                // A plan of version 0.2.0 has only one zone for each ring.
+                let earlier = before.zones.flatMap { $0.dropFirst(index * $0.count / zones.count).first }
                 guard let earlier, !earlier.acceptsAll else {
                     faults.append(
-                        "firewalld now filters the ring's interface (zone \(zone.name)), and did not at `plan`: "
+                        "firewalld now filters the ring\(source) (zone \(zone.name)), and did not at `plan`: "
                             + "open what the cluster and its services need, or stop it"
                     )
                     continue
@@ -46,9 +51,12 @@ package struct HostSetup: Codable, Sendable, Equatable {
                 ["firewall-cmd", "--permanent", "--zone=\(zone.name)"] + missing.flatMap(\.options)
             )
             let names = Phrase.commaList(missing.map(\.text))
-            faults.append("firewalld's zone \(zone.name) blocks \(names): run `\(command)` and `firewall-cmd --reload`")
+            faults.append(
+                "firewalld's zone \(zone.name) blocks \(names)\(source): "
+                    + "run `\(command)` and `firewall-cmd --reload`"
+            )
         }
-        return faults
+        return Set(faults).sorted()
     }
 
     func certificateFaults(comparedTo before: HostSetup?) -> [String] {

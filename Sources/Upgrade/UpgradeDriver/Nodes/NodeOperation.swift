@@ -11,6 +11,8 @@ package struct NodeOperation: Sendable {
         case writeBridgeUnit(spareAddress: Migration.Address?)
         case systemctl(Verb, ServiceUnit)
         case reloadCorosync
+        /// The node's own clock dates the end of the constraint.
+        case setExpiring(CIBChange)
         case write(UpgradePlan.File)
         /// Our unit file for the relay or the guard, or our drop-in for another unit.
         case writeUnit(ServiceUnit, path: String)
@@ -56,6 +58,7 @@ package struct NodeOperation: Sendable {
         case writtenByDriver(path: String)
         case empty(directory: String)
         case differs(CIBChange)
+        case expires(CIBSetting)
         case hasOtherID(node: String, id: UInt32)
         case lacksNodeState(id: UInt32)
         case portClosed(UInt16)
@@ -73,6 +76,7 @@ package struct NodeOperation: Sendable {
             case .writtenByDriver: "the driver wrote it"
             case .empty: "empty"
             case .differs: "the value differs"
+            case .expires: "the constraint would expire"
             case .hasOtherID: "the CIB has the old id"
             case .lacksNodeState: "it is missing"
             case .portClosed, .portRecorded: "firewalld had the port closed"
@@ -96,6 +100,7 @@ package struct NodeOperation: Sendable {
         case .shell(let command): command
         case .writeBridgeUnit: "write \(NodePaths.bridgeUnitFile)"
         case .systemctl(let verb, let unit): "systemctl \(verb.rawValue) \(unit.rawValue)"
+        case .setExpiring(let change): Shell.line(change.command(until: "TIME"))
         case .reloadCorosync: "corosync-cfgtool -R"
         case .write(let file): "write \(Shell.word(file.path)) from the plan's \(file.name)"
         case .writeUnit(_, let path): "write \(path)"

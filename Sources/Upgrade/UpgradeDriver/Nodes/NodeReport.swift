@@ -44,8 +44,9 @@ package struct NodeReport: Codable, Sendable {
 
         /// Whether its Pacemaker has a later feature set than that of `other`; nil if either is unknown.
         func isNewer(than other: System) -> Bool? {
-            guard !Self.numbers(featureSet).isEmpty, !Self.numbers(other.featureSet).isEmpty else { return nil }
-            return Self.numbers(other.featureSet).lexicographicallyPrecedes(Self.numbers(featureSet))
+            let own = Self.numbers(featureSet)
+            let theirs = other.featureSet == featureSet ? own : Self.numbers(other.featureSet)
+            return own.isEmpty || theirs.isEmpty ? nil : theirs.lexicographicallyPrecedes(own)
         }
 
         /// Whether its Pacemaker is later than `version`; nil if either is unknown.

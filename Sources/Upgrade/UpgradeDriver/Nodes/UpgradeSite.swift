@@ -113,7 +113,8 @@ extension UpgradeSite {
     {
         let replies = exchange(request, with: nodes)
         return nodes.map { node in
-            if case .failure(let obstacle) = replies[node] {
+            if case .failure(var obstacle) = replies[node] {
+                obstacle.text = Secrets.masked(obstacle.text)
                 return NodeAnswer(node: node, result: .failure(obstacle.on(node)))
             }
             if let answer = replies[node].flatMap(value) { return NodeAnswer(node: node, result: .success(answer)) }

@@ -28,6 +28,8 @@ package struct JournalEntry: Codable, Sendable {
     var suspects: [String]?
     /// With `probe`: the agents' answers before the update, by resource.
     var probes: [String: ProbeResult]?
+    /// With `stop`.
+    var units: ActiveUnits?
     /// With `renumber`: the node's entry in the CIB.
     var definition: String?
     /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.
@@ -92,6 +94,8 @@ struct Visit: Sendable {
     var definition: String? { entries.lazy.compactMap(\.definition).first }
 
     var probes: [String: ProbeResult]? { entries.lazy.compactMap(\.probes).first }
+
+    var units: ActiveUnits? { entries.lazy.compactMap(\.units).first }
 
     func time(of step: UpgradeStep, _ state: JournalEntry.State) -> Double? {
         entries.first { $0.step == step && $0.state == state }?.time

@@ -130,6 +130,7 @@ package struct UpgradeProgress: Sendable {
         if [.join, .startPacemaker, .online].contains(entry.step), entry.state == .done { current.absentSince = nil }
         if entry.step == .startCman, entry.state == .done { current.absentSince = nil }
         visit = current
+        if entry.step == .cancelRollback { return cancel(current) }
         if entry.step == .upgradeSystem { changedSystems.insert(current.node) }
         guard entry.state == .done, entry.step == .end || entry.step == .abandon else { return }
         // The next visit reads these again: the administrator may have changed them since.
@@ -145,6 +146,16 @@ package struct UpgradeProgress: Sendable {
             let ended = history.last { $0.step == .download && $0.node == node }?.time ?? now
             if now - ended > lifetime { downloads[node] = nil }
         }
+    }
+
+    /// The upgrade that the rollback has replaced goes on. Without one, the rollback remains to be abandoned.
+    private mutating func cancel(_ rollback: Visit) {
+        visit?.entries.removeAll { $0.step == .restoreSystem }
+        guard !upgraded.contains(rollback.node), var upgrade = abandoned.popLast() else { return }
+        upgrade.entries += rollback.entries.filter { $0.step == .remember }
+        upgrade.absentSince = rollback.absentSince
+        visit = upgrade
+        abandoned.append(rollback)
     }
 
     private mutating func addBeforeVisit(_ entry: JournalEntry, of node: String) {

@@ -30,6 +30,8 @@ enum Condition: Sendable, Equatable {
     case lacksPrimary(String, besides: String)
     case isInService(String)
     case noFurtherHarm
+    case hasDependentUnits
+    case canWaitInStandby
 
     /// Completes "if".
     var text: String {
@@ -55,6 +57,8 @@ enum Condition: Sendable, Equatable {
         case .hasPrimary(let resource, _): "another node has the primary of \(resource)"
         case .lacksPrimary(let resource, _): "no other node has the primary of \(resource)"
         case .isInService(let name): "\(name) is not in standby"
+        case .hasDependentUnits: "any has stopped with it"
+        case .canWaitInStandby: "the other nodes run every service"
         case .noFurtherHarm: "nothing fails on another upgraded node"
         }
     }
@@ -110,6 +114,11 @@ extension ClusterSnapshot {
         case .relayIsBypassed(let name): return survey[name]?.relay?.isCommitted != false
         case .systemDiffers: return visit?.hasStarted(.restoreSystem) == true || !hasRevertedItself(node)
         case .notStarted(let step): return visit?.hasStarted(step) != true
+        case .hasDependentUnits: return visit?.units?.dependents.isEmpty == false
+        case .canWaitInStandby:
+            let members = report?.observed.corosync.value?.members.count ?? .max
+            guard members >= plan.clusterNodes.count, state(of: node) != .online else { return false }
+            return instances == nil || missingInstances(expendable: plan.expendable ?? []).isEmpty
         case .hasServicesOnTrial:
             return !hasLeft(node) && !isLastOldNode(node) && !servicesOnTrial(without: node).isEmpty
         case .migration, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,

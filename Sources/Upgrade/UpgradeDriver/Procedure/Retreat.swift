@@ -5,24 +5,24 @@ import Applications
 extension Procedure {
     private var suspects: [UpgradePlan.Node] { progress.retreatingFrom.compactMap { plan[$0] } }
 
-    /// Returns the unchanged node from standby.
+    /// Returns the unchanged node from standby, if it is there, and ends the promotions that fail.
     var recall: [Step] {
-        guard progress.nodeInStandby != nil, let visit = currentVisit, let suspect = suspects.first else { return [] }
+        guard progress.nodeInStandby != nil, let visit = currentVisit, let suspect = suspects.first else {
+            let bans = suspects.flatMap { node in plan.switchable(on: node).map { promotionBan($0, from: node.name) } }
+            return bans.isEmpty ? [] : [Step(.steer, actions: bans, completedBy: [])]
+        }
         let name = visit.node.name
         let services = plan.switchable(on: visit.node)
         let online = Action.restore(.standby(node: name))
-        guard !services.isEmpty else { return visit.assigned([Step(.recall, "leave standby", actions: [online])]) }
+        guard !visit.staleCopyChecks.isEmpty else {
+            return visit.assigned([Step(.recall, "leave standby", actions: [online])])
+        }
         var steering = bansOfOtherNodes.map(Action.restore)
         var guarding: [Action] = []
         var releasing: [Action] = []
         for service in services {
             // A promotion that is still being tried might succeed just as the old copy returns.
-            steering += service.nodes.filter(progress.updated.contains).map {
-                .when(
-                    .promotionKeepsFailing(service.resource),
-                    .set(plan.ban(service, from: $0, role: plan.promotedRole))
-                )
-            }
+            steering += service.nodes.filter(progress.updated.contains).map { promotionBan(service, from: $0) }
             let ban = plan.ban(service, from: name, role: plan.promotedRole)
             guarding.append(.when(.hasPrimary(service.resource, besides: name), .set(ban)))
             guarding.append(.when(.lacksPrimary(service.resource, besides: name), .restore(ban.setting)))
@@ -89,6 +89,10 @@ extension Procedure {
         )
         standby.suspects = [node.name]
         return bans.isEmpty ? [standby] : [switchover, standby]
+    }
+
+    private func promotionBan(_ service: ServiceBaseline, from node: String) -> Action {
+        .when(.promotionKeepsFailing(service.resource), .set(plan.ban(service, from: node, role: plan.promotedRole)))
     }
 
     private func gate(sparing node: UpgradePlan.Node, and more: [Check] = []) -> GateDefinition {

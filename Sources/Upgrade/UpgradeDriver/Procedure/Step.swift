@@ -15,6 +15,7 @@ struct Step: Sendable {
         case recordSystem
         case recordCapabilities
         case recordProbes
+        case recordUnits
         /// The node's entry in the CIB.
         case recordDefinition
     }
@@ -98,6 +99,8 @@ indirect enum Action: Sendable {
     /// Recreates a node in the CIB under a new id, from its journalled definition.
     case renumber(node: String, id: UInt32)
     case saveCIB(from: String)
+    /// Starts the services that have stopped with the cluster stack.
+    case startDependents
     case hook(Hook)
     /// Leaves the node in service if the step's hook has found nothing to install.
     case skipIfIdle

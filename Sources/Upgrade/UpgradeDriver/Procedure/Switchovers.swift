@@ -10,6 +10,11 @@ extension UpgradePlan {
         replicated.filter { $0.primary != nil && $0.replicaResource == nil && $0.nodes.contains(node.name) }
     }
 
+    /// The services whose copy on `node` falls behind during a standby. A bundle may have one on any node.
+    func singlePrimaries(for node: Node) -> [ServiceBaseline] {
+        switchable(on: node) + replicated.filter { $0.isInBundle && $0.copies.count(where: \.isPrimary) == 1 }
+    }
+
     /// Moves the primary away from `node`; nil if the node's standby is the way to do that.
     func eviction(of service: ServiceBaseline, from node: String) -> CIBChange? {
         switch service.kind.application.switchover {
@@ -77,7 +82,7 @@ package struct PlannedChange: Codable, Sendable {
     package init(_ change: CIBChange) { self.change = change }
 
     init(_ change: CIBChange, ifPrimaryOf resource: String, isOn node: String) {
-        self.change = change
+        self.change = change.expiringIfSafe
         condition = Primary(resource: resource, node: node)
     }
 

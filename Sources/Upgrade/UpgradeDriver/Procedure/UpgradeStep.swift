@@ -15,6 +15,9 @@ package enum UpgradeStep: String, Codable, Sendable {
     case startPacemaker = "start-pacemaker"
     case afterNode = "after-node"
     case confirmFencing = "confirm-fencing"
+    case fence
+    case startDependents = "start-dependents"
+    case cancelRollback = "cancel-rollback"
     // A retreat's steps.
     case retreat, steer, recall, resync, withdraw, recover, readmit
     // A reload's steps.
@@ -73,6 +76,9 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .end: "end"
         case .abandon: "return to service"
         case .confirmFencing: "confirm that the other node is off"
+        case .fence: "fence the other node"
+        case .startDependents: "start the units that need the cluster stack"
+        case .cancelRollback: "cancel the rollback"
         case .retreat: "retreat"
         case .steer: "stop any promotion that keeps failing"
         case .recall: "leave standby, without promoting a stale copy"

@@ -8,7 +8,7 @@ extension VisitProcedure {
     /// Whether the visit installs something that might harm a service.
     var mayHarmServices: Bool { plan.hasPacemaker && purpose == .upgrade && plan.system != nil }
 
-    var comparesCapabilities: Bool { node.kind == .cluster && purpose == .upgrade && plan.system != nil }
+    var comparesCapabilities: Bool { purpose == .upgrade && plan.system != nil }
 
     var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
 
@@ -49,10 +49,14 @@ extension VisitProcedure {
     var corosyncGate: GateDefinition {
         let mayBeReinstalled = node.kind == .cluster && plan.system != nil && [.upgrade, .rollback].contains(purpose)
         let setup: [Check] = mayBeReinstalled ? [.firewall, .certificates] : []
-        let compatibility: [Check] = mayPassPointOfNoReturn ? [.pacemakerVersion, .schema, .agents, .probes] : []
+        var compatibility: [Check] = mayPassPointOfNoReturn ? [.pacemakerVersion, .schema, .agents] : []
+        if mayHarmServices { compatibility.append(.probes) }
         let restored: [Check] = purpose == .rollback && progress.changedSystems.contains(node.name) ? [.packages] : []
         return gate(.corosync, [.system, .prerequisites] + restored + setup + compatibility)
     }
+
+    /// A node that has lost something is still better than none, so this applies only while the cluster can wait.
+    var comparisonGate: GateDefinition { gate(.online, [.joinedPacemaker, .capabilities], if: .canWaitInStandby) }
 
     var onlineGate: GateDefinition {
         let mayNeedOperator = plan.switchable(on: node).contains(where: \.mayNeedOperator)
@@ -61,7 +65,7 @@ extension VisitProcedure {
 
     /// The checks that keep a node in standby while its stale copy could be promoted. Galera has no single primary, and
     /// its agent needs every node to find the newest copy.
-    var staleCopyChecks: [Check] { plan.switchable(on: node).isEmpty ? [] : [.primaryRuns] }
+    var staleCopyChecks: [Check] { plan.singlePrimaries(for: node).isEmpty ? [] : [.primaryRuns] }
 
     var nextGate: GateDefinition {
         var checks: [Check] = [.clusterRecovered]

@@ -15,7 +15,8 @@ struct VisitProcedure {
         var preliminaries: [Step.Preliminary] =
             purpose == .rollback ? [.comparePackages] : [.checkDeadline, .recordPackages]
         if comparesCapabilities { preliminaries.append(.recordCapabilities) }
-        let begin = Step(.begin, "\(purpose.rawValue) begins", gates: [firstGate], first: preliminaries)
+        var begin = Step(.begin, "\(purpose.rawValue) begins", gates: [firstGate], first: preliminaries)
+        begin.retreats = mayHarmServices
         let end = Step(.end, "\(purpose.rawValue) is complete", first: [.recordPackages, .recordSystem])
         let downloads = purpose == .upgrade && plan.system != nil && hooks.contains(.prepare)
         let download =
@@ -49,15 +50,20 @@ struct VisitProcedure {
 
     /// Starts the node from its own copy of the CIB, because the only other one is lost. The visit stays open, and is
     /// completed once `peer` is back.
-    func startingAlone(without peer: UpgradePlan.Node) -> [Step] {
+    func startingAlone(without peer: UpgradePlan.Node, fences: Bool) -> [Step] {
         let system = gate(.corosync, [.system, .prerequisites])
         let starts = activeUnits.filter { $0 != .corosync }.map { Action.when(.unitIsStopped($0), send(.start([$0]))) }
-        let confirmation = [send(.confirmFencing(node: peer.name)), .restore(.standby(node: node.name))]
+        let fencing: NodeChange = fences ? .fence(node: peer.name) : .confirmFencing(node: peer.name)
+        let takeover = [send(fencing), .restore(.standby(node: node.name))]
         let steps = [
             Step(.stage, if: .stackNeedsStart, gates: [system], actions: configuration.map(send)),
             Step(.startCorosync, if: .stackNeedsStart, actions: [send(.start([.corosync]))]),
             Step(.startPacemaker, gates: [gate(.pacemaker, [.alone], duration: .settle)], actions: starts),
-            Step(.confirmFencing, gates: [gate(.online, [.alone, .joinedPacemaker])], actions: confirmation),
+            Step(
+                fences ? .fence : .confirmFencing,
+                gates: [gate(.online, [.alone, .joinedPacemaker])],
+                actions: takeover
+            ),
             Step(.recover, gates: [gate(.recover, [.servicesRun], duration: .settle)]),
         ]
         return assigned(steps.map(repeated))
@@ -88,16 +94,17 @@ struct VisitProcedure {
         if let first = node.disconnection.first {
             let wait = Action.wait(gate(.stop, [.disconnected, .othersHealthy]))
             let actions = [.set(first), wait] + node.disconnection.dropFirst().map(Action.set)
-            steps.append(Step(.disconnect, if: .answeredAtBegin, gates: [stopGate(if: .stackRuns)], actions: actions))
+            let gates = [stopGate(if: .stackRuns)] + (mayHarmServices ? [trialGate] : [])
+            steps.append(Step(.disconnect, if: .answeredAtBegin, gates: gates, actions: actions))
         }
         // Without Pacemaker there is no standby, so the stop is what a resumed run has to check in full.
         var gates = plan.hasPacemaker ? [] : [leaveGate(if: .isMember)]
         gates.append(stopGate(if: .stackRuns))
-        if mayHarmServices { gates.append(trialGate) }
+        if mayHarmServices, node.disconnection.isEmpty { gates.append(trialGate) }
         if mayPassPointOfNoReturn { gates.append(finalTrialGate) }
         // Only the hook can roll back a node that is out of the ring and cannot be reached.
         let stop = purpose == .rollback ? .when(.answeredAtBegin, send(.stop)) : send(.stop)
-        steps.append(Step(.stop, gates: gates, actions: [stop]))
+        steps.append(Step(.stop, gates: gates, first: comparesCapabilities ? [.recordUnits] : [], actions: [stop]))
         for index in steps.indices {
             steps[index].completedBy =
                 [.done(.stop)] + (steps[index].id == .beforeStandby ? [.done(.beforeStandby)] : [])
@@ -121,7 +128,7 @@ struct VisitProcedure {
 
     private var upgrading: [Step] {
         var steps = hooks.contains(.snapshot) ? [systemStep(.snapshot, .snapshot)] : []
-        if mayHarmServices, node.kind == .cluster {
+        if mayHarmServices {
             let end: [Step.Milestone] = [.done(.probe), .started(.snapshot)]
             steps.insert(Step(.probe, gates: [absenceGate], first: [.recordProbes], completedBy: end), at: 0)
         }
@@ -236,6 +243,9 @@ struct VisitProcedure {
 
     private var resuming: [Step] {
         var steps: [Step] = []
+        if comparesCapabilities {
+            steps.append(Step(.startDependents, if: .hasDependentUnits, actions: [.startDependents]))
+        }
         if !node.connectionSettings.isEmpty {
             steps.append(Step(.reconnect, actions: node.connectionSettings.map(Action.restore)))
         }
@@ -245,7 +255,8 @@ struct VisitProcedure {
                     Step(.beforeOnline, gates: [gate(.online, [.joinedPacemaker])], actions: [.hook(.beforeOnline)])
                 )
             }
-            steps.append(Step(.online, gates: [onlineGate], actions: [.restore(.standby(node: node.name))]))
+            let gates = (comparesCapabilities ? [comparisonGate] : []) + [onlineGate]
+            steps.append(Step(.online, gates: gates, actions: [.restore(.standby(node: node.name))]))
         }
         // Until the relays are removed, a node that reboots must not start Pacemaker unless an old node has the CIB.
         let staysDisabled = relay != nil && purpose == .upgrade

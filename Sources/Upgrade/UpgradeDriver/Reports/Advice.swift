@@ -15,7 +15,9 @@ extension Driver {
         guard let node, let visit = progress.visit, visit.purpose == .upgrade, visit.hasStarted(.stop) else {
             return outcome
         }
-        if let advice = snapshot?.lostPeerAdvice {
+        // A step that has failed comes without a survey.
+        let survivor = snapshot ?? (options.fences ? lastOpening?.snapshot : nil)
+        if let advice = survivor?.lostPeerAdvice {
             outcome.remedy?.append("\n\(advice)")
             return outcome
         }
@@ -23,7 +25,9 @@ extension Driver {
         // Without the hook, a rollback stops the node and then waits for a system that nobody may have saved.
         let canRestore = site.hooks.contains(.restoreSystem) || !progress.changedSystems.contains(node.name)
         if canRestore, !known.isPastPointOfNoReturn, !known.isLastOldNode(node) {
-            outcome.remedy?.append(" To roll the node back, run `ringbridge upgrade rollback` with its name.")
+            outcome.remedy?.append(
+                " To roll the node back, run `ringbridge upgrade rollback \(Shell.word(node.name))`."
+            )
         }
         return outcome
     }
@@ -43,6 +47,7 @@ extension Driver {
             "\(node?.name ?? "The node") has left the cluster, and there is no hook \(hook.rawValue).",
             node: node?.name,
             remedy: "\(task)\(reboot). \(identity)\nThen repeat the command with --system-done."
+                + cancellationAdvice
         )
     }
 
@@ -81,6 +86,17 @@ extension Driver {
     }
 }
 
+extension Driver.Options {
+    /// Adds the plan's directory to the driver's commands in `advice`, so that they work as they are printed.
+    package func completingCommands(in advice: String) -> String {
+        guard let directory else { return advice }
+        return ["apply", "rollback", "finish", "status"].reduce(advice) { text, verb in
+            let command = "`ringbridge upgrade \(verb)"
+            return text.replacing(command, with: "\(command) \(Shell.word(directory))")
+        }
+    }
+}
+
 extension DriverOutcome {
     static func held(_ reason: Reason, _ summary: String, node: String? = nil, remedy: String) -> DriverOutcome {
         var outcome = DriverOutcome(.held, summary, node: node, remedy: remedy)
@@ -89,7 +105,7 @@ extension DriverOutcome {
     }
 
     static func pointOfNoReturn(_ node: UpgradePlan.Node, hasPassed: Bool) -> DriverOutcome {
-        let command = "`ringbridge upgrade apply` with --past-point-of-no-return"
+        let command = "`ringbridge upgrade apply --past-point-of-no-return`"
         guard !hasPassed else {
             let summary = "The point of no return has passed: \(node.name) has left, and must be upgraded to rejoin."
             return held(.pointOfNoReturn, summary, node: node.name, remedy: "Run \(command).")

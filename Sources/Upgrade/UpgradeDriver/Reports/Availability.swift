@@ -17,6 +17,8 @@ package struct Interruption: Codable, Sendable, Equatable {
     package var seconds = 0.0
     package var from: String?
     package var to: String?
+    /// False if it began with a failure, which Pacemaker notices only after an unknown time.
+    package var isObserved: Bool?
 }
 
 /// A time during which a node could not have taken over: from its departure until its replicas were in sync again.
@@ -30,7 +32,8 @@ package struct RedundancyGap: Codable, Sendable, Equatable {
 /// Follows Pacemaker's operation history from survey to survey.
 ///
 /// The CIB keeps only the latest action of a resource on each node, so a stop can be overwritten before it is seen. The
-/// interruption then counts from the last moment at which Pacemaker was idle. It is never too short.
+/// interruption then counts from the last moment at which Pacemaker was idle. Only one that begins with a
+/// failure can be too short.
 package struct Availability: PlanRecord, Equatable {
     /// An instance that serves clients, and the operation that made it do so.
     private struct Run: Codable, Equatable {
@@ -74,6 +77,10 @@ package struct Availability: PlanRecord, Equatable {
 
     /// The interruptions since Pacemaker was last idle. One that keeps retrying never is.
     private var unsettled: [Interruption]?
+    /// The resources that a monitor has found failed since then, or whose node was lost.
+    private var failed: Set<String>?
+    /// When the driver last asked for a move. It dates a stop within the same second.
+    var requestedAt: Double?
     /// Since when no survey has shown whether the resources run.
     private(set) var unobservedSince: Double?
 
@@ -106,6 +113,7 @@ package struct Availability: PlanRecord, Equatable {
         noteStops(among: operations, until: now)
         let unclean = snapshot.uncleanNodes
         let current = runs(of: peer.report.instances.filter { !unclean.contains($0.node) }, operations, snapshot.survey)
+        noteFailures(in: snapshot)
         guard peer.pacemaker.isIdle == true, peer.report.pendingActions.isEmpty else {
             let resources = runs.keys.sorted().filter { snapshot.plan[$0] == nil }
             unsettled = resources.compactMap { unsettledInterruption(of: $0, current[$0] ?? [], at: now) }
@@ -120,6 +128,19 @@ package struct Availability: PlanRecord, Equatable {
         }
         idleAt = snapshot.survey.time
         stoppedAt = [:]
+        failed = nil
+    }
+
+    private mutating func noteFailures(in snapshot: ClusterSnapshot) {
+        let monitors = snapshot.failedActions.filter { $0.key.contains("_monitor_") }
+        let instances = snapshot.progress.baseline.filter { instance in
+            monitors.contains { $0.resource == instance.resource }
+        }
+        let unclean = snapshot.uncleanNodes
+        let orphans = runs.filter { _, runs in
+            runs.contains { unclean.contains($0.node) || snapshot.survey[$0.node]?.system.bootID != $0.bootID }
+        }
+        failed = (failed ?? []).union(instances.flatMap { [$0.resource, $0.family] }).union(orphans.keys)
     }
 
     /// With synchronous replication, a new primary acknowledges nothing until a standby has connected.
@@ -176,7 +197,11 @@ package struct Availability: PlanRecord, Equatable {
             guard let start = operation.start, let idleAt, start >= idleAt - Self.resolution, start <= now,
                 runs[operation.resource]?.contains(where: { $0.node == operation.node }) == true
             else { continue }
-            stoppedAt[operation.resource] = min(max(start, idleAt), stoppedAt[operation.resource] ?? .infinity)
+            let requested = requestedAt.flatMap { $0 < start + Self.resolution ? $0 : nil } ?? start
+            stoppedAt[operation.resource] = min(
+                max(start, idleAt, requested),
+                stoppedAt[operation.resource] ?? .infinity
+            )
         }
     }
 
@@ -220,7 +245,8 @@ package struct Availability: PlanRecord, Equatable {
             start: stoppedAt[resource] ?? idleAt ?? now,
             end: current.isEmpty ? nil : now,
             from: earlier.first?.node,
-            to: current.first?.node
+            to: current.first?.node,
+            isObserved: failed?.contains(resource) != true
         )
     }
 
@@ -235,7 +261,14 @@ package struct Availability: PlanRecord, Equatable {
         }
         if open == nil {
             let start = stoppedAt[resource] ?? idleAt ?? now
-            interruptions.append(Interruption(resource: resource, start: start, from: earlier.first?.node))
+            interruptions.append(
+                Interruption(
+                    resource: resource,
+                    start: start,
+                    from: earlier.first?.node,
+                    isObserved: failed?.contains(resource) != true
+                )
+            )
         }
         guard !current.isEmpty else { return }
         let index = open ?? interruptions.count - 1
@@ -251,15 +284,16 @@ package struct Availability: PlanRecord, Equatable {
 }
 
 extension [Interruption] {
+    func overlapping(_ period: ClosedRange<Double>) -> [Interruption] {
+        filter { $0.start + $0.seconds > period.lowerBound && $0.start + Availability.resolution < period.upperBound }
+    }
+
     /// For how long any resource was down, of the interruptions that overlap `period`.
     func downtime(during period: ClosedRange<Double>) -> Double {
         var total = 0.0
         var covered = -Double.infinity
-        for interruption in sorted(by: { $0.start < $1.start }) {
+        for interruption in overlapping(period).sorted(by: { $0.start < $1.start }) {
             let end = interruption.start + interruption.seconds
-            guard end > period.lowerBound, interruption.start + Availability.resolution < period.upperBound else {
-                continue
-            }
             total += Swift.max(0, end - Swift.max(covered, interruption.start))
             covered = Swift.max(covered, end)
         }

@@ -119,7 +119,8 @@ extension Interruption {
 
     package var cells: [String] {
         let time = elapsedTime(seconds)
-        let length = end == nil ? "\(time), and still down" : "at most \(time)"
+        let ended = isObserved == false ? "unknown: \(time), plus the time to detect the failure" : "at most \(time)"
+        let length = end == nil ? "\(time), and still down" : ended
         return [resource, from ?? "-", to ?? "-", kind == .pause ? "\(length), if commits had to wait" : length]
     }
 }
@@ -151,6 +152,10 @@ extension DriverOutcome.Row {
         let end = max(visit.period.upperBound, recovery.map { $0.start + $0.seconds } ?? 0)
         let joined =
             visit.entries.last { [.startCorosync, .startCman].contains($0.step) }?.time ?? visit.period.upperBound
+        // Pacemaker records nothing of a failure that only the hook `serving` has found.
+        let hasFailed =
+            visit.hasStarted(.recall)
+            || availability.allInterruptions.overlapping(start...end).contains { $0.isObserved == false }
         self.init(
             node: visit.node,
             purpose: visit.purpose,
@@ -158,7 +163,7 @@ extension DriverOutcome.Row {
             outOfRing: visit.time(of: .stop, .started).map { max(0, joined - $0) } ?? 0,
             hooks: Hook.allCases.compactMap(\.step).reduce(0) { $0 + span($1, $1) },
             interruption: isRecorded ? availability.downtime(during: start...end) : estimate,
-            isObserved: isRecorded && availability.unobservedSince.map { $0 >= end } != false,
+            isObserved: isRecorded && !hasFailed && availability.unobservedSince.map { $0 >= end } != false,
             abandoned: !visit.hasDone(.end)
         )
     }

@@ -71,7 +71,9 @@ extension Driver {
         guard !begun.isEmpty || !ended.isEmpty else { return }
         announcedOutages = announcedOutages.subtracting(ended).union(begun.map(\.resource))
         var texts = begun.map(\.text) + ended.sorted().map { "the outage of \($0) is over" }
-        if let advice = snapshot.lostPeerAdvice, options.fencedNode == nil { texts.append(advice) }
+        if let advice = snapshot.lostPeerAdvice, options.fencedNode == nil {
+            texts.append(options.completingCommands(in: advice))
+        }
         for text in texts { site.report(DriverEvent(event: .outage, time: site.now, text: text)) }
         // For `status`. A full disk fails the next entry of the journal.
         try? site.store(outageRecord)

@@ -93,6 +93,7 @@ package struct StepListing: Encodable, Sendable {
             return [
                 Command(place: .workstation, command: Shell.line(hook.command(in: plan.directory(of: hook), for: node)))
             ]
+        case .startDependents: return list(.startServices(["UNIT"]), .nodes, node.map { [$0.name] })
         case .saveCIB, .skipIfIdle, .manual, .wait: return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in

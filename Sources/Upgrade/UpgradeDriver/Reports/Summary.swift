@@ -21,9 +21,6 @@ extension Driver {
             let grace = plan.servesNFS == true ? ", and NFS clients also wait for the server's grace period" : ""
             outcome.notes.append("These are Pacemaker's times. Clients need their own time to reconnect\(grace).")
         }
-        if progress.hasStarted(.retreat) {
-            outcome.notes.append("It is unknown for how long a failed service was down before its monitor noticed.")
-        }
         outcome.notes += progress.history.flatMap { $0.warnings ?? [] }
         let rebooted = progress.completed.filter { visit in
             guard let before = visit.departure?.system, let after = visit.entries.last?.system else { return false }

@@ -107,7 +107,7 @@ extension Driver {
             steps: steps,
             outages: outages,
             problems: problems,
-            next: progress.ending.map(finalOutcome)?.summary ?? advice
+            next: progress.ending.map(finalOutcome)?.summary ?? options.completingCommands(in: advice)
         )
     }
 
@@ -117,9 +117,10 @@ extension Driver {
             let found = try? site.ask(.readSetting(setting), on: snapshot.cibNode(besides: nil), for: \.asSetting)
             guard found == nil || found?.value != nil, let id = setting.constraintID else { return nil }
             let state = found == nil ? "may still be" : "is still"
+            let end = found?.value.flatMap { $0.hasPrefix(CIBChange.expiryPrefix) ? " \($0)" : nil } ?? ""
             return Obstacle(
                 .ban,
-                "the constraint \(id) \(state) in the CIB, and can prevent a failover: resume the run"
+                "the constraint \(id) \(state) in the CIB, and can prevent a failover\(end): resume the run"
             )
         }
     }

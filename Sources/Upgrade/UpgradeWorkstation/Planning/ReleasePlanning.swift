@@ -81,7 +81,7 @@ extension Planner {
     func recordHostSetups() {
         guard plan.system != nil else { return }
         var setups: [String: HostSetup] = [:]
-        for answer in site.ask(plan.hostSetupQuery, on: plan.clusterNodes.map(\.name), for: \.asHostSetup) {
+        for answer in site.ask(.readHostSetup, on: plan.clusterNodes.map(\.name), for: \.asHostSetup) {
             let name = answer.node
             switch answer.result {
             case .failure where plan.accepted?.contains(.firewall) == true: continue

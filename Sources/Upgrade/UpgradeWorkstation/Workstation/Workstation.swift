@@ -111,7 +111,8 @@ package final class Workstation: UpgradeSite {
             host: nodes[name]?.host,
             contents: contents
         )
-        envelope.addresses = nodes[name]?.addresses ?? []
+        envelope.ring.own = nodes[name]?.addresses ?? []
+        envelope.ring.peers = nodes.sorted { $0.key < $1.key }.filter { $0.key != name }.map(\.value.addresses)
         return Array(try JSON.line(envelope).utf8)
     }
 
