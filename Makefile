@@ -119,7 +119,7 @@ test-conversion: setup-interop build-tests
 	python3 -m unittest lab.conversion.test_judge
 
 test-patching: setup-interop build-tests
-	python3 -m lab.patching $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+	python3 -m lab.patching $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 test-bridged: setup-interop build-tests
 	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')

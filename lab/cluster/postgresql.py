@@ -41,6 +41,13 @@ class PostgreSQL(Database):
 
     resource = "pgsqld"
     followers = (ADDRESS,)
+    segment_megabytes = 1
+    tuning = {
+        "wal_keep_size": f"{KEPT_SEGMENTS}MB",
+        "wal_retrieve_retry_interval": "1s",
+        "wal_sender_timeout": "10s",
+        "wal_receiver_timeout": "10s",
+    }
 
     def __init__(self, shape: Shape) -> None:
         super().__init__(shape)
@@ -67,7 +74,15 @@ class PostgreSQL(Database):
     def create(self, nodes: Sequence[Node]) -> None:
         """Leaves a stopped primary on the first node, and a copy of it on each other one."""
         primary, *standbys = nodes
-        _must(primary, "initdb", "--no-sync", "--no-locale", "--wal-segsize=1", "--auth=trust", DATA)
+        _must(
+            primary,
+            "initdb",
+            "--no-sync",
+            "--no-locale",
+            f"--wal-segsize={self.segment_megabytes}",
+            "--auth=trust",
+            DATA,
+        )
         with (primary.volume / "data/postgresql.conf").open("a") as file:
             file.write(self._settings())
         with (primary.volume / "data/pg_hba.conf").open("a") as file:
@@ -142,10 +157,7 @@ class PostgreSQL(Database):
             "autovacuum": "off",
             # A host that loses power keeps this machine's page cache, so fsync would only cost time.
             "fsync": "off",
-            "wal_keep_size": f"{KEPT_SEGMENTS}MB",
-            "wal_retrieve_retry_interval": "1s",
-            "wal_sender_timeout": "10s",
-            "wal_receiver_timeout": "10s",
+            **self.tuning,
             "synchronous_standby_names": self._synchronous_standbys(),
             "log_destination": "syslog",
             "include": "/etc/postgresql/node.conf",
@@ -162,3 +174,10 @@ class PostgreSQL(Database):
         # The WAL receiver ignores connect_timeout, and would wait forever if the address moves while it connects.
         source += " keepalives_idle=5 keepalives_interval=1 tcp_user_timeout=10000"
         return f"cluster_name = '{name}'\nprimary_conninfo = '{source}'\n"
+
+
+class UntunedPostgreSQL(PostgreSQL):
+    """It keeps no WAL for an absent standby, and takes a minute to miss a peer."""
+
+    segment_megabytes = 16
+    tuning = {}

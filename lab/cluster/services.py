@@ -138,6 +138,11 @@ class Services:
         names = [word.removesuffix(".service") for word in self.unit(name).words(key)]
         return [other for other in names if other.startswith(("ringbridge", "corosync"))]
 
+    @property
+    def names(self) -> list[str]:
+        """The services that have been started in this boot."""
+        return list(self._processes)
+
     def is_active(self, name: str) -> bool:
         """Whether the service has a process."""
         process = self._processes.get(name)

@@ -80,6 +80,7 @@ CASES = {
     ),
     "pgsql": Plan(PGSQL),
     "pgsql-rolling": Plan(_on_knet(PGSQL)),
+    "pgsql-async": Plan(replace(PGSQL, nodes=3, knet=True, asynchronous=True)),
     "pgsql-hook": Plan(_on_knet(PGSQL), before_online=True),
     **_replica_faults("pgsql", PGSQL),
     "galera": Plan(GALERA),

@@ -80,7 +80,8 @@ class Faults:
 
         def rebuild() -> None:
             database.rebuild(node)
-            if node.runs("pacemaker"):
+            # After a retreat, the copy starts only with the next `apply`.
+            if node.runs("pacemaker") and 'standby="true"' not in node.crm_mon():
                 site.await_replication([node], RETURN_TIME)
             self.record(Mishap.STALE_REPLICA, node, is_over=True)
 

@@ -42,6 +42,10 @@ class Layout(Shape):
     remote: bool = False
     """A remote node and a guest node."""
     application: Workload | None = None
+    asynchronous: bool = False
+    """The agent `pgsql` has `rep_mode=async`."""
+    untuned: bool = False
+    """PostgreSQL has its default WAL retention and replication timeouts."""
     idle_resources: int = 0
     """How many resources that do nothing the cluster has besides the others."""
 

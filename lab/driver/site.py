@@ -10,6 +10,7 @@ from lab.cluster.cluster import START_TIME, Cluster
 from lab.cluster.installation import Installation
 from lab.cluster.journal import Journal
 from lab.cluster.node import COROSYNC2_SERVICE, Node
+from lab.cluster.postgresql import UntunedPostgreSQL
 from lab.cluster.shape import CLIENT, QUORUM_SERVER
 from lab.cluster.waiting import wait_until
 from lab.driver import applications, cib
@@ -34,6 +35,8 @@ class Site(Cluster):
         super().__init__(layout, installation, laboratory, journal)
         self.application = applications.of(layout)
         self.database = self.application or self.database
+        if layout.postgresql and layout.untuned:
+            self.database = UntunedPostgreSQL(layout)
         for number in range(layout.nodes + 1, layout.nodes + 1 + 2 * layout.remote):
             self.add_host(number)
         self.workstation = laboratory.add_host("workstation", WORKSTATION, [[layout.interface_address(WORKSTATION, 0)]])
@@ -159,6 +162,7 @@ class Site(Cluster):
             return self.application.answer(node, units)
         if program != "systemctl":
             return self._operate_guest(is_start=units == ["start"])
+        units = [unit for unit in units if unit != "--"]
         if verb == "show":
             return node.systemctl.run(verb, *units)
         names, started = [unit.removesuffix(".service") for unit in units], time.time()

@@ -29,6 +29,9 @@ class Systemctl:
             return 0, ""
         if verb == "show" and units[:1] == (PROPERTIES,):
             return 0, "\n".join(map(self._show, units[1:]))
+        if verb == "show" and units[:1] == ("--all",):
+            loaded = [f"{name}.service" for name in self._services.names]
+            return 0, "\n".join(map(self._show_all, loaded if "*.service" in units else units[2:]))
         actions = {"start": self._start, "stop": self._stop, "enable": self._enable, "disable": self._disable}
         action = (actions | {"mask": self._mask, "unmask": self._unmask}).get(verb)
         if not action or not units or not all(unit.endswith((".service", ".socket")) for unit in units):
@@ -63,6 +66,11 @@ class Systemctl:
             "deactivating" if services.is_stopping(name) else "active" if services.is_ready(name) else "activating"
         )
         return f"Id={unit}\nLoadState={load}\nActiveState={running if services.is_active(name) else 'inactive'}\nUnitFileState={file}\n"
+
+    def _show_all(self, unit: str) -> str:
+        name = unit.removesuffix(".service")
+        state = "running" if self._services.is_ready(name) else "dead"
+        return f"{self._show(unit)}SubState={state}\nRequires={' '.join(self._services.unit(name).words('Requires'))}\n"
 
     def _start(self, name: str) -> str | None:
         services = self._services

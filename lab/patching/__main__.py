@@ -9,6 +9,7 @@ from concurrent.futures import BrokenExecutor
 from pathlib import Path
 
 from lab.campaign import campaign
+from lab.campaign.__main__ import _seeds
 from lab.campaign.campaign import Job
 from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result
@@ -26,6 +27,7 @@ CASES: dict[str, Case | Harm] = {**cases.CASES, **harms.CASES}
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.patching", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="CASE", help="cases, with shell wildcards (default: all)")
+    parser.add_argument("--seeds", type=_seeds, metavar="A..B", help="draw harmful and harmless updates instead")
     parser.add_argument("--list", action="store_true", help="print the cases, and run nothing")
     parser.add_argument("--package", type=Path, metavar="DEB", help="test this package (default: the test build)")
     parser.add_argument("--checkout-hooks", action="store_true", help="use packaging/hooks/patch, without a rebuild")
@@ -37,9 +39,15 @@ def _options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.lanes < 1:
         parser.error("--lanes must be at least 1")
+    if options.names and options.seeds:
+        parser.error("name either cases or --seeds")
     if unknown := [name for name in options.names if not fnmatch.filter(CASES, name)]:
         parser.error(f"no case is called {', '.join(unknown)}: see --list")
     return options
+
+
+def _repetition(job: Job[Case | Harm], _: Result) -> str:
+    return f"python3 -m lab.patching {job.name.replace('seed-', '--seeds ')}"
 
 
 def _conduct(options: argparse.Namespace, jobs: list[Job[Case | Harm]]) -> dict[str, Result]:
@@ -51,9 +59,7 @@ def _conduct(options: argparse.Namespace, jobs: list[Job[Case | Harm]]) -> dict[
         for manager in {job.plan.manager for job in jobs if isinstance(job.plan, Case)}:
             manager.make_root()
         trial = Trial(installation, options.checkout_hooks, options.keep)
-        return campaign.conduct(
-            jobs, trial.conduct, options.lanes, output, None, lambda job, _: f"python3 -m lab.patching {job.name}"
-        )
+        return campaign.conduct(jobs, trial.conduct, options.lanes, output, None, _repetition)
 
 
 def main() -> int:
@@ -62,12 +68,14 @@ def main() -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    names = dict.fromkeys(name for pattern in options.names or ["*"] for name in fnmatch.filter(CASES, pattern))
+    chosen = {name: CASES[name] for pattern in options.names or ["*"] for name in fnmatch.filter(CASES, pattern)}
+    if options.seeds:
+        chosen = {f"seed-{seed}": harms.draw(seed) for seed in options.seeds}
     if options.list:
-        print(*(f"{name}: {CASES[name]}" for name in names), sep="\n")
+        print(*(f"{name}: {case}" for name, case in chosen.items()), sep="\n")
         return 0
     try:
-        results = _conduct(options, [Job(name, CASES[name], Stack.RINGBRIDGE) for name in names])
+        results = _conduct(options, [Job(name, case, Stack.RINGBRIDGE) for name, case in chosen.items()])
     except (LaboratoryError, OSError, BrokenExecutor) as error:
         print(f"patching: {error}", file=sys.stderr)
         return 2

@@ -1,43 +1,65 @@
 """The judge of harmful patch runs objects to each wrong ending."""
 
+import math
 import unittest
 from dataclasses import replace
 
-from lab.patching.harm.cases import CASES
+from lab.patching.harm.cases import CASES, DRAWN, draw
 from lab.patching.harm.judge import Facts, check
+
+
+def report(**item):
+    return {"interruptions": [{"resource": "writer", **item}]}
+
 
 RETREAT = Facts(
     updated=[2],
-    status=1,
-    result={"interruptions": [{"resource": "db", "seconds": 9}]},
-    clients={"db": [(10, 1), (12, 2), (20, 1)]},
+    statuses=[1, 0],
+    result=report(start=12, end=21),
+    clients={"writer": [(11.75, 1), (12, 2), (20, 1)]},
     lost=[],
-    standby=5,
+    excused=math.inf,
     end=21,
 )
 
 
 class HarmJudgeTests(unittest.TestCase):
     def findings(self, case, **changes):
-        return " ".join(check(CASES[f"harm-{case}"], replace(RETREAT, **changes)))
+        return " ".join(check(replace(CASES[f"harm-{case}"], is_measured=True), replace(RETREAT, **changes)))
 
     def test_a_retreat_passes(self):
         self.assertEqual(self.findings("monitor"), "")
 
     def test_each_wrong_ending_is_found(self):
         for words, changes in {
-            "reached the nodes": {"updated": [2, 1]},
-            "exited with 0": {"status": 0},
+            "reached the nodes [2, 1]": {"updated": [2, 1]},
+            "reached the nodes []": {"updated": []},
+            "exited with 0": {"statuses": [0]},
+            "advised commands": {"statuses": [1, 2]},
             "writes are lost": {"lost": [12]},
             "down at the end": {"end": 40},
-            "left on the updated": {"clients": {"db": [(20, 2)]}},
-            "waited 8.0 s": {"result": {}},
+            "left on an updated": {"clients": {"writer": [(20, 2)]}},
+            "reported 0.0 s": {"result": {"interruptions": []}},
+            "reported 5.0 s": {"result": report(start=15, end=20)},
+            "reported 11.0 s": {"result": report(start=10, end=21)},
         }.items():
             self.assertIn(words, self.findings("monitor", **changes))
+
+    def test_unknown_excuses_only_the_pause_that_it_overlaps(self):
+        self.assertEqual(self.findings("monitor", result=report(start=19, end=20, isObserved=False)), "")
+        self.assertIn("report is wrong", self.findings("monitor", result=report(start=1, end=2, isObserved=False)))
 
     def test_a_harm_that_shows_early_moves_nothing(self):
         self.assertIn("was moved", self.findings("probe"))
 
+    def test_a_harmless_update_raises_no_hold(self):
+        self.assertEqual(self.findings("nothing", updated=[2, 1], statuses=[0]), "")
+        self.assertIn("exited with 1", self.findings("nothing", updated=[2, 1]))
+        self.assertIn("reached the nodes", self.findings("nothing", statuses=[0]))
+
     def test_a_lost_peer_excuses_only_the_writes_since_the_standby(self):
-        self.assertEqual(self.findings("lost-peer", lost=[6]), "")
-        self.assertIn("writes are lost", self.findings("lost-peer", lost=[4]))
+        self.assertEqual(self.findings("lost-peer", lost=[6], excused=5), "")
+        self.assertIn("writes are lost", self.findings("lost-peer", lost=[4], excused=5))
+
+    def test_the_seeds_draw_every_update_on_both_sizes(self):
+        self.assertEqual(len({(harm.name, harm.layout.nodes) for harm in map(draw, range(500))}), 2 * len(DRAWN))

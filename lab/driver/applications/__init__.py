@@ -4,7 +4,7 @@ from lab.driver.applications.application import Application
 from lab.driver.applications.enqueue import Enqueue
 from lab.driver.applications.galera import Galera
 from lab.driver.applications.hana import Hana, ManualHana
-from lab.driver.applications.pgsql import Pgsql
+from lab.driver.applications.pgsql import AsynchronousPgsql, Pgsql
 from lab.driver.applications.promotable import Db2, SqlServer
 from lab.driver.plan import Layout, Workload
 
@@ -21,4 +21,6 @@ CLASSES: dict[Workload, type[Application]] = {
 
 def of(layout: Layout) -> Application | None:
     """A new instance of the layout's application."""
+    if layout.asynchronous:
+        return AsynchronousPgsql(layout)
     return CLASSES[layout.application](layout) if layout.application else None

@@ -14,6 +14,7 @@ class Pgsql(PostgreSQL, Application):
     """A former primary keeps a lock file, and does not start until its administrator has removed that."""
 
     resource = "pgsql"
+    mode = "sync"
 
     def add_resources(self, cib: Cib) -> None:
         """The agent elects a primary in its monitor, so the first start takes two intervals."""
@@ -23,7 +24,7 @@ class Pgsql(PostgreSQL, Application):
             "pgdata": DATA,
             "socketdir": SOCKETS,
             "tmpdir": STATE,
-            "rep_mode": "sync",
+            "rep_mode": self.mode,
             "node_list": " ".join(map(self._shape.name, self._shape.members)),
             "master_ip": self._address,
             "primary_conninfo_opt": "target_session_attrs=primary connect_timeout=2",
@@ -44,7 +45,7 @@ class Pgsql(PostgreSQL, Application):
 
     def is_noticed(self, cib: str) -> bool:
         """Only the synchronous standby has a positive score."""
-        return 'value="HS:sync"' in cib and cib.count('value="STREAMING|') == self._shape.nodes - 1
+        return f'value="HS:{self.mode}"' in cib and cib.count('value="STREAMING|') == self._shape.nodes - 1
 
     def manual_command(self, node: Node) -> str | None:
         """The removal of the lock."""
@@ -59,3 +60,9 @@ class Pgsql(PostgreSQL, Application):
     def _synchronous_standbys(self) -> str:
         """The agent sets them."""
         return ""
+
+
+class AsynchronousPgsql(Pgsql):
+    """Of several standbys, none has a promotion score until the primary has gone."""
+
+    mode = "async"

@@ -1,14 +1,21 @@
 """Judges a harmful patch run by what the clients and the laboratory saw."""
 
 import itertools
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from lab.driver.command import Line
-from lab.patching.harm.cases import Harm
+from lab.patching.harm.cases import Harm, Shows
 
 NOTICED = 5.0
 """A client that has not written for so many seconds has seen an outage, and not only a busy machine."""
+TOLERANCE = 2.0
+"""By how many seconds a measured run's report may differ from the client's pause."""
+WRITE_PERIOD = 0.25
+NEEDS = {"writer": ("writer",), "pgsqld": ("pgsqld", "pgsql-address")}
+"""The resources that each client depends on."""
 
 Write = tuple[float, int]
 """When a client wrote, and on which node."""
@@ -19,43 +26,85 @@ class Facts:
     """One run, from the first `apply` until `end`."""
 
     updated: list[int]
-    status: int
-    """The exit status of the first `apply`."""
+    statuses: list[int]
+    """The exit statuses of the first `apply`, and of the advised commands after it."""
     result: Line
-    """That of the last one."""
+    """That of the last `apply`."""
     clients: dict[str, list[Write]]
     """By resource."""
     lost: list[float]
     """When each row was acknowledged that the database lacks."""
-    standby: float
-    """When the first node went into standby."""
+    excused: float
+    """From when on an accident excuses lost writes."""
     end: float
+
+
+class Episode(NamedTuple):
+    """Pauses of a client and reported interruptions that overlap, in seconds."""
+
+    paused: float
+    reported: float | None
+    """None if the report calls it unknown, or leaves its end open."""
+
+    def __str__(self) -> str:
+        return (
+            f"paused {self.paused:.1f} s, reported {'unknown' if self.reported is None else f'{self.reported:.1f} s'}"
+        )
 
 
 def check(harm: Harm, facts: Facts) -> Iterator[str]:
     """All violations."""
-    if len(facts.updated) != 1:
+    shows = harm.update.shows
+    is_smooth = shows is Shows.NEVER and not harm.accident
+    allowed = harm.order[: {Shows.NEVER: None, Shows.BEFORE_SERVICE: 1, Shows.IN_SERVICE: -1}[shows]]
+    if not set(allowed if is_smooth else allowed[:1]) <= set(facts.updated) <= set(allowed):
         yield f"the update reached the nodes {facts.updated}"
-    if facts.status != 1:
-        yield f"`apply` exited with {facts.status}"
-    if lost := [time for time in facts.lost if not harm.loses_peer or time < facts.standby]:
+    if facts.statuses[0] != (0 if is_smooth else 1):
+        yield f"`apply` exited with {facts.statuses[0]}"
+    if any(facts.statuses[1:]):
+        yield f"the advised commands exited with {facts.statuses[1:]}"
+    if lost := [time for time in facts.lost if time < facts.excused]:
         yield f"{len(lost)} acknowledged writes are lost"
     for resource, writes in facts.clients.items():
+        hosts = [node for node, _ in itertools.groupby(node for _, node in writes)]
         if not writes or facts.end - writes[-1][0] > NOTICED:
             yield f"{resource} is down at the end"
-        elif writes[-1][1] in facts.updated and not harm.loses_peer:
-            yield f"{resource} is left on the updated node"
-        if harm.is_visible_early and any(node in facts.updated for _, node in writes):
+        elif shows is Shows.IN_SERVICE and resource == harm.update.victim and hosts[-1] in facts.updated:
+            yield f"{resource} is left on an updated node"
+        if shows is Shows.BEFORE_SERVICE and set(hosts[1:]) & set(facts.updated):
             yield f"{resource} was moved to the updated node"
-        if longest_pause(writes) > NOTICED and (harm.is_visible_early or not reported(facts.result, resource)):
-            yield f"the client of {resource} waited {longest_pause(writes):.1f} s, unreported or without need"
+        for episode in episodes(facts, resource):
+            excess = 0 if episode.reported is None else episode.reported - episode.paused
+            if abs(excess) > TOLERANCE if harm.is_measured else -excess > NOTICED:
+                yield f"the report is wrong: {resource} {episode}"
+            if shows is Shows.BEFORE_SERVICE and episode.paused > NOTICED:
+                yield f"{resource} was interrupted without need"
 
 
-def longest_pause(writes: list[Write]) -> float:
-    """In seconds."""
-    return max((after[0] - before[0] for before, after in itertools.pairwise(writes)), default=0)
+def pauses(writes: list[Write]) -> list[tuple[float, float]]:
+    """From when until when a client could not write."""
+    gaps = [(before + WRITE_PERIOD, after) for (before, _), (after, _) in itertools.pairwise(writes)]
+    return [(start, end) for start, end in gaps if end - start > WRITE_PERIOD]
 
 
-def reported(result: Line, resource: str) -> float:
-    """The longest interruption in the driver's report."""
-    return max((item["seconds"] for item in result.get("interruptions", []) if item["resource"] == resource), default=0)
+def episodes(facts: Facts, resource: str) -> Iterator[Episode]:
+    """In their order. A driver that was killed has reported nothing."""
+    if "interruptions" not in facts.result:
+        return
+    items = [item for item in facts.result["interruptions"] if item["resource"] in NEEDS[resource]]
+    reported = [(item["start"], item.get("end", math.inf)) for item in items]
+    unknown = [item["start"] for item in items if item.get("isObserved") is False or "end" not in item]
+    paused = pauses(facts.clients[resource])
+    for start, end in _union(paused + reported):
+        seconds = [sum(b - a for a, b in _union(spans) if start <= a <= end) for spans in (paused, reported)]
+        yield Episode(seconds[0], None if any(start <= time <= end for time in unknown) else seconds[1])
+
+
+def _union(spans: list[tuple[float, float]]) -> list[tuple[float, float]]:
+    merged: list[tuple[float, float]] = []
+    for start, end in sorted(spans):
+        if merged and start <= merged[-1][1]:
+            merged[-1] = (merged[-1][0], max(end, merged[-1][1]))
+        else:
+            merged.append((start, end))
+    return merged
