@@ -117,6 +117,8 @@ package struct Availability: PlanRecord, Equatable {
         guard peer.pacemaker.isIdle == true, peer.report.pendingActions.isEmpty else {
             let resources = runs.keys.sorted().filter { snapshot.plan[$0] == nil }
             unsettled = resources.compactMap { unsettledInterruption(of: $0, current[$0] ?? [], at: now) }
+            // A service that keeps failing may stop again before Pacemaker is idle, which must not hide this time.
+            for item in unsettled ?? [] where item.isObserved == false { stoppedAt[item.resource] = item.start }
             return
         }
         unsettled = nil
