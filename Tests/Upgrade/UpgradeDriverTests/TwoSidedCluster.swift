@@ -268,6 +268,7 @@ final class TwoSidedCluster: UpgradeSite {
         guard node.units.contains(.corosync) else { return report }
         var ring = CorosyncState()
         ring.members = (proxied.isEmpty ? new : proxied).map { .init(id: $0.id, votes: 1) }
+        ring.pacemakerNodes = new.filter { $0.units.contains(.pacemaker) }.map(\.id)
         let expected = plan.method == .bridge ? nodes.count : new.count
         ring.quorum = QuorumMargin(total: UInt64(ring.members.count), expected: UInt64(expected))
         report.observed.corosync = .running(ring)

@@ -86,7 +86,10 @@ extension MigrationSnapshot {
             }
             pacemaker.nodes.removeAll { !names.contains($0.name) && $0.state != .unclean }
             observation.pacemaker = .running(pacemaker)
-            var problems = Assessment.faults(observation).filter { $0.kind != .nodeMissing }
+            // A proxy is a member of the ring without Pacemaker.
+            var problems = Assessment.faults(observation).filter {
+                ![.nodeMissing, .pacemakerStopped].contains($0.kind)
+            }
             let joined = pacemaker.nodes.filter { $0.state == .online || $0.state == .standby }.map(\.name)
             if problems.isEmpty, let missing = names.subtracting(joined).min() {
                 problems.append(Problem(.pacemakerNode, "\(missing) has not joined Pacemaker: read its log"))
