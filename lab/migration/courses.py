@@ -45,8 +45,7 @@ def follow(administrator: Administrator) -> None:
     expect(result, outcome="held", reason="point-of-no-return")
     administrator.checkpoint(upgraded=True, crossings=1)
     if course is Course.ROLLBACK:
-        for _ in administrator.site.side(upgraded=True):
-            expect(administrator.drive("rollback"), outcome="rolled-back")
+        expect(administrator.drive("rollback"), outcome="rolled-back")
         administrator.checkpoint(upgraded=False, crossings=2)
     else:
         expect(administrator.drive("apply", "--past-point-of-no-return"), outcome="upgraded")
