@@ -1,8 +1,8 @@
 import TotemSecurity
 import WireFormat
 
-/// A relay's greeting (docs/reference/process-formats.md#datagrams-between-relays). Unlike the relay, the decoder accepts
-/// values that it does not know.
+/// A relay's greeting (docs/reference/process-formats.md#datagrams-between-relays). Unlike the relay, the decoder
+/// accepts values that it does not know.
 struct DecodedGreeting: WireMessage {
     static let protocolName: StaticString = "relay"
     static let messageName: StaticString = "greeting"

@@ -2,8 +2,9 @@ import EngineKit
 import Glibc
 import WireFormat
 
-/// A heartbeat that one process writes and another watches (docs/reference/process-formats.md#the-heartbeat-file). It is a
-/// timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead one.
+/// A heartbeat that one process writes and another watches (docs/reference/process-formats.md#the-heartbeat-file). It
+/// is a timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead
+/// one.
 public final class Heartbeat {
     /// The fields that a process of release 3a82cd2 does not write.
     public struct Details: Sendable, Equatable {
