@@ -9,8 +9,8 @@ import LinuxRuntime
 import StatusAPI
 import StatusQueries
 
-/// Two upgrades of one node while messages flow, as processes on the loopback interface: from corosync 2 to corosync 3
-/// through a relay, and from a legacy cluster to a Totem ring across the bridge. Everything that is claimed is checked.
+/// Two upgrades of one node while messages flow, as processes on the loopback interface: from a legacy cluster to a
+/// Totem ring across the bridge, and from corosync 2 to 3 through a relay. Everything that is claimed is checked.
 public final class Demonstration {
     /// A check has failed.
     struct Failure: Error, CustomStringConvertible {
@@ -58,10 +58,6 @@ public final class Demonstration {
 
     private func play() throws {
         introduce()
-        if showsRelay {
-            try upgradeByPlan()
-            try upgradeThroughRelay()
-        }
         introduceBridge()
         try startMembers()
         try startBridge()
@@ -70,6 +66,9 @@ public final class Demonstration {
         try checkOrder()
         try stopEverything()
         try mergeCaptures()
+        guard showsRelay else { return }
+        try upgradeThroughRelay()
+        try upgradeByPlan()
     }
 
     // MARK: Steps
@@ -79,6 +78,10 @@ public final class Demonstration {
             """
             \(showsRelay ? "Two small clusters, in each of which" : "A small cluster, in which") node3 is upgraded while the other \
             nodes keep running. No packet leaves this host, and nothing needs root.
+
+            The nodes are emulated: each is a `ringbridge node` process that speaks cman or Totem over UDP.
+            No kernel cman, corosync or Pacemaker runs here. \
+            \(showsRelay ? "The bridge and the relay are the real programs." : "The bridge is the real program.")
 
             files    \(files.path)
             """
@@ -244,6 +247,14 @@ public final class Demonstration {
             try check(node.exitStatus == 0 ? nil : "\(node.title) exited with status \(node.exitStatus ?? -1)")
         }
         printLine("   the bridge and all nodes exited with status 0")
+        forgetCluster()
+    }
+
+    /// Makes room for the next cluster, once all processes of this one have exited.
+    func forgetCluster() {
+        joiner = nil
+        nodes = []
+        traffic = DemoTraffic()
     }
 
     private func mergeCaptures() throws {
@@ -414,7 +425,7 @@ public final class Demonstration {
     private func describeFiles() {
         printLine(
             """
-            \(files.path) has the configurations, the logs (*.log), each node's events (*.events) and a capture of all traffic:
+            \(files.path) has the configurations, the logs (*.log), each node's events (*.events) and a capture of the bridged cluster:
                 ringbridge decode \(files.path("demo.pcap"))
             """
         )

@@ -63,8 +63,6 @@ extension Demonstration {
         }
         joiner?.send(signal: SIGTERM)
         try wait("the relay has exited") { joiner?.exitStatus() != nil }
-        joiner = nil
-        nodes = []
-        traffic = DemoTraffic()
+        forgetCluster()
     }
 }

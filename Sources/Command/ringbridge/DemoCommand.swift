@@ -6,10 +6,10 @@ import FoundationEssentials
 struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Demonstrate the relay and the bridge with small clusters on this host.",
+        abstract: "Demonstrate the bridge and the relay with small clusters on this host.",
         discussion: """
-            Upgrades a node from corosync 2 to 3 through the relay, and a node from cman to corosync across the \
-            bridge. The nodes are Ringbridge's own members, on the loopback interface. Needs no root and no \
+            Upgrades a node from cman to corosync across the bridge, and a node from corosync 2 to 3 through the \
+            relay. The nodes are emulated by `ringbridge node`, on the loopback interface. Needs no root and no \
             configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed.
             """
     )

@@ -31,6 +31,8 @@ import Testing
         while child.exitStatus() == nil, Date() < end { usleep(50_000) }
         let text = try String(contentsOfFile: output, encoding: .utf8)
         #expect(child.exitStatus() == 0, "\(text)")
+        #expect(text.contains("The nodes are emulated"))
+        #expect(text.contains("\n2  start the bridge"), "the bridge comes first")
         let files = Set(try FileManager.default.contentsOfDirectory(atPath: path))
         for name in [
             "cluster.conf", "corosync.conf", "bridge.yaml", "bridge.log", "node3-legacy.events",
