@@ -1,6 +1,8 @@
 # Packs the released archive for SLES and RHEL; nothing is compiled. scripts/package runs it. By hand, run this in a
 # directory with all the sources below, and set SOURCE_DATE_EPOCH for a reproducible package:
-#   rpmbuild -bb --define "_sourcedir $PWD" --define "release_version 0.2.0" ringbridge.spec
+#   rpmbuild -bb --define "_sourcedir $PWD" --define "release_version VERSION" \
+#       --define "release_licence EXPRESSION" ringbridge.spec
+# The archive has the licence expression in share/doc/ringbridge/copyright.
 %global _buildhost reproducible
 %global use_source_date_epoch_as_buildtime 1
 %global clamp_mtime_to_source_date_epoch 1
@@ -9,13 +11,14 @@
 %global _build_id_links none
 # The executable is static.
 %global __requires_exclude .*
+%{!?release_licence: %global release_licence see /usr/share/doc/ringbridge/copyright}
 %{!?_unitdir: %global _unitdir /usr/lib/systemd/system}
 
 Name: ringbridge
 Version: %{release_version}
 Release: 1
 Summary: Rolling upgrades of corosync and Pacemaker clusters
-License: Apache-2.0
+License: %{release_licence}
 Group: Productivity/Clustering/HA
 Source0: ringbridge-%{version}-%{_target_cpu}.tar.gz
 Source1: ringbridge.logrotate
