@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [Situation.rollbackWithoutHook, .rollbackOfFailedUpdate])
+    @Test(.exhaustive, arguments: [Situation.rollbackWithoutHook, .rollbackOfFailedUpdate])
     func aCancelledRollbackSurvivesAKilledDriver(_ situation: Situation) throws {
         for moment in 1...20 {
             let admin = try situation.reach().0

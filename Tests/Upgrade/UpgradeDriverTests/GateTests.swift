@@ -68,7 +68,7 @@ import UpgradeModel
         admin.cluster.listener = { if $0.event != .waiting, $0.event != .outage { note($0) } }
     }
 
-    @Test(arguments: Course.allCases, [Fault.fails, .timesOut, .goesMissing])
+    @Test(.exhaustive, arguments: Course.allCases, [Fault.fails, .timesOut, .goesMissing])
     func aGateStaysClosedWhenOneCheck(_ course: Course, _ fault: Fault) throws {
         for (moment, gate) in try course.openings() {
             for check in try #require(gate.checks) where course.exercises(check) {

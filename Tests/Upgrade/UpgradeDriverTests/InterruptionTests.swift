@@ -2,7 +2,7 @@ import Testing
 import UpgradeDriver
 
 /// Every moment of an upgrade, with each thing that can happen then.
-@Suite struct InterruptionTests {
+@Suite(.exhaustive) struct InterruptionTests {
     private static let shapes: [(UpgradePlan.Method, UInt32)] = [
         (.relay, 2), (.relay, 3), (.rolling, 2), (.rolling, 3),
     ]

@@ -35,7 +35,7 @@ import Testing
     }
 
     /// The driver dies before each entry and each change in turn, and the old nodes then reboot.
-    @Test(arguments: shapes, [false, true])
+    @Test(.exhaustive, arguments: shapes, [false, true])
     func survivesAKillAnywhere(_ shape: (UpgradePlan.Method, Int), rollsBack: Bool) throws {
         for life in lives(shape.0) {
             let cluster = TwoSidedCluster(shape.0, size: shape.1)
@@ -53,7 +53,9 @@ import Testing
         }
     }
 
-    @Test(arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int) throws {
+    @Test(.exhaustive, arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int)
+        throws
+    {
         for life in lives(method) {
             let cluster = try afterFirstNode(method, size: size)
             _ = try cluster.driver().apply()

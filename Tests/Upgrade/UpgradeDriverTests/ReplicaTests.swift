@@ -149,7 +149,7 @@ import UpgradeModel
         admin.expectRestored(isUpgraded: true)
     }
 
-    @Test(arguments: [ApplicationKind.pgsqlms, .sapHANA], [false, true])
+    @Test(.exhaustive, arguments: [ApplicationKind.pgsqlms, .sapHANA], [false, true])
     func noBanOutlivesAKilledDriver(_ kind: ApplicationKind, rollsBack: Bool) throws {
         for moment in 1... {
             var admin = Administrator(.rolling, size: 2, replicating: kind)

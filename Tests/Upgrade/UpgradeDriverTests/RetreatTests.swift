@@ -47,7 +47,10 @@ import UpgradeModel
         }
     }
 
-    @Test(arguments: cases) func aKilledRetreatResumes(_ kind: ApplicationKind?, _ defect: ModelUpdate.Defect) throws {
+    @Test(.exhaustive, arguments: cases) func aKilledRetreatResumes(
+        _ kind: ApplicationKind?,
+        _ defect: ModelUpdate.Defect
+    ) throws {
         let whole = administrator(kind, defect)
         try whole.apply()
         let start = try #require(whole.cluster.journal.lastIndex { $0.step == .begin })
