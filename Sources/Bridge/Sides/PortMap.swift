@@ -47,7 +47,7 @@ public struct PortMap: Sendable, Hashable {
     public func entry(for port: UInt8) -> Entry? {
         if let entry = entries[port] { return entry }
         guard mapsOtherPorts, Self.mappablePorts.contains(port) else { return nil }
-        return Entry(group: "\(Self.defaultPrefix)\(port)", mapping: .cman)
+        return Self.defaultEntries[Int(port)]
     }
 
     /// The port that `group` is mapped to, if any.
@@ -61,4 +61,5 @@ public struct PortMap: Sendable, Hashable {
     }
 
     private static let defaultPrefix = "cman."
+    private static let defaultEntries = (0...UInt8.max).map { Entry(group: "\(defaultPrefix)\($0)", mapping: .cman) }
 }

@@ -70,7 +70,7 @@ import VirtualNetworking
         }
     }
 
-    @Test(arguments: [TotemGeneration.corosync3, .corosync2], SideID.allCases)
+    @Test(arguments: [TotemGeneration.corosync3, .corosync2, .corosync1, .openais080], SideID.allCases)
     func aKillAmidAMessageGoesUnnoticed(generation: TotemGeneration, side: SideID) throws {
         let halves = Halves(generation)
         for datagrams in 0..<6 {

@@ -118,7 +118,7 @@ extension LegacySide {
 
     /// Whether a datagram is a HELLO that a joining proxy must ignore.
     func leadsIntoDeadEnd(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
-        guard proxies.contains(where: { !$0.isMember }), case .hello = CmanPacket(shapeOf: datagram).body,
+        guard proxies.contains(where: { !$0.isMember }),
             let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
             case .hello(let hello) = packet.body,
             let sender = UInt32(exactly: packet.header.sourceID)

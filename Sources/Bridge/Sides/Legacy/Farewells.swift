@@ -30,8 +30,9 @@ extension LegacySide {
 
     /// The next deadline for sending a LEAVE or removing an ended proxy.
     var farewellDeadline: Instant? {
-        var earliest = proxies.lazy.compactMap(\.lingersUntil).min()
+        var earliest: Instant?
         for index in proxies.indices {
+            if let end = proxies[index].lingersUntil { earliest = min(end, earliest ?? end) }
             if let turn = turn(of: index) { earliest = earliest.map { min($0, turn) } ?? turn }
         }
         return earliest

@@ -5,7 +5,9 @@ import WireFormat
 
 /// One legacy proxy.
 struct LegacyProxy: Sendable {
-    var identity: ProxyIdentity
+    /// Stored, because a getter can copy the whole proxy. For the same reason, the packet path scans proxies by index.
+    let id: UInt32
+    let identity: ProxyIdentity
     var addresses: [Endpoint]
     private(set) var node: CmanNode
     /// The engine's next deadline. Cached, because the engine's getter is mutating and the side's is not.
@@ -41,9 +43,8 @@ struct LegacyProxy: Sendable {
     /// The messages that it was given to send.
     var sent = SettledInOrder()
 
-    var id: UInt32 { identity.id }
-
     init(identity: ProxyIdentity, addresses: [Endpoint], node: CmanNode) {
+        id = identity.id
         self.identity = identity
         self.addresses = addresses
         self.node = node

@@ -89,10 +89,10 @@ struct LegacySide: EngineSide {
         if let leader = deadEnds.leader, let index = proxies.firstIndex(where: { $0.id == leader && $0.isMember }) {
             return index
         }
-        return proxies.firstIndex { $0.isMember && !$0.isHeir }
+        return proxies.indices.first { proxies[$0].isMember && !proxies[$0].isHeir }
     }
 
-    func index(of node: UInt32) -> Int? { proxies.firstIndex { $0.id == node } }
+    func index(of node: UInt32) -> Int? { proxies.indices.first { proxies[$0].id == node } }
 
     /// Whether `source` is the legacy address of a configured node.
     func isConfigured(_ source: Endpoint) -> Bool { observer.addresses.values.contains { $0.contains(source) } }
@@ -116,7 +116,7 @@ struct LegacySide: EngineSide {
             }
         } else {
             let shape = CmanPacket(shapeOf: datagram).body
-            if !proxies.contains(where: { $0.addresses.contains(source) }) {
+            if !proxies.indices.contains(where: { proxies[$0].addresses.contains(source) }) {
                 followSequence(of: datagram, from: source)
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
             } else if case .listenResp = shape {
@@ -124,7 +124,7 @@ struct LegacySide: EngineSide {
                 return
             }
             if succession != nil { appointHeirs(datagram, from: source, at: now, into: &effects) }
-            if leadsIntoDeadEnd(datagram, at: now) { invitation = Invitation() }
+            if case .hello = shape, leadsIntoDeadEnd(datagram, at: now) { invitation = Invitation() }
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
                 // It would ask to join; `inviteNext` decides when.
                 if case .hello = shape, proxies[index].answersHello { continue }
@@ -404,7 +404,7 @@ struct LegacySide: EngineSide {
 
     /// Forgets proxies whose engines have ended.
     mutating func removeEndedProxies(at now: Instant) {
-        guard proxies.contains(where: { $0.end != nil }) else { return }
+        guard proxies.indices.contains(where: { proxies[$0].end != nil }) else { return }
         lingerWhereLeft(at: now)
         for proxy in proxies where !proxy.isLingering(at: now) && !proxy.isHeir {
             guard let reason = proxy.end else { continue }

@@ -112,7 +112,7 @@ extension LegacySide {
             if receipt != nil, continuity[message.source]?.doubtsMessage(at: now) == true {
                 reports.append(.possiblyInterrupted(message.source))
             }
-            prober.add([message.targetPort])
+            if !prober.ports.contains(message.targetPort) { prober.add([message.targetPort]) }
             // The sender has its source port open.
             if message.sourcePort > 2 {
                 reports.append(.listening(node: message.source, port: message.sourcePort, true))

@@ -155,8 +155,8 @@ extension LegacySide {
     /// Starts a test for a vote that waits for one, sends the pings that are due, and acts on the result.
     mutating func advanceLinkTest(at now: Instant, into effects: inout BridgeEffects) {
         if let test = linkTest, !isStillWanted(test) { linkTest = nil }
-        if linkTest == nil, let voter = proxies.first(where: { $0.awaitsLinkTest }) {
-            linkTest = LinkTest(tester: voter.id, purpose: .vote, at: now)
+        if linkTest == nil, let voter = proxies.indices.first(where: { proxies[$0].awaitsLinkTest }) {
+            linkTest = LinkTest(tester: proxies[voter].id, purpose: .vote, at: now)
         }
         guard var test = linkTest, let index = index(of: test.tester) else { return }
         guard test.sequences.count == LinkTest.pings else {

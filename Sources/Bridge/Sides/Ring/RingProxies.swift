@@ -72,5 +72,16 @@ struct RingProxies: Sendable {
         return configuration.totem.generation > .totem2005 ? members : members.map { configuration.node(onRing: $0) }
     }
 
-    func index(of node: UInt32) -> Int? { all.firstIndex { $0.id == node } }
+    func index(of node: UInt32) -> Int? { all.indices.first { all[$0].id == node } }
+
+    // These two run for every datagram. They are mutating so that generic callers use this value in place.
+
+    /// The indices of the proxies that read the socket of `proxy`, or the group socket if that is nil.
+    mutating func receivers(at proxy: UInt32?) -> Range<Int> {
+        guard let proxy else { return all.indices }
+        return index(of: proxy).map { $0..<$0 + 1 } ?? 0..<0
+    }
+
+    /// Whether anything has changed, or may have timed out.
+    mutating func mayHaveNews() -> Bool { isStale || !departed.isEmpty || !unwitnessed.isEmpty || presumption != nil }
 }

@@ -7,7 +7,9 @@ import WireFormat
 
 /// One proxy on a ring.
 struct RingProxy: Sendable {
-    var identity: ProxyIdentity
+    /// Stored, because a getter can copy the whole proxy. For the same reason, the packet path scans proxies by index.
+    let id: UInt32
+    let identity: ProxyIdentity
     var address: IPAddress
     private(set) var processor: ClusterProcessor
     /// The processor's next deadline. Cached, because the processor's getter is mutating and the side's is not.
@@ -39,9 +41,8 @@ struct RingProxy: Sendable {
         var count: Int
     }
 
-    var id: UInt32 { identity.id }
-
     init(identity: ProxyIdentity, address: IPAddress, processor: ClusterProcessor) {
+        id = identity.id
         self.identity = identity
         self.address = address
         self.processor = processor

@@ -99,8 +99,7 @@ extension RingSide {
     ) {
         inspect(datagram, from: source)
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
-        for index in ring.all.indices
-        where ring.all[index].address != source.address && (proxy == nil || ring.all[index].id == proxy) {
+        for index in ring.receivers(at: proxy) where ring.all[index].address != source.address {
             run(index, at: now, into: &effects) {
                 $0.receive(datagram, from: source, arrival: arrival, at: now, into: &$1)
             }
@@ -261,6 +260,7 @@ extension RingSide {
 
     /// Reports changes since the last report.
     mutating func reportChanges(at now: Instant) {
+        guard ring.mayHaveNews() else { return }
         if !ring.departed.isEmpty { reportDeparted(at: now) }
         if let end = ring.unwitnessed.values.min(), end <= now { ring.isStale = true }
         if let end = ring.presumption?.deadline, end <= now { ring.isStale = true }

@@ -16,6 +16,8 @@ struct TotemSide: RingSide {
     var ring: RingProxies
     /// Ports whose groups have changed since listeners were reported.
     var changedPorts: Set<UInt8> = []
+    /// The group of the last message, which every proxy delivers in turn.
+    var lastGroup: (name: String, port: UInt8?)?
     private var lastAuthority: UInt32?
     private var lastQuorum: VoteQuorum?
     var reports: [SideReport] = []

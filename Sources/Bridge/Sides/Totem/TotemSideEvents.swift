@@ -76,7 +76,8 @@ extension TotemSide {
         of index: Int,
         at now: Instant
     ) {
-        guard let port = ports.port(for: group) else { return }
+        if lastGroup?.name != group { lastGroup = (group, ports.port(for: group)) }
+        guard let port = lastGroup?.port else { return }
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if process.node == ring.all[index].id {
             if let payload { settle(port, payload.count, of: index) }
@@ -85,7 +86,7 @@ extension TotemSide {
         guard ring.reported.take(stretch, number), ring.index(of: process.node) == nil else { return }
         // If this processor knows a member that has not been reported yet, report the member first.
         if ring.natives[process.node] == nil { reportMembers(at: now) }
-        if !ring.all.contains(where: { $0.openPorts.contains(port) }) {
+        if !ring.all.indices.contains(where: { ring.all[$0].openPorts.contains(port) }) {
             reports.append(.unheard(node: process.node))
         } else if let payload {
             switch engineEffects.withBytes(payload, { message($0, port: port, from: process.node) }) {
