@@ -15,6 +15,8 @@ SCRIPTS = {
     "failing-fence-agent": "cluster; upgrade 3; crash-unfenced 3",
     "bridge-loss": "cluster pacemaker3; upgrade 3; upgrade 2; crash-bridge 30",
     "isolated-bridge": "cluster; upgrade 3; cut-bridge 60; upgrade 2; cut-bridge 60",
+    "kills": f"cluster nodes=4; {EVEN_SPLIT}" + "; kill-bridge" * 10,
+    "kills-udpu": f"cluster nodes=4 udpu pacemaker3; {EVEN_SPLIT}" + "; kill-bridge" * 10,
     "cold-start": "cluster; upgrade 3; upgrade 2; cold-start",
     "takeover": "cluster standby; upgrade 3; upgrade 2; crash-active",
     "handover": f"cluster standby; {ONE_LEFT}; kill-bridge; swap-bridges; hand-over mail; upgrade 1",

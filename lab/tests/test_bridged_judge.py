@@ -111,6 +111,12 @@ class ServiceTests(JudgeTestCase):
         self.given.record(50, "checkpoint", nodes=[], services={"web": [3]})
         self.assert_finds(Check.SERVICE_DOWN)
 
+    def test_a_kill_of_the_bridge_must_not_stop_it(self):
+        self.given.record(40, "step", text="kill-bridge")
+        self.assert_finds()
+        self.given.instances[1:] = [(3, 21, 45), (3, 52, END)]
+        self.assert_finds(Check.SERVICE_INTERRUPTED)
+
     def test_an_upgrade_may_stop_it_only_on_its_own_node(self):
         self.given.instances[1:] = [(3, 21, 50), (3, 52, END)]
         self.given.record(60, "upgraded", node=3, began=40)

@@ -28,6 +28,7 @@ RULES = (
     services.stay_on_their_side,
     services.run_at_checkpoints,
     services.outlast_upgrades,
+    services.outlast_kills,
     fencing.reaches_failed_nodes,
     fencing.spares_healthy_nodes,
     fencing.hides_the_password,

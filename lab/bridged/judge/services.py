@@ -50,3 +50,12 @@ def outlast_upgrades(evidence: Evidence) -> Iterator[Finding]:
             for write in _last_writes(writes)[:-1]:
                 if write.node != upgrade["node"] and upgrade["began"] < write.time < upgrade["time"] - FRESH:
                     yield Finding(write.time, Check.SERVICE_INTERRUPTED, f"{service} stopped on node{write.node}")
+
+
+def outlast_kills(evidence: Evidence) -> Iterator[Finding]:
+    """A bridge that its unit restarts costs no quorum, without which a side would stop its services."""
+    for kill in (step["time"] for step in evidence.events("step") if step["text"] == "kill-bridge"):
+        end = evidence.next_time(kill, "checkpoint")
+        for service, writes in evidence.writes.items():
+            if any(kill < write.started < end for write in writes):
+                yield Finding(kill, Check.SERVICE_INTERRUPTED, f"{service} restarted after a kill of the bridge")
