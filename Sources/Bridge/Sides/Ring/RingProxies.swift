@@ -67,8 +67,7 @@ struct RingProxies: Sendable {
 
     /// Members of the ring of proxy `node`; nil while it changes.
     func members(onRingOf node: UInt32) -> [UInt32]? {
-        guard let index = index(of: node), all[index].processor.state == .operational else { return nil }
-        let members = all[index].processor.members
+        guard let index = index(of: node), let members = all[index].settledMembers else { return nil }
         return configuration.totem.generation > .totem2005 ? members : members.map { configuration.node(onRing: $0) }
     }
 

@@ -14,6 +14,8 @@ struct RingProxy: Sendable {
     private(set) var processor: ClusterProcessor
     /// The processor's next deadline. Cached, because the processor's getter is mutating and the side's is not.
     private(set) var nextDeadline: Instant?
+    /// The members of its ring; nil while that changes. Cached for the same reason.
+    private(set) var settledMembers: [UInt32]?
     var stream = OrderedStream()
     /// Whether its membership was reported.
     var isMember = false
@@ -56,6 +58,7 @@ struct RingProxy: Sendable {
     ) {
         body(&processor, &effects)
         nextDeadline = processor.nextDeadline
+        settledMembers = processor.settledMembers
     }
 
     /// Removes and returns its processor's oldest `CmanSighting`.

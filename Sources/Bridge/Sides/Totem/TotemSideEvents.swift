@@ -89,7 +89,8 @@ extension TotemSide {
         if !ring.all.indices.contains(where: { ring.all[$0].openPorts.contains(port) }) {
             reports.append(.unheard(node: process.node))
         } else if let payload {
-            switch engineEffects.withBytes(payload, { message($0, port: port, from: process.node) }) {
+            let entry = ports.entry(for: port)
+            switch engineEffects.withBytes(payload, { Self.message($0, port: port, entry: entry, from: process.node) }) {
             case .success(let message): return reports.append(.message(message))
             case .failure(let refusal): reports.append(.refused(refusal.refusal, node: process.node))
             }
@@ -104,10 +105,13 @@ extension TotemSide {
     }
 
     /// Decodes a payload from the group of `port`.
-    private func message(_ payload: UnsafeRawBufferPointer, port: UInt8, from sender: UInt32) -> Result<
-        SideMessage, RefusedMessage
-    > {
-        guard let entry = ports.entry(for: port) else { return .failure(RefusedMessage(refusal: .unmappedPort)) }
+    private static func message(
+        _ payload: UnsafeRawBufferPointer,
+        port: UInt8,
+        entry: PortMap.Entry?,
+        from sender: UInt32
+    ) -> Result<SideMessage, RefusedMessage> {
+        guard let entry else { return .failure(RefusedMessage(refusal: .unmappedPort)) }
         let header: CmanOnTotemHeader
         let content: UnsafeRawBufferPointer
         switch entry.mapping {
