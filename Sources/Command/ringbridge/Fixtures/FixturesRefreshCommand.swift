@@ -21,7 +21,7 @@ struct FixturesRefreshCommand: ParsableCommand {
 
     func run() throws {
         if replay {
-            StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n")
+            StandardError.write("ringbridge: --replay has no effect: `make test-long` replays the recorded daemons\n")
         }
         let draft = FixtureDraft(options.catalogue)
         for fixture in try options.catalogue.fixtures(matching: names) {

@@ -59,7 +59,7 @@ struct FixturesVerifyCommand: ParsableCommand {
 
     func run() throws {
         if replay == true {
-            StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n")
+            StandardError.write("ringbridge: --replay has no effect: `make test-long` replays the recorded daemons\n")
         }
         let catalogue = options.catalogueForReading()
         // Requirements describe the stored captures.
