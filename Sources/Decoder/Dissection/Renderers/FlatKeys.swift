@@ -1,8 +1,8 @@
 import WireFormat
 
 /// A cache of the numbered keys for flat JSON objects, because layouts have few keys and every packet uses many. The
-/// table has a fixed size and is indexed by the address of the field's name and by its scope; a collision evicts the
-/// older entry.
+/// table has a fixed size and is indexed by the address of the field's name and by its scope; colliding entries use
+/// the next slots.
 final class FlatKeys {
     /// The number of bytes that are always copied for a key.
     static let room = 64
@@ -27,6 +27,8 @@ final class FlatKeys {
     }
 
     private static let size = 1024
+    /// The number of slots probed for a key.
+    private static let reach = 8
     private let entries: UnsafeMutablePointer<Entry>
     private var scopes = [Scope(name: "", outer: -1, prefix: [])]
     /// All keys, with comma, quotes and colon. `room` + 1 bytes are readable from the start of each, so that a copy can
@@ -36,8 +38,8 @@ final class FlatKeys {
     private var places = ReusedList<(start: Int, count: Int)>(filler: (0, 0))
 
     init() {
-        entries = .allocate(capacity: Self.size)
-        entries.initialize(repeating: Entry(), count: Self.size)
+        entries = .allocate(capacity: Self.size + Self.reach)
+        entries.initialize(repeating: Entry(), count: Self.size + Self.reach)
     }
 
     deinit { entries.deallocate() }
@@ -48,10 +50,23 @@ final class FlatKeys {
         // An index below `size`: the upper ten bits of the product, which depend on all input bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
-        if entry.pointee.name != start || entry.pointee.scope != scope {
-            entry.pointee = Entry(name: start, scope: scope)
+        return _fastPath(entry.pointee.name == start && entry.pointee.scope == scope)
+            ? entry : probe(for: Entry(name: start, scope: scope), from: entry)
+    }
+
+    /// Evicts an entry only if all slots in reach are taken: two keys that evict each other cost two searches for
+    /// every packet.
+    @inline(never)
+    private func probe(for wanted: Entry, from first: UnsafeMutablePointer<Entry>) -> UnsafeMutablePointer<Entry> {
+        var free = first
+        for slot in first..<first + Self.reach {
+            if slot.pointee.name == wanted.name, slot.pointee.scope == wanted.scope { return slot }
+            guard slot.pointee.name == nil else { continue }
+            free = slot
+            break
         }
-        return entry
+        free.pointee = wanted
+        return free
     }
 
     /// The number of the key of a field called `name` in the scope with the number `scope`.
