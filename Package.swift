@@ -339,8 +339,8 @@ Part.decoder.module(
 Part.decoder.module(
     "Compat",
     [
-        "CCompat", "Captures", "CompatWire", "Dissection", "Fixtures", "Laboratory", "LinuxRuntime", "Reporting",
-        "TotemWire", "WireFormat",
+        "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "Fixtures", "Laboratory", "LinuxRuntime",
+        "Reporting", "TotemWire", "WireFormat",
     ],
     embedding: ["Report/compat.css"]
 )

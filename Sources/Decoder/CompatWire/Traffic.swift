@@ -29,6 +29,8 @@ package struct Traffic: Sendable {
     var syncOrders: [[String]: SentMessage] = [:]
     /// A datagram for each combination of dialect and encryption.
     var formats: [String: SentMessage] = [:]
+    /// The first message that contradicts its own length. Receivers trust that length, and read beyond the message.
+    package private(set) var wrongLength: String?
 
     /// The examples kept for one name or action.
     static let exampleLimit = 8
@@ -44,6 +46,7 @@ package struct Traffic: Sendable {
     mutating func record(_ message: SentMessage, deviation: Deviation?, step: String) {
         if let deviation {
             keep(deviation)
+            wrongLength = wrongLength ?? message.lengthContradiction
         } else {
             keep(message)
             latest[message.name, default: [:]][message.sender] = message
@@ -72,6 +75,7 @@ package struct Traffic: Sendable {
         for (field, examples) in other.values {
             for (value, message) in examples { keep(message, value: value, of: field) }
         }
+        wrongLength = wrongLength ?? other.wrongLength
         latest.merge(other.latest) { $0.merging($1) { _, second in second } }
         totemOffsets.merge(other.totemOffsets, uniquingKeysWith: +)
         syncOrders.merge(other.syncOrders) { first, _ in first }
@@ -128,6 +132,16 @@ package struct Traffic: Sendable {
 }
 
 extension SentMessage {
+    fileprivate var lengthContradiction: String? {
+        func text(_ path: String, _ value: UInt64) -> String {
+            "a \(name) of \(length) bytes whose \(path) is \(value) (frame \(frame))"
+        }
+        if let size = number("header.size"), size != length { return text("header.size", size) }
+        let path = self["fraglen"] == nil ? "msglen" : "fraglen"
+        let room = length - (self["message"]?.range.lowerBound ?? layoutEnd)
+        return number(path).flatMap { $0 > room ? text(path, $0) : nil }
+    }
+
     /// The fields that have the rule ``FieldRule/same``.
     var comparedFields: [Field] {
         let rules = FieldRule.rules(for: self)

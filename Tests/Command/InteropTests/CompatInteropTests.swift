@@ -19,6 +19,16 @@ struct CompatInteropTests {
         }
     }
 
+    @Test(.enabled(if: DebianRoot.missing == nil))
+    func theLockOutOfAnOlderPacemakerIsARule() throws {
+        let folder = try TemporaryFolder()
+        let known = try folder.write("known.yaml", "format: 3\ncells:\n  '*': flaky\n")
+        let builds = ["--old", DebianRoot.bookworm.path, "--new", DebianRoot.trixie.path, "--representative", "old"]
+        let options = ["--timeout", "90", "--expect", known, "--output", folder.path + "/out"]
+        let text = try Ringbridge.run(["compat", "pacemaker-join"] + builds + options)
+        #expect(text.contains("once the DC runs new, do not start a node with old"))
+    }
+
     @Test func aMatrixPassesAndItsRunsBecomeFixtures() throws {
         let folder = try TemporaryFolder()
         let output = folder.path + "/out"

@@ -28,7 +28,7 @@ import Testing
         #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? refusal : nil } == 0)
         #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? failure : nil } == 1)
         #expect(try status(KnownResults([]).yaml) { $0.trial.scenario == .votes ? refusal : nil } == 1)
-        #expect(throws: FixtureError.self) { try status("format: 3\ncells: {}\n") { _ in nil } }
+        #expect(throws: FixtureError.self) { try status("format: 4\ncells: {}\n") { _ in nil } }
     }
 
     @Test func theFirstPatternThatMatchesCounts() throws {

@@ -92,6 +92,14 @@ import WireFormat
         #expect(stock.compared(with: stock.changing("token") { $0 += [0, 0] }).protocolViolation == nil)
     }
 
+    @Test func aMessageMustHaveTheLengthThatItAnnounces() {
+        let sizeOffset = 8
+        #expect(stock.traffic.wrongLength == nil)
+        #expect(stock.changing(.nodeinfo) { $0 += [0, 0] }.traffic.wrongLength == nil)
+        let wrong = stock.changing(.nodeinfo) { $0[sizeOffset] += 8 }.traffic.wrongLength
+        #expect(wrong?.hasPrefix("a votequorum.nodeinfo of 32 bytes whose header.size is 40") == true)
+    }
+
     @Test func aRenumberedMessageKeepsItsName() throws {
         let unknown = try first(stock.changing(.cpgDownlist) { $0[0] = 9 })
         #expect(unknown.summary == "cpg.downlist has an unknown header.id from new")

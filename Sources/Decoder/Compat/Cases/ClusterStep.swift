@@ -32,17 +32,22 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     case restoreLink
     /// This percentage of all datagrams is lost while every node sends.
     case lose(Int)
+    /// This percentage of all datagrams is lost during the following steps.
+    case setLoss(Int)
+    /// A node is killed while the node `lagging` misses large packets, which the next ring has to recover.
+    case killDuringLoss(Int, lagging: Int)
     /// Every node sends this many messages at once.
     case burst(Int, bytes: Int)
     /// An administrator sets the expected votes on a node.
     case expect(Int, by: Int)
     case request(NodeRequest, on: Int)
-    /// Every node gets a new authkey, and node 1 asks for a reload.
+    /// Every node gets a new authkey, and the first node that can change keys asks for a reload.
     case changeKey
-    /// Every node sends a message in parts, as libcpg does when a message exceeds its IPC buffer.
+    /// Every node that can do so sends a message in parts, as libcpg does when a message exceeds its IPC buffer.
     case sendInParts
     /// Nothing happens, but these nodes must report this quorum.
     case quorum(RingQuorum, of: [Int])
+    case pacemaker(PacemakerStep)
 
     package var description: String {
         switch self {
@@ -59,6 +64,9 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .fail(let network): "cut link \(network)"
         case .restoreLink: "restore the link"
         case .lose: "lose packets"
+        case .setLoss(let percent): "set the packet loss to \(percent) %"
+        case .killDuringLoss(let node, let lagging): "kill node \(node) while node \(lagging) loses large packets"
+        case .pacemaker(let step): step.description
         case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"
         case .expect(let votes, let node): "set expected votes to \(votes) on node \(node)"
         case .request(let request, let node): "\(request) on node \(node)"
@@ -76,6 +84,7 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     private var stoppedNode: Int? {
         switch self {
         case .leave(let node), .kill(let node), .request(.kill(let node), _), .request(.shutDown, let node): node
+        case .killDuringLoss(let node, _), .pacemaker(.fence(let node, _)): node
         default: nil
         }
     }

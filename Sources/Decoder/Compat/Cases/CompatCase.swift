@@ -26,6 +26,27 @@ package enum CompatCase: String, Sendable, CaseIterable {
     case quorumDevice = "quorum-device"
     case groupLeave = "group-leave"
     case partialMessages = "partial-messages"
+    case bursts
+    case lossAndKill = "loss-and-kill"
+    case lossAndJoin = "loss-and-join"
+    case twoNodeStale = "two-node-stale"
+    case twoNodeFaults = "two-node-faults"
+    case pacemakerJoin = "pacemaker-join"
+    case pacemakerChanges = "pacemaker-changes"
+    case pacemakerFencing = "pacemaker-fencing"
+
+    var usesPacemaker: Bool { [.pacemakerJoin, .pacemakerChanges, .pacemakerFencing].contains(self) }
+
+    /// What the case uses that not every build has.
+    var feature: BuildFeature? {
+        switch self {
+        case .keyChange: .keyChange
+        case .cancelWait: .cancelWait
+        case .quorumDevice: .quorumDevice
+        case .partialMessages: .partialMessages
+        default: nil
+        }
+    }
 
     /// The votequorum option that the case exercises.
     package var rule: QuorumRule? {
@@ -39,11 +60,17 @@ package enum CompatCase: String, Sendable, CaseIterable {
         }
     }
 
-    /// In a ring of three, a stale node completes the synchronisation before it exits.
-    package var nodes: Int { rule?.nodes ?? (self == .staleConfig ? 5 : 3) }
+    package var nodes: Int {
+        switch self {
+        // In a ring of three, a stale node completes the synchronisation before it exits.
+        case .staleConfig: 5
+        case .twoNodeStale, .twoNodeFaults: 2
+        default: rule?.nodes ?? 3
+        }
+    }
 
     /// Whether corosync.conf needs a `config_version`.
-    package var usesConfigVersion: Bool { [.staleConfig, .reload, .keyChange].contains(self) }
+    package var usesConfigVersion: Bool { [.staleConfig, .twoNodeStale, .reload, .keyChange].contains(self) }
 
     /// What happens, and the ids in docs/protocol/requirements.md that this tests.
     package var purpose: (summary: String, requirements: [String]) {
@@ -75,6 +102,14 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .quorumDevice: ("a quorum device registers, votes, is renamed and leaves", ["SVC-7.3-1"])
         case .groupLeave: ("CPG clients exit and return", ["SVC-7.2-1", "SVC-7.2-2"])
         case .partialMessages: ("CPG messages are sent in parts", ["SVC-7.2-6"])
+        case .bursts: ("1,000 small messages at once, then one of 1 MB", ["TOTEM-5.3-1", "TOTEM-5.3-2"])
+        case .lossAndKill: ("a node dies while another loses large packets", ["SRP-6-1", "SRP-6-2"])
+        case .lossAndJoin: ("nodes stop and return during packet loss", ["SRP-5.3-1", "SRP-6-2"])
+        case .twoNodeStale: ("a node with an old config_version meets a lone node", ["SVC-7.5-1"])
+        case .twoNodeFaults: ("a pause, a quick restart and a partition of two nodes", ["SRP-6-2", "SRP-7-2"])
+        case .pacemakerJoin: ("each build joins under a DC of the other", ["SVC-7.2-3"])
+        case .pacemakerChanges: ("CIB changes, attributes, moves and the DC's shutdown", ["SVC-7.2-3"])
+        case .pacemakerFencing: ("each build fences the other", ["SVC-7.2-3"])
         }
     }
 
@@ -85,10 +120,14 @@ package enum CompatCase: String, Sendable, CaseIterable {
     }
 
     /// The steps that follow the first ring, for the nodes 1 to `nodes`. A quorum rule has a fixed number of nodes.
-    package func steps(nodes: Int, representative: BuildRole = .old) -> [ClusterStep] {
+    ///
+    /// Nodes 1 and 2 run different builds. `leaders` are those of the two that have the case's feature, or that can
+    /// be the DC of both.
+    package func steps(nodes: Int, representative: BuildRole = .old, leaders: [Int] = [1, 2]) -> [ClusterStep] {
         let all = Array(1...nodes)
         let first = 1
         let last = nodes
+        let leader = leaders.first ?? first
         let order = representative == .new ? all : all.reversed()
         func install(_ role: BuildRole, on nodes: [Int]) -> [ClusterStep] {
             nodes.flatMap { [.leave($0), .install($0, role)] }
@@ -124,15 +163,25 @@ package enum CompatCase: String, Sendable, CaseIterable {
                 .request(.setVotes(3), on: 2), .request(.setVotes(2), on: 1), .quorum(4, of: 6, true, all),
                 .expect(9, by: 1), .quorum(5, of: 9, true, all), .expect(7, by: 2), .quorum(4, of: 7, true, all),
             ]
-        case .quorumDevice: return Self.deviceSteps(on: 1, name: "first") + Self.deviceSteps(on: 2, name: "second")
+        case .quorumDevice: return zip(leaders, ["first", "second"]).flatMap(Self.deviceSteps)
         case .cancelWait:
             return [
-                .quorum(2, of: 3, false, [1, 2]), .request(.cancelWaitForAll, on: 1),
+                .quorum(2, of: 3, false, [1, 2]), .request(.cancelWaitForAll, on: leader),
                 .quorum(2, of: 3, true, [1, 2]), .start(3),
             ]
         // The restarted node knows only the new key, so it can join only if all other nodes use that key.
         case .keyChange: return [.changeKey, .leave(last), .start(last)]
         case .partialMessages: return [.sendInParts]
+        case .bursts: return [.burst(1000, bytes: 300), .burst(1, bytes: 1_000_000)]
+        case .lossAndKill:
+            return [.killDuringLoss(last, lagging: 2), .start(last), .killDuringLoss(first, lagging: last)]
+        case .lossAndJoin: return [.setLoss(1), .leave(2), .start(2), .leave(first), .start(first)]
+        // A node compares versions only in its first ring with others, so node 1 begins alone.
+        case .twoNodeStale: return [.joinStale(last), .start(last)]
+        case .twoNodeFaults: return [.pause(first, isLong: true), .restartQuickly(first), .part([[1], [2]]), .heal]
+        case .pacemakerJoin: return PacemakerScript(firstDC: leader).joins
+        case .pacemakerChanges: return PacemakerScript(firstDC: leader).changes
+        case .pacemakerFencing: return PacemakerScript(firstDC: leader).fencing
         }
     }
 

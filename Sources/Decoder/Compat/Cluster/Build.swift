@@ -9,6 +9,7 @@ package struct Build: Sendable, Hashable {
 
     /// What `--old`, `--new` and `--build` call Ringbridge's own member.
     package static let ours = "ours"
+    private static let programDirectories = ["usr/local/sbin", "usr/sbin", "sbin"]
 
     package let name: String
     let kind: Kind
@@ -17,6 +18,8 @@ package struct Build: Sendable, Hashable {
     /// The version, and the lines that `corosync -v` prints. Empty until the build has been identified.
     var version = ""
     var banner: [String] = []
+    /// Nil if it has none, or has not been identified.
+    var pacemaker: PacemakerRelease?
 
     /// Checks the name, and that the directory holds a corosync.
     package init(name: String, location: String) throws(CompatError) {
@@ -35,7 +38,7 @@ package struct Build: Sendable, Hashable {
         let resolved = URL(fileURLWithPath: location).resolvingSymlinksInPath().path
         let path = resolved == "/usr" ? "/" : resolved
         let isRoot = Files.exists(path + "/usr/bin/env")
-        let places = isRoot ? ["usr/local/sbin", "usr/sbin", "sbin"] : ["sbin"]
+        let places = isRoot ? Self.programDirectories : ["sbin"]
         for program in ["corosync", "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"]
         where location.isEmpty || !places.contains(where: { Files.exists("\(path)/\($0)/\(program)") }) {
             throw CompatError(
@@ -54,6 +57,9 @@ package struct Build: Sendable, Hashable {
         let name = parts.count == 2 ? parts[0] : argument.split(separator: "/").last.map(String.init) ?? "system"
         try self.init(name: name, location: parts.last ?? "")
     }
+
+    /// `3.1.7`, or `3.1.7 with Pacemaker 2.1.5`.
+    var versions: String { version + (pacemaker.map { " with Pacemaker \($0.version)" } ?? "") }
 
     /// The major version; nil for our member, which speaks either.
     var generation: Int? { kind == .ours ? nil : Int(version.prefix { $0 != "." }) }
@@ -119,7 +125,8 @@ package struct Build: Sendable, Hashable {
         let laboratory = try Laboratory(directory: directory)
         let host = try laboratory.addHost("probe", number: 1, interfaces: [])
         defer { host.powerOff() }
-        let answer = try Command.run(try host.boot(system).enter + command("corosync") + ["-v"])
+        let enter = try host.boot(system).enter
+        let answer = try Command.run(enter + command("corosync") + ["-v"])
         build.banner = answer.lines.filter { !$0.hasPrefix("Copyright") }
         // Corosync Cluster Engine, version '3.1.7'
         build.version = answer.lines.first?.split(separator: "'").dropFirst().first.map(String.init) ?? ""
@@ -133,6 +140,16 @@ package struct Build: Sendable, Hashable {
                 "the corosync of \(name) has the version '\(build.version)', but 2.0 or later is needed; "
                     + "a build from an archive without tags takes its version from the file .tarball-version"
             )
+        }
+        if Self.programDirectories.contains(where: { Files.exists("\(location)/\($0)/pacemakerd") }) {
+            let features = try Command.run(enter + command("pacemakerd") + ["--features"]).lines
+            guard let release = PacemakerRelease(features: features) else {
+                throw CompatError(
+                    "the pacemakerd of \(name) does not run: \(features.joined(separator: "; ")); install what it needs"
+                )
+            }
+            build.pacemaker = release
+            build.banner.append(release.description)
         }
         return build
     }

@@ -4,24 +4,24 @@ import Glibc
 final class CaseRun {
     /// The memberships of two or more nodes that the daemons have agreed on, in order.
     private(set) var rings: [[UInt32]] = []
-    /// Whether two or more nodes have received each other's messages.
-    private(set) var hasExchanged = false
+    let traffic: CheckedTraffic
+    /// Nil unless the case uses Pacemaker.
+    let pacemaker: PacemakerRun?
 
     private let trial: Trial
     private let cluster: Cluster
     private var roles: [Int: BuildRole] = [:]
     private var partition: [[Int]]?
     private var configVersion = 2
-    private var loads = 0
     private var ledger = VoteLedger()
     /// The running nodes whose CPG client has left the group.
     private var clientless: Set<Int> = []
-    /// The position in each node's log after the last step.
-    private var marks: [Int: (node: Cluster.Node, position: Int)] = [:]
 
     init(_ trial: Trial, on cluster: Cluster) {
         self.trial = trial
         self.cluster = cluster
+        traffic = CheckedTraffic(on: cluster)
+        pacemaker = trial.scenario.usesPacemaker ? PacemakerRun(on: cluster) : nil
         for node in allNodes {
             roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative)
         }
@@ -38,9 +38,24 @@ final class CaseRun {
 
     /// Runs every step, and throws at the first that fails.
     func run() throws {
-        let steps = trial.scenario.steps(nodes: trial.scenario.nodes, representative: trial.representative)
+        cluster.afterServing = { [self] in
+            try traffic.serve()
+            try pacemaker?.serve()
+        }
+        defer {
+            cluster.afterServing = nil
+            cluster.note("\(traffic.deliveries) deliveries were checked")
+        }
+        let steps = trial.steps
         try step("form the ring") { try start(ClusterStep.initialNodes(of: steps, nodes: trial.scenario.nodes)) }
-        for next in steps { try step(next.description) { try perform(next) } }
+        for next in steps {
+            traffic.silent = clientless
+            // A daemon that stops does not wait for the token to announce that it leaves. In a busy ring it can exit
+            // first, and the expected votes then stay.
+            if trial.scenario == .allowDownscale, case .leave = next { traffic.silent = Set(allNodes) }
+            try step(next.description) { try perform(next) }
+        }
+        try pacemaker?.checkForCrashes()
         for node in allNodes {
             guard let complaint = cluster.log(of: node).rejectedPacket else { continue }
             throw RunFailure(.failed, "\(cluster.name(node)) has dropped a packet: \(complaint)")
@@ -50,21 +65,15 @@ final class CaseRun {
     private func step(_ name: String, _ action: () throws -> Void) throws {
         cluster.beginStep(name)
         do {
-            // A daemon that stops while its client's messages are queued may fail to announce that it leaves, which
-            // changes the votes.
-            if trial.scenario.rule == nil {
-                for node in clients(in: allNodes) {
-                    cluster.nodes[node]?.member.send(nextLoad(count: 10, size: 300), inParts: false)
-                }
-                try cluster.serve()
+            try traffic.flow {
+                try action()
+                try awaitAgreement(of: parts)
             }
-            try action()
-            try awaitAgreement(of: parts)
             for part in parts.map(clients) {
-                try exchange(count: 3, size: 2000, among: part)
+                try traffic.exchange(count: 3, size: 2000, among: part)
                 try compareProcesses(in: part)
             }
-            try compareDeliveries()
+            try traffic.compareDeliveries()
         } catch let failure as RunFailure where failure.kind == .failed {
             throw RunFailure(.failed, "\(name): \(failure.reason)")
         }
@@ -89,7 +98,8 @@ final class CaseRun {
             try cluster.installNewKey()
             try reload()
         case .request(let request, let node): try perform(request, on: node)
-        case .sendInParts: try exchange(count: 1, size: 8000, among: allNodes, inParts: true)
+        case .sendInParts:
+            try traffic.exchange(count: 1, size: 8000, among: allNodes, inPartsFrom: allNodes.filter(trial.hasFeature))
         case .pause(let node, let isLong): try pause(node, isLong: isLong)
         case .part(let groups):
             partition = groups
@@ -99,15 +109,17 @@ final class CaseRun {
             try cluster.drop([])
         case .fail(let network): try cluster.drop(["ip saddr \(Trial.address(of: 0, link: network))/24"])
         case .lose(let percent):
-            // Two lost pings in a row take a knet link down, which 5 % causes every few seconds.
-            try cluster.drop(["meta l4proto udp numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"])
-            try exchange(count: 50, size: 1000, among: allNodes)
+            try setLoss(percent)
+            try traffic.exchange(count: 50, size: 1000, among: allNodes)
             try cluster.drop([])
-        case .burst(let count, let bytes): try exchange(count: count, size: bytes, among: allNodes)
+        case .setLoss(let percent): try setLoss(percent)
+        case .killDuringLoss(let node, let lagging): try kill(node, whileLagging: lagging)
+        case .pacemaker(let step): try pacemaker?.perform(step)
+        case .burst(let count, let bytes): try traffic.exchange(count: count, size: bytes, among: allNodes)
         case .expect(let votes, let node): try cluster.nodes[node]?.member.setExpectedVotes(votes)
         case .quorum(let quorum, let nodes):
             for node in nodes {
-                try ask {
+                try cluster.ask {
                     let found = try cluster.nodes[node]?.member.report().quorum ?? RingQuorum()
                     return found == quorum ? nil : "\(cluster.name(node)) reports \(found); expected \(quorum)"
                 }
@@ -132,16 +144,39 @@ final class CaseRun {
         case .leaveGroup: try awaitDeparture(ofClientOn: node)
         case .joinGroup:
             clientless.remove(node)
-            marks[node] = nil
+            traffic.forgetClient(on: node)
         // The checks after every step, and the `quorum` steps, cover these.
         case .setVotes, .cancelWaitForAll, .device: break
         }
     }
 
+    private func setLoss(_ percent: Int) throws {
+        // Two lost pings in a row take a knet link down, which 5 % causes every few seconds.
+        try cluster.drop(["meta l4proto udp numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"])
+    }
+
+    private func kill(_ victim: Int, whileLagging lagging: Int) throws {
+        guard let witness = cluster.nodes[victim] else { return }
+        // Pings and tokens pass, and the fragments of knet's smallest MTU do not.
+        let addresses = trial.links.map { Trial.address(of: lagging, link: $0) }
+        try cluster.drop(addresses.map { "ip daddr \($0) ip length > 500" })
+        let position = witness.log.entries.count
+        let survivors = allNodes.filter { $0 != victim }
+        var unseen = Set(survivors.flatMap { traffic.send(count: 1, size: 140_000, from: $0) })
+        // The ring retransmits at full speed, and over udpu that can hold the rest of these messages back.
+        let deadline = ContinuousClock.now + .seconds(1)
+        while !unseen.isEmpty, ContinuousClock.now < deadline {
+            try cluster.idle(for: .milliseconds(1))
+            unseen.subtract(witness.log.messages(since: position))
+        }
+        try cluster.stop(victim, signal: SIGKILL)
+        try cluster.drop([])
+    }
+
     private func runsCorosync(_ node: Int) -> Bool { side(of: node).build.kind != .ours }
 
     private func awaitLog(_ text: String, on node: Int) throws {
-        try ask {
+        try cluster.ask {
             let isLogged = cluster.log(of: node).lines.contains { $0.contains(text) }
             return isLogged ? nil : "\(cluster.name(node)) has not logged '\(text)'"
         }
@@ -156,7 +191,8 @@ final class CaseRun {
 
     private func awaitDeparture(ofClientOn node: Int) throws {
         clientless.insert(node)
-        marks[node] = nil
+        traffic.silent.insert(node)
+        traffic.forgetClient(on: node)
         try awaitAgreement(of: parts)
         // The client's last membership must not pass for that of its successor.
         cluster.nodes[node]?.log.entries.append(.view([]))
@@ -184,15 +220,15 @@ final class CaseRun {
         try cluster.drop([])
         try awaitExit(of: number, despite: "its outdated config_version")
         // The others report their old membership until they have formed a new ring, which holds these messages back.
-        try exchange(count: 1, size: 100, among: allNodes.filter { $0 != number })
+        try traffic.exchange(count: 1, size: 100, among: allNodes.filter { $0 != number })
     }
 
     private func reload() throws {
         configVersion += 1
         for node in allNodes { try cluster.configure(node, side(of: node), version: configVersion) }
-        try cluster.nodes[1]?.member.reload()
+        try cluster.nodes[allNodes.first(where: trial.hasFeature) ?? 1]?.member.reload()
         for node in allNodes {
-            try ask {
+            try cluster.ask {
                 let found = try cluster.nodes[node]?.member.configVersion()
                 return found == configVersion
                     ? nil
@@ -201,7 +237,7 @@ final class CaseRun {
                     expected \(configVersion)
                     """
             }
-            try ask {
+            try cluster.ask {
                 guard let versions = try cluster.nodes[node]?.member.announcedVersions() else { return nil }
                 let missed = allNodes.first { side(of: $0).build.announcesReloads && versions[$0] != configVersion }
                 return missed.map { "\(cluster.name(node)) has not learnt the config_version of \(cluster.name($0))" }
@@ -218,7 +254,7 @@ final class CaseRun {
         node.member.process.signal(SIGCONT)
         guard isLong else { return }
         try awaitAgreement(of: [allNodes])
-        try exchange(count: 1, size: 100, among: allNodes)
+        try traffic.exchange(count: 1, size: 100, among: allNodes)
         guard node.log.views(around: position).contains([UInt32(number)]) else {
             throw RunFailure(
                 .failed,
@@ -228,15 +264,6 @@ final class CaseRun {
     }
 
     // MARK: Judgement
-
-    /// Waits like ``Cluster/wait(until:)``, but asks only twice a second, because each question starts a process.
-    private func ask(until problem: () throws -> String?) throws {
-        try cluster.wait {
-            guard let problem = try problem() else { return nil }
-            try cluster.idle(for: .milliseconds(500))
-            return problem
-        }
-    }
 
     /// Waits until the nodes of each part have exactly each other in the CPG group and in the quorum.
     private func awaitAgreement(of parts: [[Int]]) throws {
@@ -284,7 +311,7 @@ final class CaseRun {
     private func quorumProblem(in part: [Int]) throws -> String? {
         for node in part {
             let report = try cluster.nodes[node]?.member.report() ?? QuorumReport()
-            if let problem = ledger.problem(in: report, of: node, part: part) {
+            if let problem = ledger.problem(in: report, of: node, part: part, listsDevices: runsCorosync(node)) {
                 return "\(cluster.name(node)) \(problem)"
             }
             // With a quorum rule, the steps say what must result.
@@ -299,44 +326,6 @@ final class CaseRun {
         return nil
     }
 
-    private func nextLoad(count: Int, size: Int) -> Load {
-        loads += 1
-        return Load(tag: "load\(loads)", count: count, size: size)
-    }
-
-    /// Every node sends, and must receive every message once, intact, and in its sender's order.
-    private func exchange(count: Int, size: Int, among part: [Int], inParts: Bool = false) throws {
-        let nodes = part.compactMap { number in
-            cluster.nodes[number].map { (number: number, node: $0, start: $0.log.entries.count) }
-        }
-        var sent: [UInt32: [DeliveryLog.Message]] = [:]
-        for (number, node, _) in nodes {
-            let load = nextLoad(count: count, size: size)
-            sent[UInt32(number)] = load.messages(of: UInt32(number))
-            node.member.send(load, inParts: inParts)
-        }
-        let wanted = Set(sent.values.joined())
-        for (number, node, start) in nodes {
-            var received: [DeliveryLog.Message] = []
-            var seen = -1
-            try cluster.wait {
-                if seen != node.log.entries.count {
-                    received = node.log.messages(since: start).filter { wanted.contains($0) }
-                }
-                seen = node.log.entries.count
-                return received.count >= wanted.count
-                    ? nil : "\(cluster.name(number)) has received \(received.count) of \(wanted.count) messages"
-            }
-            for (sender, messages) in sent where received.filter({ $0.sender == sender }) != messages {
-                throw RunFailure(
-                    .failed,
-                    "\(cluster.name(number)) has received the messages of node \(sender) twice or out of order"
-                )
-            }
-        }
-        if nodes.count > 1 { hasExchanged = true }
-    }
-
     /// Every client must know the other clients by their real process ids.
     private func compareProcesses(in part: [Int]) throws {
         let groups = part.compactMap { node in cluster.nodes[node]?.member.group.map { (node, $0) } }
@@ -347,19 +336,4 @@ final class CaseRun {
         }
     }
 
-    private func compareDeliveries() throws {
-        let survivors = marks.filter { cluster.nodes[$0.key] === $0.value.node }.sorted { $0.key < $1.key }
-        for (one, first) in survivors {
-            for (other, second) in survivors where other > one {
-                if let difference = first.node.log.contradiction(
-                    since: first.position,
-                    with: second.node.log,
-                    since: second.position
-                ) {
-                    throw RunFailure(.failed, "\(cluster.name(one)) and \(cluster.name(other)) disagree: \(difference)")
-                }
-            }
-        }
-        marks = cluster.nodes.mapValues { ($0, $0.log.entries.count) }
-    }
 }

@@ -10,15 +10,25 @@ final class Cluster {
     /// A node whose daemon has been started.
     final class Node {
         let member: any Member
+        let client: DeliveryAudit.Client
         let build: Build
+        let host: Laboratory.Host.Access
         /// The relay and the guard.
         let companions: [HostProgram]
         var log = DeliveryLog()
         /// Whether its exit is no failure.
         var mayEnd = false
 
-        init(_ member: any Member, build: Build, companions: [HostProgram]) {
+        init(
+            _ member: any Member,
+            client: DeliveryAudit.Client,
+            build: Build,
+            host: Laboratory.Host.Access,
+            companions: [HostProgram]
+        ) {
             self.member = member
+            self.client = client
+            self.host = host
             self.build = build
             self.companions = companions
         }
@@ -46,6 +56,8 @@ final class Cluster {
     private(set) var keyFiles: [String] = []
     /// The libraries that each build has loaded.
     private(set) var libraries: [String: Set<String>] = [:]
+    /// Called whenever the clients have been served. It must not wait.
+    var afterServing: (() throws -> Void)?
 
     private let trial: Trial
     private let directory: String
@@ -54,6 +66,7 @@ final class Cluster {
     private let laboratory: Laboratory
     private var hosts: [Int: Laboratory.Host] = [:]
     private var startupLines: [Int: Int] = [:]
+    private var launches: [Int: [(build: String, firstLine: Int)]] = [:]
     private var booted: [Int: (side: Side, access: Laboratory.Host.Access)] = [:]
     /// Kept until the hosts are off: the parent of a host's process must outlive it, or that process may never be
     /// reaped.
@@ -98,6 +111,9 @@ final class Cluster {
         for host in hosts.values { host.powerOff() }
         nodes = [:]
         programs = []
+        for node in hosts.keys where trial.scenario.usesPacemaker {
+            rename(pacemakerLog(of: node), "\(directory)/node\(node)-pacemaker.log")
+        }
         try? FileManager.default.removeItem(atPath: laboratory.directory)
     }
 
@@ -116,6 +132,21 @@ final class Cluster {
         DaemonLog(lines: Files.lines("\(directory)/node\(node).log"), startupLines: startupLines[node])
     }
 
+    /// The messages that each build has discarded as unknown.
+    var discardedMessages: [String: Set<String>] {
+        var discarded: [String: Set<String>] = [:]
+        for (node, starts) in launches {
+            // A node has one log, whichever builds it runs.
+            var lines = log(of: node).lines[...]
+            for (build, firstLine) in starts.reversed() {
+                let own = DaemonLog(lines: Array(lines.dropFirst(firstLine)), startupLines: nil)
+                discarded[build, default: []].formUnion(own.discardedMessages)
+                lines = lines.prefix(firstLine)
+            }
+        }
+        return discarded
+    }
+
     // MARK: Waiting
 
     /// Serves the clients and the capture until `problem` returns nil. Throws the last problem after the timeout, and
@@ -127,6 +158,15 @@ final class Cluster {
             guard let problem = try problem() else { return }
             guard ContinuousClock.now < deadline else { throw RunFailure(.failed, problem) }
             usleep(40_000)
+        }
+    }
+
+    /// Waits like ``wait(until:)``, but asks only twice a second, because each question starts a process.
+    func ask(until problem: () throws -> String?) throws {
+        try wait {
+            guard let problem = try problem() else { return nil }
+            try idle(for: .milliseconds(500))
+            return problem
         }
     }
 
@@ -164,6 +204,7 @@ final class Cluster {
             }
             throw RunFailure(status == 126 || status == 127 ? .laboratory : .failed, "\(name(number)) \(ending)")
         }
+        try afterServing?()
     }
 
     /// `node 2 (new)`.
@@ -191,14 +232,16 @@ final class Cluster {
         note("node \(node): starting \(side.build.name) \(side.build.version)")
         timeline.start(node, build: side.build.name)
         startupLines[node] = nil
-        let companions = side.wiring == .behindRelay ? try startRelay(node, on: host) : []
+        launches[node, default: []].append((side.build.name, self.log(of: node).lines.count))
+        let companions = side.wiring == .behindRelay ? try startRelay(node) : []
         let log = "\(directory)/node\(node).log"
         let member: any Member =
             side.build.kind == .ours
             ? try OwnMember(node: node, dialect: side.dialect, program: program, on: host, log: log)
             : try DaemonMember(side.build, node: node, on: host, log: log)
         programs.append(member.process)
-        nodes[node] = Node(member, build: side.build, companions: companions)
+        let client = DeliveryAudit.Client(node: UInt32(node), start: programs.count)
+        nodes[node] = Node(member, client: client, build: side.build, host: host, companions: companions)
     }
 
     /// Waits until the node's client is in the group, and checks what the daemon has loaded.
@@ -240,6 +283,26 @@ final class Cluster {
         nodes[number] = nil
     }
 
+    func powerOff(_ node: Int) {
+        hosts[node]?.powerOff()
+        nodes[node] = nil
+        booted[node] = nil
+    }
+
+    /// Starts a further program on a node, with its messages in `nodeN-NAME.log`.
+    func start(_ arguments: [String], on node: Int, logName: String) throws -> HostProgram {
+        guard let host = booted[node]?.access else { throw RunFailure(.laboratory, "node \(node) is off") }
+        let started = try HostProgram(arguments, on: host, log: "\(directory)/node\(node)-\(logName).log")
+        programs.append(started)
+        return started
+    }
+
+    /// The directory that every node has as /mnt.
+    var sharedDirectory: String { laboratory.sharedDirectory }
+
+    /// Where this machine has a node's Pacemaker log until the run ends.
+    func pacemakerLog(of node: Int) -> String { (hosts[node]?.disk ?? directory) + PacemakerSetup.logFile }
+
     private func boot(_ node: Int, _ side: Side) throws -> Laboratory.Host.Access {
         if let current = booted[node], current.side == side { return current.access }
         guard let host = hosts[node] else { throw RunFailure(.laboratory, "there is no node \(node)") }
@@ -252,13 +315,11 @@ final class Cluster {
         return access
     }
 
-    private func startRelay(_ node: Int, on host: Laboratory.Host.Access) throws -> [HostProgram] {
+    private func startRelay(_ node: Int) throws -> [HostProgram] {
         func start(_ command: String, _ option: String) throws -> HostProgram {
             let files = ["--old", "/etc/corosync/corosync-old.conf", "--new", "/etc/corosync/corosync.conf"]
             let arguments = ["env", "RUNTIME_DIRECTORY=/run/ringbridge", program.path, command, option] + files
-            let started = try HostProgram(arguments, on: host, log: "\(directory)/node\(node)-\(command).log")
-            programs.append(started)
-            return started
+            return try self.start(arguments, on: node, logName: command)
         }
         let earlier = Files.lines("\(directory)/node\(node)-relay.log").count
         let guardian = try start("guard", "--no-reset")

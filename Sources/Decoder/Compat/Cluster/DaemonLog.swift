@@ -1,3 +1,5 @@
+import TotemWire
+
 /// What a node's log says about a run.
 struct DaemonLog {
     private static let decisiveShareOfTimeout = 0.25
@@ -16,6 +18,21 @@ struct DaemonLog {
     private static func delay(in line: String) -> Duration? {
         guard line.contains("main process was not scheduled") else { return nil }
         return .milliseconds(line.firstMatch(of: /for ([0-9]{1,9})/).flatMap { Int($0.1) } ?? 0)
+    }
+
+    /// The messages for which the daemon has no handler (`exec/main.c:610` in 3.1.7), by the decoder's names.
+    var discardedMessages: Set<String> {
+        let pattern = /discarded unknown message ([0-9]{1,5}) for service ([0-9]{1,5})/
+        let matches = lines.filter { $0.contains("discarded unknown") }.compactMap { $0.firstMatch(of: pattern) }
+        return Set(matches.map { Self.name(ofFunction: Int($0.1) ?? 0, service: Int($0.2) ?? 0) })
+    }
+
+    private static func name(ofFunction function: Int, service: Int) -> String {
+        let index = ServiceMessageIndex.standard
+        var header = ServiceHeader()
+        header.id = UInt32(truncatingIfNeeded: service << 16 | function)
+        let name = index.row(of: header, in: .services).map { index.rows[$0].name.description }
+        return name ?? "message \(function) of service \(service)"
     }
 
     /// Totem's first complaint about a packet that it has dropped as malformed (`exec/totemsrp.c:3678` and the

@@ -49,18 +49,31 @@ struct Trial: Sendable, Hashable {
             if profile == .defaults { return "the relay needs files that set the transport and the port" }
             if scenario == .keyChange { return "the key cannot change while nodes use udpu" }
         }
-        let builds = [old.build, new.build]
-        if [.keyChange, .quorumDevice, .cancelWait].contains(scenario), builds.contains(where: { $0.kind == .ours }) {
-            return "ringbridge node does not support \(scenario.rawValue)"
+        if scenario.usesPacemaker, let lacking = [old, new].first(where: { $0.build.pacemaker == nil }) {
+            return "\(lacking.build.name) has no Pacemaker"
         }
-        let release: [Int] =
-            switch scenario {
-            case .keyChange: [3, 1]
-            case .quorumDevice, .cancelWait, .partialMessages: [2, 4]
-            default: []
-            }
-        guard !builds.allSatisfy({ $0.isAtLeast(release) }) else { return nil }
-        return "\(scenario.rawValue) needs corosync \(release.map(String.init).joined(separator: ".")) or later"
+        guard let feature = scenario.feature, !hasFeature(1), !hasFeature(2) else { return nil }
+        let release = feature.release.map(String.init).joined(separator: ".")
+        return "\(scenario.rawValue) needs corosync \(release) or later as one of the builds"
+    }
+
+    private func initialBuild(of node: Int) -> Build {
+        self[scenario.initialRole(of: node, representative: representative)].build
+    }
+
+    /// Whether a node can be asked to do what the case is about.
+    func hasFeature(_ node: Int) -> Bool { scenario.feature?.isOffered(by: initialBuild(of: node)) ?? true }
+
+    /// The case's feature, if exactly one of the builds has it.
+    var oneSidedFeature: BuildFeature? { hasFeature(1) == hasFeature(2) ? nil : scenario.feature }
+
+    var steps: [ClusterStep] {
+        var leaders = [1, 2].filter(hasFeature)
+        if scenario.usesPacemaker, let was = old.build.pacemaker, let now = new.build.pacemaker {
+            let senior: BuildRole = now.isOlder(than: was) ? .new : .old
+            leaders = [senior == representative ? 1 : 2]
+        }
+        return scenario.steps(nodes: scenario.nodes, representative: representative, leaders: leaders)
     }
 
     private var quorumSettings: [String] {

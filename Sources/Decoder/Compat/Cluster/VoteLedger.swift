@@ -23,7 +23,7 @@ struct VoteLedger {
     }
 
     /// What is wrong with the report of `node`, which can reach the nodes of `part`.
-    func problem(in report: QuorumReport, of node: Int, part: [Int]) -> String? {
+    func problem(in report: QuorumReport, of node: Int, part: [Int], listsDevices: Bool = true) -> String? {
         guard report.members == part.map({ UInt32($0) }) else {
             return "counts the votes of \(report.members); expected \(part)"
         }
@@ -36,11 +36,11 @@ struct VoteLedger {
             }
             let state = report.devices[member] ?? .absent
             let expectedState = devices[member] ?? .absent
-            if state != expectedState {
+            if listsDevices, state != expectedState {
                 return "lists the quorum device of node \(member) as \(state.rawValue), not \(expectedState.rawValue)"
             }
         }
-        if report.deviceName != deviceName {
+        if listsDevices, report.deviceName != deviceName {
             return "calls the quorum device '\(report.deviceName ?? "")'; expected '\(deviceName ?? "")'"
         }
         return report.totalVotes == total ? nil : "counts \(report.totalVotes) votes; expected \(total)"

@@ -9,25 +9,31 @@ package struct KnownResults: Sendable {
     }
 
     private(set) var entries: [Entry] = []
-    /// Whether the file has no `format`, like those that were written before `casesOfFormat2` existed.
-    private var isFormat1 = false
+    /// 1 if the file names none.
+    private var format = Self.currentFormat
 
-    private static let format = "2"
-    private static let casesOfFormat2: Set<CompatCase> = [
-        .cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages,
+    private static let currentFormat = 3
+    /// The cases that came with each format.
+    private static let addedCases: [Int: Set<CompatCase>] = [
+        2: [.cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages],
+        3: [
+            .bursts, .lossAndKill, .lossAndJoin, .twoNodeStale, .twoNodeFaults, .pacemakerJoin, .pacemakerChanges,
+            .pacemakerFencing,
+        ],
     ]
-    private static let words = ["pass", "incompatible", "defect", "unsupported", "flaky"]
+    /// Earlier formats have no `restricted`, and come from runs that skipped a feature which a build lacked.
+    private static let firstFormatWithRules = 3
+    private static let words = ["pass", "restricted", "incompatible", "defect", "unsupported", "flaky"]
 
     package init(contentsOf path: String) throws { try self.init(yaml: LibraryFile.text(path), file: path) }
 
     init(yaml: String, file: String) throws {
         let root = try YAMLFile(text: yaml, path: file)
         try root.allowOnly(["format", "cells"])
-        let format = try? root.text("format")
-        guard format == nil || format == Self.format else {
-            throw root.error("the format is unknown; use \(Self.format)", key: "format")
+        guard let format = Int((try? root.text("format")) ?? "1"), (1...Self.currentFormat).contains(format) else {
+            throw root.error("the format is unknown; use \(Self.currentFormat)", key: "format")
         }
-        isFormat1 = format == nil
+        self.format = format
         for (pattern, value) in try root.mapping("cells") {
             let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
             guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
@@ -50,14 +56,15 @@ package struct KnownResults: Sendable {
 
     var yaml: String {
         let lines = entries.map { "  \(yamlText($0.pattern)): \(yamlText($0.results.joined(separator: ", ")))\n" }
-        return "format: \(Self.format)\n" + (lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined())
+        return "format: \(format)\n" + (lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined())
     }
 
     /// The results that the first matching entry allows.
     func expected(of cell: String) -> [String] { entries.first { Self.matches(cell, $0.pattern) }?.results ?? ["pass"] }
 
     func allows(_ verdict: Verdict, of cell: String) -> Bool {
-        expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && verdict == .pass }
+        let hasPassed = verdict == .pass || verdict == .restricted
+        return expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && hasPassed }
     }
 
     /// A case that the file predates is judged as if there were no file, unless it only repeats the result of `form`.
@@ -65,8 +72,15 @@ package struct KnownResults: Sendable {
         if allows(result.verdict, of: result.cell.name) { return true }
         let scenario = result.cell.scenario
         let isNamed = entries.contains { $0.pattern.contains(scenario.rawValue) }
-        guard isFormat1, Self.casesOfFormat2.contains(scenario), !isNamed else { return false }
-        guard result.isInherited else { return [.pass, .unsupported].contains(result.verdict) }
+        let isNewCase = !isNamed && Self.addedCases.contains { $0.key > format && $0.value.contains(scenario) }
+        if format < Self.firstFormatWithRules {
+            if result.verdict == .restricted, allows(.pass, of: result.cell.name) { return true }
+            let wasSkipped = scenario.feature != nil && (isNewCase || allows(.unsupported, of: result.cell.name))
+            let isOneSided = result.verdict == .incompatible && result.cell.trial.oneSidedFeature != nil
+            if wasSkipped, result.verdict.isAcceptable || isOneSided { return true }
+        }
+        guard isNewCase else { return false }
+        guard result.isInherited else { return result.verdict.isAcceptable }
         var form = result.cell
         form.scenario = .form
         return allows(result.verdict, of: form.name)

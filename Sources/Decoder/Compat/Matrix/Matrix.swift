@@ -13,6 +13,8 @@ struct Pair: Sendable, Hashable {
 
     var isThroughRelay: Bool { new.wiring == .behindRelay }
 
+    var hasPacemaker: Bool { old.build.pacemaker != nil && new.build.pacemaker != nil }
+
     /// `old+new`, or `old+relay+new`.
     var name: String { old.build.name + (isThroughRelay ? "+relay+" : "+") + new.build.name }
 }
@@ -27,6 +29,9 @@ struct Cell: Sendable, Hashable {
     var trial: Trial {
         Trial(old: pair.old, new: pair.new, scenario: scenario, profile: profile, representative: representative)
     }
+
+    /// The case with each build alone, except for a build that lacks the case's feature.
+    var controls: [Trial] { BuildRole.allCases.map(trial.alone).filter { $0.hasFeature(1) } }
 
     /// `old+new/kill/encrypted/old`.
     var name: String {
@@ -76,6 +81,7 @@ package struct CellSelection: Sendable {
         for pair in pairs {
             let representatives = representative.map { [$0] } ?? (pair.old == pair.new ? [.old] : BuildRole.allCases)
             for scenario in CompatCase.allCases where cases.isEmpty || cases.contains(scenario) {
+                if cases.isEmpty, scenario.usesPacemaker, !pair.hasPacemaker { continue }
                 for profile in profiles.isEmpty
                     ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) })
                 {

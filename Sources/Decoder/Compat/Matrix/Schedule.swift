@@ -49,7 +49,7 @@ struct Schedule {
         let repeats = failed.flatMap { tasks($0, (1...CellResult.runsAfterFailure).dropFirst(repetitions)) }
         var alone: [Task] = []
         for cell in failed where cell.pair.old != cell.pair.new {
-            for trial in BuildRole.allCases.map(cell.trial.alone) where controls[trial] == nil {
+            for trial in cell.controls where controls[trial] == nil {
                 controls[trial] = []
                 let directory = "alone/\(trial.old.name)/\(cell.scenario.rawValue)/\(cell.profile.rawValue)"
                 alone += (1...CellResult.runsAlone).map {
@@ -67,9 +67,7 @@ struct Schedule {
         for cell in cells {
             var result = CellResult(cell: cell, runs: runs[cell.trial] ?? [])
             if result.hasFailedRun, cell.pair.old != cell.pair.new {
-                result.controls = BuildRole.allCases.map {
-                    (build: cell.trial[$0].build.name, runs: controls[cell.trial.alone($0)] ?? [])
-                }
+                result.controls = cell.controls.map { (build: $0.old.build.name, runs: controls[$0] ?? []) }
             }
             results[cell] = result
         }

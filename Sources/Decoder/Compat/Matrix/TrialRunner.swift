@@ -28,7 +28,8 @@ struct TrialRunner: Sendable {
             let run = CaseRun(trial, on: cluster)
             do { try run.run() } catch { record.failure = Self.failure(error) }
             let logs = (1...trial.scenario.nodes).map(cluster.log)
-            if let failure = record.failure, failure.kind == .failed, trial.scenario != .pause,
+            if let failure = record.failure, failure.kind == .failed,
+                ![.pause, .twoNodeFaults].contains(trial.scenario),
                 logs.contains(where: { $0.showsStarvation(timeout: timeout) })
             {
                 record.failure = RunFailure(
@@ -38,6 +39,10 @@ struct TrialRunner: Sendable {
             }
             cluster.end()
             record.libraries = cluster.libraries
+            // A pair that exchanges nothing has not failed because of a feature.
+            let hasFailed = record.failure?.kind == .failed && run.traffic.hasExchanged
+            record.rules = UpgradeRule.rules(of: trial, discarded: cluster.discardedMessages, hasFailed: hasFailed)
+            record.rules += run.pacemaker?.rules ?? []
             try examine(directory, cluster: cluster, of: trial, run: run, into: &record)
             cluster.note("result: \(record.word)\(record.failure.map { ": " + $0.reason } ?? "")")
             record.log = Files.lines(path + "/steps.log").suffix(Self.stepLines)
@@ -94,6 +99,9 @@ struct TrialRunner: Sendable {
         if record.failure == nil, let violation = WireComparison(trial, runs: [record])?.protocolViolation {
             record.failure = RunFailure(.failed, "the builds disagree on the layout of \(violation.message)")
         }
+        for (build, traffic) in record.traffic where record.failure == nil {
+            record.failure = traffic.wrongLength.map { RunFailure(.failed, "\(build) has sent \($0)") }
+        }
         let diagnosis = try Command.run([program.path, "analyze", capture] + keys.flatMap { ["--key", $0] }).lines
         try Files.write(diagnosis.map { $0 + "\n" }.joined(), to: path + "/analysis.txt")
         if record.failure?.kind == .failed { record.diagnosis = Array(diagnosis.prefix(14)) }
@@ -121,7 +129,7 @@ struct TrialRunner: Sendable {
         expected.source = "the daemons' CPG clients and corosync-quorumtool (steps.log)"
         expected.behaviour.rings = run.rings
         if run.rings.isEmpty { expected.behaviour.absentRings = [timeline.startedNodes.sorted()] }
-        if run.hasExchanged { expected.behaviour.messages = ["cpg.mcast"] }
+        if run.traffic.hasExchanged { expected.behaviour.messages = ["cpg.mcast"] }
         try Files.write(settings.yaml, to: path + "/fixture.yaml")
         try Files.write(expected.yaml, to: path + "/expected.yaml")
     }

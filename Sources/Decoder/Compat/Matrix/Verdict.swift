@@ -15,6 +15,7 @@ struct RunRecord: Sendable {
     var log: [String] = []
     /// The first lines of `ringbridge analyze`, for a failed run.
     var diagnosis: [String] = []
+    var rules: [UpgradeRule] = []
 
     var word: String { failure?.kind.rawValue ?? "passed" }
 
@@ -27,6 +28,8 @@ struct RunRecord: Sendable {
 /// What a cell says about its pair.
 enum Verdict: Sendable, Hashable {
     case pass
+    /// Every run has passed, and one has shown a rule of the upgrade.
+    case restricted
     /// Each build passes alone, and the pair always fails.
     case incompatible
     /// These builds also fail alone.
@@ -39,6 +42,7 @@ enum Verdict: Sendable, Hashable {
     var word: String {
         switch self {
         case .pass: "pass"
+        case .restricted: "restricted"
         case .incompatible: "incompatible"
         case .defect(let builds): "defect of " + builds.joined(separator: " and ")
         case .unsupported: "unsupported"
@@ -46,6 +50,9 @@ enum Verdict: Sendable, Hashable {
         case .laboratoryFailure: "laboratory failure"
         }
     }
+
+    /// Whether it lets the command succeed when no result is known.
+    var isAcceptable: Bool { [.pass, .restricted, .unsupported].contains(self) }
 
     /// The verdict without the builds that it names.
     var kind: String { if case .defect = self { "defect" } else { word } }
@@ -74,8 +81,11 @@ struct CellResult: Sendable {
 
     /// Why the cell has not passed; empty if it has.
     var reason: String {
-        (isInherited ? "not run, because `form` does not pass: " : "") + (judgement.cause?.failure?.reason ?? "")
+        if verdict == .restricted { return rules.map(\.text).joined(separator: "; ") }
+        return (isInherited ? "not run, because `form` does not pass: " : "") + (judgement.cause?.failure?.reason ?? "")
     }
+
+    var rules: [UpgradeRule] { Set(runs.flatMap(\.rules)).sorted { $0.text < $1.text } }
 
     /// The run that shows the verdict.
     var evidence: RunRecord? { judgement.cause ?? runs.first }
@@ -93,7 +103,10 @@ struct CellResult: Sendable {
         }
         let failed = Self.count(.failed, in: runs)
         let refused = Self.count(.unsupported, in: runs)
-        if failed + refused == 0 { return (.pass, nil) }
+        if failed + refused == 0 {
+            let restricted = runs.first { !$0.rules.isEmpty }
+            return (restricted == nil ? .pass : .restricted, restricted)
+        }
         // One build can fail before the other has refused the file.
         if refused > 0, failed + refused == runs.count { return (.unsupported, first(.unsupported, in: runs)) }
         let cause = runs.first { $0.failure != nil }
@@ -101,8 +114,8 @@ struct CellResult: Sendable {
         if cell.pair.old == cell.pair.new { return (.defect(of: [cell.pair.old.build.name]), cause) }
         let alone = controls.flatMap(\.runs)
         if let refusal = first(.unsupported, in: alone) { return (.unsupported, refusal) }
-        // Without both controls, neither build can be blamed or cleared.
-        if controls.count < 2 || !controls.allSatisfy({ $0.runs.contains(where: \.isConclusive) }) {
+        // Without its controls, neither build can be blamed or cleared.
+        if controls.count < cell.controls.count || !controls.allSatisfy({ $0.runs.contains(where: \.isConclusive) }) {
             return (.laboratoryFailure, first(.laboratory, in: alone) ?? cause)
         }
         let faulty = controls.filter { Self.count(.failed, in: $0.runs) > 0 }.map(\.build)

@@ -36,6 +36,8 @@ package struct CompatReport: Sendable {
             CompatProfile.allCases.filter { profile in results.contains { $0.cell.profile == profile } }
         }
 
+        var rules: [UpgradeRule] { Set(results.flatMap(\.rules)).sorted { $0.text < $1.text } }
+
         /// A result for each representative.
         subscript(scenario: CompatCase, profile: CompatProfile) -> [CellResult] {
             results.filter { $0.cell.scenario == scenario && $0.cell.profile == profile }
@@ -124,9 +126,9 @@ package struct CompatReport: Sendable {
             .sorted()
     }
 
-    /// Whether a result lets the command succeed. Without known results, only `pass` and `unsupported` do.
+    /// Whether a result lets the command succeed.
     func isAccepted(_ result: CellResult) -> Bool {
-        known?.allows(result) ?? [.pass, .unsupported].contains(result.verdict)
+        known?.allows(result) ?? result.verdict.isAcceptable
     }
 
     /// What was expected of a cell whose result differs from the known one.
@@ -146,7 +148,7 @@ package struct CompatReport: Sendable {
     /// `48 pass, 2 defect`.
     static func tally(_ results: [CellResult]) -> String {
         let kinds = results.map(\.verdict.kind)
-        return ["pass", "incompatible", "defect", "flaky", "unsupported", "laboratory failure"].filter {
+        return ["pass", "restricted", "incompatible", "defect", "flaky", "unsupported", "laboratory failure"].filter {
             kinds.contains($0)
         }
         .map { kind in "\(kinds.count { $0 == kind }) \(kind)" }.joined(separator: ", ")
@@ -156,7 +158,10 @@ package struct CompatReport: Sendable {
     var conclusion: String {
         let changes = known == nil ? "" : "; \(results.count { !isAccepted($0) }) differ from the known results"
         let nothing = hasTestedNothing ? "; no cell could be run" : ""
+        let ruleCount = Set(sections.flatMap(\.rules).map(\.rule)).count
+        let rules = ruleCount == 0 ? "" : "; the upgrade has \(ruleCount) \(ruleCount == 1 ? "rule" : "rules")"
         return "\(exitStatus == 0 ? "OK" : "FAILED"): \(Self.tally(results)) in \(Int(seconds)) s\(changes)\(nothing)"
+            + "\(rules); not tested: \(untested.joined(separator: ", "))"
     }
 }
 

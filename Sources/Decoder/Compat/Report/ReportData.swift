@@ -42,6 +42,8 @@ extension CompatReport {
             var wireDiff: [WireDifference]?
             var wireChanges, wireNotes: [WireChange]
             var coverage: Coverage
+            var rules: [UpgradeRule]
+            var notTested: [String]
         }
 
         var format = 1
@@ -76,7 +78,9 @@ extension CompatReport {
                     wireDiff: section.wireDifferences,
                     wireChanges: diff.changes,
                     wireNotes: diff.notes,
-                    coverage: Coverage(section)
+                    coverage: Coverage(section),
+                    rules: section.rules,
+                    notTested: section.untested + Section.neverTested
                 )
             }
             return try JSON.indented(

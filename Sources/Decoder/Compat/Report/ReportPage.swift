@@ -54,6 +54,10 @@ extension CompatReport {
         }
         if section.results.contains(where: \.isInherited) { legend += " *: not run; the result of form." }
         text += "<p class=\"legend\">\(escaped(legend))</p>\n"
+        if !section.rules.isEmpty {
+            text += "<h3>Rules of the upgrade</h3>\n"
+            text += table(["rule", "evidence"], section.rules.map { [escaped($0.rule), escaped($0.evidence)] })
+        }
         text += section.problems.map(details).joined()
         return text + wireDiff(of: section) + "<p>\(escaped(Coverage(section).text))</p>\n"
     }

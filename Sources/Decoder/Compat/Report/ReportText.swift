@@ -5,7 +5,7 @@ extension CompatReport {
     /// The matrix for a terminal.
     package var text: String {
         var lines = TextTable.lines(
-            [["build", "version", "libraries loaded"]] + builds.map { [$0.name, $0.version, shortLibraries(of: $0)] }
+            [["build", "version", "libraries loaded"]] + builds.map { [$0.name, $0.versions, shortLibraries(of: $0)] }
         )
         for section in sections {
             lines += ["", "\(section.pair.name): \(Self.tally(section.results))", ""]
@@ -28,6 +28,9 @@ extension CompatReport {
                 lines += result.explanation.map { "    " + $0.visible }
             }
             lines += [""] + section.wireLines.map(\.visible)
+            if !section.rules.isEmpty {
+                lines += ["", "Rules of the upgrade:"] + section.rules.map { "    " + $0.text.visible }
+            }
         }
         let changes = results.compactMap { result in
             change(of: result).map { "changed: \(result.cell.name): \($0)".visible }
@@ -49,7 +52,9 @@ extension CellResult {
     var explanation: [String] {
         let files = evidence?.directory.map { "files: \($0)" }
         let command = verdict == .unsupported ? nil : "repeat: \(cell.command)"
-        return (firstDifference?.lines() ?? []) + [reason, controlSummary, files, command].compactMap { $0 }
+        let rules = verdict == .restricted ? [] : rules.map { "rule: " + $0.text }
+        let details = [controlSummary, files, command].compactMap { $0 }
+        return (firstDifference?.lines() ?? []) + [reason] + rules + details
     }
 }
 

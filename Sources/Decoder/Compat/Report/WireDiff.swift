@@ -18,6 +18,8 @@ extension CellResult {
     /// The differences in this cell's traffic. The controls of a failed cell show them best: there each build takes
     /// every step on every node, and forwards nothing that the other build has garbled.
     var wireChanges: [WireChange] {
+        // A single control leaves nothing to compare with.
+        let controls = controls.count == 1 ? [] : controls
         let alone = WireComparison(cell.trial, runs: controls.flatMap(\.runs))?.changes ?? []
         return alone.isEmpty ? WireComparison(cell.trial, runs: runs)?.changes ?? [] : alone
     }
@@ -28,7 +30,7 @@ extension CellResult {
         case .incompatible: wireChanges.first
         // These failures need no difference between the builds, so one that may be harmless is not blamed.
         case .flaky, .defect: wireChanges.first { $0.kind != .appended && $0.kind != .unknown }
-        case .pass, .unsupported, .laboratoryFailure: nil
+        case .pass, .restricted, .unsupported, .laboratoryFailure: nil
         }
     }
 }

@@ -150,7 +150,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .burst(let count, let bytes): self = .burst(count, bytes: bytes)
             case .expect(let votes, let node): self = .expect(votes, by: node)
             case .quorum(let quorum, let nodes): self = .quorum(quorum, of: nodes)
-            case .install, .restartQuickly, .joinStale, .reload, .request, .changeKey, .sendInParts:
+            case .install, .restartQuickly, .joinStale, .reload, .request, .changeKey, .sendInParts, .setLoss,
+                .killDuringLoss, .pacemaker:
                 preconditionFailure("only `ringbridge compat` can \(step)")
             }
         }
