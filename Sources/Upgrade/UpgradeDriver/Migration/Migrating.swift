@@ -93,7 +93,8 @@ extension Driver {
             return try body()
         }
         if outcome.outcome == .failed, let state = migration {
-            let lines = [outcome.remedy].compactMap(\.self) + state.waysOut(of: outcome.seen)
+            let lines =
+                [outcome.remedy].compactMap(\.self) + state.waysOut(of: outcome.seen).map(options.completingCommands)
             outcome.remedy = lines.joined(separator: "\n")
         }
         return outcome

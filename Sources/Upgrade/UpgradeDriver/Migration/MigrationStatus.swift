@@ -86,7 +86,7 @@ extension Driver {
             outages: outages,
             problems: problems,
             next: progress.ending.map(finalOutcome)?.summary
-                ?? (isRunning ? "A driver is running." : advice.joined(separator: " "))
+                ?? (isRunning ? "A driver is running." : options.completingCommands(in: advice.joined(separator: " ")))
         )
         status.services = snapshot?.migration?.serviceStatuses
         return status
