@@ -107,6 +107,7 @@ import Testing
             (.logs(of: 3, over: "udpu", restart(3), rejections), .logs(of: 3, over: "udpu", restart(3)))
         case .rejectedSenderIsNoMember:
             (.logs(of: 3, over: "udp", rejections), .logs(of: 3, over: "udp", restart(3), rejections))
+        case .pingsOutlastedTheToken: (.archive("packet-loss.tar.xz"), .archive("cable-then-fenced.tar.gz"))
         case .hostLoggedNoCrash:
             (.excerpt(TrueCriticalTests.hang(until: 300)), .excerpt(TrueCriticalTests.hang(until: 5)))
         case .stuckAsALinkFails:

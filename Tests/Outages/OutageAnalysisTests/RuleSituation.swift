@@ -74,6 +74,8 @@ struct RuleSituation {
         diagnosing { LoggedOutageTests.analysis(of: count, over: transport, parts.flatMap { $0 }) }
     }
 
+    static func archive(_ name: String) -> Self { diagnosing { try OutcomeTests.logs(name) } }
+
     static func excerpt(_ parts: [String]...) -> Self { diagnosing { try ChainTests.analysis(parts.flatMap { $0 }) } }
 
     // MARK: Single stages

@@ -55,6 +55,12 @@ import Testing
         )
     }
 
+    @Test(arguments: [("pair", "pair-blocked"), ("packet-loss", "packet-loss")])
+    func aFencedNodeNeedNotHaveBeenCutOff(_ name: String, _ cause: String) throws {
+        let first = try OutcomeTests.logs("\(name).tar.xz").report().findings[0]
+        #expect(first.candidates.contains(cause) && first.nodes == [1, 2], "\(first.summary)")
+    }
+
     @Test func theNodeWithTheShortTokenIsBlamed() throws {
         let alarms = RebuiltOutageTests.alarms(try OutcomeTests.logs("short-token.tar.xz").report())
         #expect(alarms.map(\.nodes) == [[3]] && alarms.first?.setting == "timeouts", "\(alarms.map(\.summary))")

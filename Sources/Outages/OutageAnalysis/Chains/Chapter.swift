@@ -12,6 +12,8 @@ struct Chapter {
     var until: Int64?
     /// Whether the node whose fence ends the chapter had already been dropped, so that the ring had settled without it.
     var endsAtRest = false
+    /// The node whose fence ends it.
+    var fenced: Host?
     /// The hosts that were fenced before, and when each is a member again.
     var absences: [(host: Host, until: Int64?)] = []
 
@@ -29,6 +31,7 @@ struct Chapter {
                 waiting.removeFirst()
                 if fence.reset == cut {
                     chapters[chapters.count - 1].endsAtRest = !fence.wasMember && !fence.isPresumed
+                    chapters[chapters.count - 1].fenced = fence.target
                 }
                 if fence.reset != nil || fence.failure != nil { absent[fence.target] = fence }
             }
@@ -144,6 +147,11 @@ struct ChapterSplitter {
         var carried = latestStateLines.values.sorted { ($0.file, $0.line) < ($1.file, $1.line) }
         for index in carried.indices { carried[index].time = from }
         part.log = ClusterLog(events: carried + own)
+        // A link to the fenced node that lasted until its reset was no part of the fault.
+        part.log.events.removeAll { event in
+            guard event.time >= until, case .link(let peer, _, false) = event.kind else { return false }
+            return chapter.endsAtRest && chapter.fenced == .node(peer)
+        }
         // Only a line within the chapter shows that a host was still logging in it.
         let lastEvents = Dictionary(part.log.events.map { ($0.host, $0.time) }) { _, later in later }
         for var host in analysis.log.hosts where host.first <= until {

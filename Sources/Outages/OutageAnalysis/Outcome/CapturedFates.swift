@@ -22,6 +22,10 @@ struct CapturedFates {
                 note([host], isClean ? .stopped : .down, isClean ? "left cleanly" : text, moment)
             }
         }
+        // Without knet, a node sees only its neighbours in the ring, but the token counts its hops.
+        if analysis.rotations.ringSize == outline.roster.members.count {
+            note(Array(outline.roster.members), .running, "passes the token", evidence.start)
+        }
         for sender in analysis.traffic.senders where outline.roster.members.contains(outline.roster[sender.address]) {
             guard let first = sender.first else { continue }
             note([outline.roster[sender.address]], .running, "sends cluster traffic", first)

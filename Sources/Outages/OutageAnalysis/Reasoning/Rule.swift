@@ -39,7 +39,8 @@ struct Rule: Sendable, Hashable {
         // Reachability according to the logs
         case settingsAgree, sidesKeepReforming, logsShowNoICMPOrARP, knetGivesUpBothEnds, heardAndHearing
         case twoNodesHearEachOther, heardButNotHearing, hearingButNotHeard, hearingSomeNodes, stillGathering
-        case neitherSideHears, linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, logsShowOneDirection
+        case neitherSideHears, pingsOutlastedTheToken
+        case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, logsShowOneDirection
         // Cross-checks between observations
         case pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
         case breakEndsWithTheLosses, breakAmidLosses, unseenMembers

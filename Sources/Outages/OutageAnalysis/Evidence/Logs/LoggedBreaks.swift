@@ -60,6 +60,12 @@ struct LoggedBreaks {
                 .leaves(Cause.deafness.union([.nodeIsolated])),
                 "the node kept running, and knet takes a link down at both ends if either direction fails"
             )
+            result.apply(
+                .pingsOutlastedTheToken,
+                when: has(state.lateLinkLosses),
+                .adds([.packetLoss]),
+                "pings were still answered after the token had been lost, which a broken path does not allow"
+            )
             // The logs of two nodes mirror each other, whichever is at fault.
             if roster.members.count == 2, states.count == 2 { result.hosts = roster.members.sorted() }
         } else {

@@ -406,6 +406,11 @@ struct NodeLogReader {
                 state.openLinks[peer]?[other] = open
             }
         } else if state.openLinks[peer]?[link] == nil, state.isRunning != false {
+            if let since = state.tokenLost, let timeout = state.timeouts.last, timeout.time >= since.time,
+                now.time - timeout.time > Episode.slack, state.openLinks.values.allSatisfy(\.isEmpty)
+            {
+                state.lateLinkLosses.append(now)
+            }
             state.activity.append(now)
             state.openLinks[peer, default: [:]][link] =
                 Break(

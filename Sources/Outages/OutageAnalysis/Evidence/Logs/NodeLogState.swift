@@ -45,6 +45,8 @@ struct NodeLogState {
     var failedProbes: [LogEvent] = []
     /// When a link came back.
     var recoveries: [Moment] = []
+    /// When it gave up its first link only after the token had timed out.
+    var lateLinkLosses: [Moment] = []
     /// The node ids (knet) or addresses (udpu) of its nodelist.
     var listed: Set<String> = []
     /// Token warnings in a row, without a timeout or a new ring.
