@@ -152,7 +152,7 @@ import Testing
 
     @Test func warningsThatNoRuleKnowsAreNoProofOfHealth() throws {
         let report = try Self.analysis(["32 fir pacemaker-controld[5]: error: Something that no release logs"]).report()
-        #expect(report.calm == "The input shows nothing about the cluster" && report.timeline.count == 1)
+        #expect(report.calm == "Cannot tell: no rule knows the errors below" && report.timeline.count == 1)
     }
 
     @Test(arguments: [true, false]) func aStarvedWatchdogResetsTheHostOnlyIfTheLogEnds(_ ends: Bool) throws {

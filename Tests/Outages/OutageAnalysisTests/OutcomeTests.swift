@@ -68,6 +68,24 @@ import Testing
         #expect(report.end.verdict == .unknown && report.calm.hasSuffix("does not show the state of db"))
     }
 
+    @Test(arguments: [
+        "stonith-ng[3]: error: Operation reboot of fir by <no-one> for stonith_admin.cman.7@elm.1a: No such device",
+        "qdiskd[3]: Node 2 evicted",
+        "rgmanager[3]: Marking service:web as 'disabled', but some resources may still be allocated!",
+        "kernel: CMAN: node fir has been removed from the\ncluster : Missed too many heartbeats",
+    ])
+    func theseLinesOfCmanLeaveSomethingDown(_ line: String) throws {
+        let report = try ChainTests.analysis(["5 elm \(line)"]).report()
+        #expect((report.end.nodes + report.end.services).count { $0.state == "down" } == 1)
+        #expect(report.findings[0].severity == "critical" && report.findings[0].cause != "fence-requested")
+    }
+
+    @Test func aFailedFenceIsNotGoodWithoutRules() throws {
+        var analysis = try ChainTests.analysis(["5 elm fenced[3]: fence fir failed"])
+        analysis.namesCauses = false
+        #expect(analysis.report().end.verdict == .unknown)
+    }
+
     @Test func aPackageLogAddsVersionsAndNoHost() throws {
         let report = try Self.logs("written/package-log").report()
         #expect(report.examined?.hosts == ["alder"] && report.findings[0].candidates.contains("node-isolated"))

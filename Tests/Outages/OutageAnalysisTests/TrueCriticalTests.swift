@@ -61,6 +61,16 @@ import Testing
         #expect(first.candidates.contains(cause) && first.nodes == [1, 2], "\(first.summary)")
     }
 
+    @Test func theLinkToALostNodeWasItsLast() throws {
+        let alarms = try OutcomeTests.alarms(ChainTests.loss.filter { !$0.hasSuffix("no active links") })
+        #expect(alarms.map { $0.candidates.contains("host-down") } == [true])
+    }
+
+    @Test func aLogThatEndsWithMissedMessagesDoesNotRuleOutTheNetwork() throws {
+        let last = ["1 elm corosync[9]: [QUORUM] Members[2]: 1 2", "2 elm corosync[9]: [TOTEM ] FAILED TO RECEIVE"]
+        #expect(try !OutcomeTests.alarms(last + ChainTests.loss).contains { $0.fired("logEnds") })
+    }
+
     @Test func theNodeWithTheShortTokenIsBlamed() throws {
         let alarms = RebuiltOutageTests.alarms(try OutcomeTests.logs("short-token.tar.xz").report())
         #expect(alarms.map(\.nodes) == [[3]] && alarms.first?.setting == "timeouts", "\(alarms.map(\.summary))")

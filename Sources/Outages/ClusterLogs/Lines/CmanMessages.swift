@@ -99,6 +99,9 @@ extension MessageRule {
             [.pacemaker(.disabled(resource: service(values[0]))), result(values[0], .stop)]
         },
         MessageRule("Service {} is failed") { .pacemaker(.abandoned(resource: service($0[0]))) },
+        MessageRule(pattern: "Marking {} as 'disabled', but") { values in
+            [result(values[0], .stop, .failed("error")), .pacemaker(.abandoned(resource: service(values[0])))]
+        },
         MessageRule("#43: Service {} has failed") { .pacemaker(.abandoned(resource: service($0[0]))) },
         MessageRule("Stopping service {}") { .cman(.fragment(.stopping(service: service($0.word(0))))) },
         MessageRule("#68: Failed to start {};") { result($0[0], .start, .failed("error")) },

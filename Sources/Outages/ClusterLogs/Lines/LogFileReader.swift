@@ -85,7 +85,7 @@ struct LogFileReader {
         if !isJSON, let line = LogLine(text) {
             openRecord = nil
             let cost = release(into: &streams)
-            guard text.count <= PastedText.wrapColumns.upperBound, line.program.isOfCluster else {
+            guard text.count <= PastedText.wrapColumns.upperBound, line.isOfCluster else {
                 return cost + process(line, number: lineNumber, boot: nil, into: &streams)
             }
             held.append(contentsOf: text.bytes)

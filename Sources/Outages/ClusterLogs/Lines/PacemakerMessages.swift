@@ -361,6 +361,8 @@ extension MessageRule {
         guard case .fencing(let target, _) = fencing, program != "crmd", program != "pacemaker-controld" else {
             return nil
         }
+        // fence_pcmk passes on the request of fenced, for a node that cman has lost.
+        if client.hasPrefix("stonith_admin.cman.") { return peer(target, "lost") }
         let node = origin.map { String($0.prefix { $0 != "." && $0 != "(" }) }
         return .pacemaker(.fenceClient(target: target, client: program, origin: node))
     }

@@ -26,7 +26,11 @@ struct HostGrouping {
         let identities = streams.map(NodeIdentity.init)
         let names = streams.map { $0.place.label ?? $0.hostName ?? homes[$0.place.home]?.hostName }
         // A central syslog server also has other hosts.
-        let clusterKeys = Set(streams.indices.filter { streams[$0].isOfCluster }.compactMap { names[$0].map(Self.key) })
+        let clusterKeys = Set(
+            streams.indices.filter { streams[$0].isOfCluster || streams[$0].place.label != nil }.compactMap {
+                names[$0].map(Self.key)
+            }
+        )
         for (index, name) in names.enumerated() {
             guard let name, clusterKeys.contains(Self.key(name)) else { continue }
             var identity = identities[index]

@@ -53,6 +53,14 @@ struct TimelineBuilder {
             Int($0.last.wallClock(firstYear: 0) / Timestamp.second)
         }.max()
         remarks = collector.remarks.all
+        let used = Set(grouping.hosts.flatMap(\.streams))
+        let unused = streams.enumerated().filter { !used.contains($0.offset) && !$0.element.entries.isEmpty }
+        if let first = unused.first?.element, !first.isOfCluster {
+            remarks.append(
+                "logs of hosts without a line of the cluster were not used (\(unused.count)), such as "
+                    + "\(first.place.name); if that is a node, give --log NODE=PATH"
+            )
+        }
         if grouping.omittedStreams > 0 {
             remarks.append(
                 "logs of hosts beyond the first \(HostGrouping.limit) were not used (\(grouping.omittedStreams))"

@@ -253,7 +253,10 @@ struct ResourceHistory {
         guard !failure.isOld else { return }
         let isPromoted = promoted[operation.resource] == failure.host || [.promote, .demote].contains(operation.action)
         open(operation.resource, on: failure.host, .failed, failure.event, isPromoted: isPromoted)
-        changeOutage(of: operation.resource) { $0.lastFailure = failure.event }
+        changeOutage(of: operation.resource) {
+            $0.lastFailure = failure.event
+            $0.isDisabled = false
+        }
     }
 
     private mutating func processPlan(_ plan: PacemakerEvent.Plan, _ event: LogEvent) {

@@ -194,7 +194,7 @@ struct IncidentWriter {
             default: "there is no working connection \(episode.hosts.count == 2 ? "between" : "to and from") \(name)"
             }
         let causes = isProbable ? "possible causes include" : "there are \(candidates.count) possible causes"
-        return "\(fact), and \(causes): \(candidates.map(\.possibility).joined(separator: "; "))"
+        return "\(fact), and \(causes): \(candidates.map(wording.possibility).joined(separator: "; "))"
     }
 
     private func advice(_ candidates: [Cause]) -> String {

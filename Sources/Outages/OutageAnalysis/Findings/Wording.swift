@@ -20,6 +20,10 @@ struct Wording {
 
     private func label(_ id: UInt32) -> String { "\(id)" + (roster?.names[.node(id)].map { " (\($0.visible))" } ?? "") }
 
+    func possibility(_ cause: Cause) -> String {
+        isOfCman ? cause.possibility.replacing("corosync", with: "cman") : cause.possibility
+    }
+
     func advice(_ cause: Cause) -> String { isOfCman ? cause.adviceForCman : cause.advice }
 
     /// `nodes 1 and 2`.

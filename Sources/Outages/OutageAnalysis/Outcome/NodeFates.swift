@@ -107,10 +107,15 @@ struct NodeFates {
     }
 
     private mutating func process(_ fence: Fence) {
-        guard fence.reset != nil || fence.failure != nil && !fence.wasMember else { return }
         let sighting =
             (fence.success ?? fence.failure)?.sighting ?? fence.request ?? Sighting(Moment(time: fence.begin))
         guard fence.rejoin == nil else { return }
+        guard fence.reset != nil || fence.failure != nil && !fence.wasMember else {
+            if fence.wasMember {
+                nodes[fence.target, default: Node()].report = Fate(.unknown, "was to be fenced", sighting)
+            }
+            return
+        }
         nodes[fence.target, default: Node()].end = Fate(
             .down,
             fence.reset == nil ? "lost, and not fenced" : "fenced",
@@ -139,6 +144,7 @@ struct NodeFates {
             node.isShuttingDown = false
         case .pacemaker(.gaveUp), .pacemaker(.daemonDied("pacemakerd")):
             node.manager = fate(.down, "Pacemaker ended with an error")
+        case .pacemaker(.toldFenced): node.manager = fate(.down, "told of its own fencing")
         case .pacemaker(.incompatible(nil)): node.manager = fate(.down, "Pacemaker did not join")
         case .pacemaker(.daemonDied) where !node.isShuttingDown: node.lastDeath = sighting
         case .pacemaker(.stopped) where node.manager == nil:
@@ -197,6 +203,7 @@ struct NodeFates {
             for host in failed.map(Host.node) where nodes[host]?.report?.state != .running {
                 leave(host, isClean: false)
             }
+        case .cman(.evicted(let node)): leave(.node(node), isClean: false)
         case .peerLeft(let name, let isClean): leave(roster[name: name], isClean: isClean)
         case .pacemaker(.shutdownRequested(let name?)):
             nodes[outline.roster[name: name], default: Node()].isShuttingDown = true

@@ -294,8 +294,9 @@ struct Connectivity {
                 "\(name) were out of touch with \(others) for \($0), all from the same time"
             }
         } else if manners == [.logged] {
+            let witnesses = wording.hosts(Set(inbound.map(\.asker)).sorted())
             result = Self.observation(.silent, hosts, breaks) {
-                "\(others) logged that \(name) was unreachable, for \($0)"
+                "\(witnesses) logged that \(name) was unreachable, for \($0)"
             }
         } else if roster.recorders.contains(hosts[0]) {
             result = Self.observation(.recorderSilent, hosts, breaks) {
@@ -393,7 +394,9 @@ struct Connectivity {
             }
             ?? breaks[0].onset
         let until = breaks.map(\.until).max { $0.time < $1.time } ?? from
-        let line = breaks.lazy.compactMap(\.line).first.map { " (\($0.text))" } ?? ""
+        let line =
+            (breaks.filter { hosts.contains($0.target) } + breaks).lazy.compactMap(\.line).first.map { " (\($0.text))" }
+            ?? ""
         return Observation(sign, hosts, from: from, until: until, text(Wording.duration(until.time - from.time)) + line)
             .with {
                 $0.isOpen = breaks.contains(where: \.isOpen)

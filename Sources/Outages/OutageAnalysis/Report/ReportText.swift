@@ -91,7 +91,8 @@ extension AnalysisReport {
     /// Describes what was examined, and what could not be.
     var calm: String {
         guard !findings.contains(where: { $0.kind == "no-cluster" }) else {
-            return "The input shows nothing about the cluster"
+            return end.errors.isEmpty
+                ? "The input shows nothing about the cluster" : "Cannot tell: no rule knows the errors below"
         }
         guard end.verdict == .good else {
             let unknown = (end.nodes + end.services).filter { $0.state == "\(EndState.unknown)" }.map(\.name)

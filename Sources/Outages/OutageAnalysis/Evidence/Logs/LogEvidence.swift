@@ -202,9 +202,10 @@ struct LogEvidence {
             // A log can continue long after a capture has ended. Those later lines are no evidence about a silence in
             // the capture.
             if let activity, activity.time < gap.until.time + (gap.isOpen ? timeouts.pause : -ClockTime.resolution) {
-                let line = eventsOfHost[gap.target]?.from(activity.time, by: \.time).first.map {
-                    " (\(Citation($0).text))"
-                }
+                let line = eventsOfHost[gap.target]?.from(activity.time, by: \.time).first(where: \.kind.showsActivity)
+                    .map {
+                        " (\(Citation($0).text))"
+                    }
                 note(.ranOn, "corosync on \(name) kept logging meanwhile\(line ?? "")")
             } else if gap.isOpen, gap.manner == .logged, state.isRunning != false, writer.first <= gap.onset.time {
                 // A node that has already dropped its peer has nothing more to log about it.
@@ -215,6 +216,8 @@ struct LogEvidence {
                 let goesOn = writer.last > max(gap.onset.time, state.last?.time ?? 0) + timeouts.together
                 // A log that continues without any corosync line may be one that corosync does not write to.
                 guard state.last != nil || !goesOn else { continue }
+                // A node that misses messages gives up its ring, whatever is wrong with the network.
+                guard state.last?.kind != .failedToReceive else { continue }
                 // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
                 let since = state.last.map { " after \(Citation($0).text)" } ?? ""
                 var end = Observation(
@@ -241,6 +244,15 @@ struct LogEvidence {
                     note(.hostAnswers, "other programs on \(name) kept logging")
                 }
             }
+        }
+    }
+}
+
+extension LogEvent.Kind {
+    fileprivate var showsActivity: Bool {
+        switch self {
+        case .tokenLate, .tokenLost, .link, .membership, .peerLeft, .pacemaker(.peer): true
+        default: false
         }
     }
 }

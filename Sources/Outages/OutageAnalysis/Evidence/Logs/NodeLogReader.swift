@@ -14,6 +14,8 @@ struct NodeLogReader {
     private let hasLinks: Bool
     private let hasAllLogs: Bool
     private let hasRings: Bool
+    /// Whether no line mentions a further link, or says which links are left.
+    private let hasOnlyFirstLink: Bool
 
     init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.timeouts = timeouts
@@ -23,6 +25,12 @@ struct NodeLogReader {
         tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
         hasLinks = log.events.contains(where: Self.isAboutLink)
         hasRings = log.events.contains { if case .membership = $0.kind { true } else { false } }
+        hasOnlyFirstLink = !log.events.contains { event in
+            switch event.kind {
+            case .link(_, 1..., _), .noActiveLinks: true
+            default: false
+            }
+        }
         hasAllLogs = Set(log.events.map { roster[$0] }).isSuperset(of: roster.members)
     }
 
@@ -366,6 +374,8 @@ struct NodeLogReader {
                     }
             )
         }
+        // An excerpt can lack the line that no link is left. The loss of the node then shows it.
+        for peer in failed where hasOnlyFirstLink { state.openLinks[peer]?[0]?.link = nil }
         // With knet, the link messages show which node cannot reach which.
         for peer in failed where !state.usesKnet && peer != host && !joined.contains(peer) && !isExcludedByJoins {
             let since = state.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
