@@ -90,7 +90,8 @@ extension TotemSide {
             reports.append(.unheard(node: process.node))
         } else if let payload {
             let entry = ports.entry(for: port)
-            switch engineEffects.withBytes(payload, { Self.message($0, port: port, entry: entry, from: process.node) }) {
+            switch engineEffects.withBytes(payload, { Self.message($0, port: port, entry: entry, from: process.node) })
+            {
             case .success(let message): return reports.append(.message(message))
             case .failure(let refusal): reports.append(.refused(refusal.refusal, node: process.node))
             }
