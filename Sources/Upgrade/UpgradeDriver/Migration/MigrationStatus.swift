@@ -50,6 +50,7 @@ extension Driver {
         outcome.interruptions = interruptions
         outcome.outages = outageRecord.outages
         outcome.withoutRedundancy = availability.gaps
+        if !interruptions.isEmpty { outcome.notes.append("Clients need their own time to reconnect.") }
         outcome.notes += progress.history.flatMap { $0.warnings ?? [] }
     }
 
