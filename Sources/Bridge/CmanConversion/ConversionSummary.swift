@@ -10,6 +10,7 @@ struct ConversionSummary {
     func write() {
         describeResult()
         describeAgents()
+        log.note(.task, nil, "`ringbridge upgrade plan` with --converted takes care of the key and of the steps below")
         describeBridge()
         describeHandover()
         log.note(

@@ -54,7 +54,7 @@ struct UpgradeCommand: ParsableCommand {
 
         @Flag(
             name: [.long, .customLong("no-way-back")],
-            help: "Also upgrade the last node that has the old Pacemaker. A rollback then needs downtime."
+            help: "Also upgrade the last node with the old Pacemaker, or cman. A rollback then needs downtime."
         )
         var pastPointOfNoReturn = false
 

@@ -14,7 +14,8 @@ struct UpgradePlanCommand: ParsableCommand {
         discussion: """
             Runs the preflight checks on every node, and prints the order of the nodes and the expected moves of \
             services. It writes the plan and a report to the --output directory, and changes nothing in the cluster. \
-            See \(Documentation.path("docs/upgrade/driver.md")).
+            See \(Documentation.path("docs/upgrade/driver.md")), and for a cman cluster \
+            \(Documentation.path("docs/upgrade/cman-to-pacemaker.md")).
 
             Examples:
               ringbridge upgrade plan --ssh root@node1 --patch --output december/

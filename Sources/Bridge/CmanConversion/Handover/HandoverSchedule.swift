@@ -41,14 +41,16 @@ package struct HandoverSchedule {
             + [Finding(.notice, about: "downtime", unseen)]
     }
 
+    package var costs: [String] { costs(besides: []) }
+
     /// Sentences without their full stop. Services with the same cost share one.
-    package var costs: [String] {
+    package func costs(besides stopped: Set<String>) -> [String] {
         var predicates: [String] = []
         var subjects: [String: [String]] = [:]
         for handover in handovers {
             guard let position = handover.position else { continue }
             let company = handover.services.count > 1 ? ", in one step with \(handover.services[0].name)" : ""
-            for service in handover.services {
+            for service in handover.services where !stopped.contains(service.name) {
                 let move =
                     "one stop and start for the move to Pacemaker, once \(order[position - 1]) is upgraded\(company)"
                 let failback =

@@ -4,6 +4,7 @@ import ClusterServices
 import CmanConversion
 import Configuration
 import DaemonQueries
+import Glibc
 import Preflight
 import Reporting
 import UpgradeDriver
@@ -27,10 +28,16 @@ extension MigrationPlanner {
 
     /// For messages.
     func path(of file: ClusterConversion.File) -> String {
-        [request.migration.converted, file.rawValue].compactMap(\.self).joined(separator: "/")
+        guard let directory = request.migration.converted else { return file.rawValue }
+        return directory + (directory.hasSuffix("/") ? "" : "/") + file.rawValue
     }
 
     private func editedConversion() throws -> [ClusterConversion.File: String] {
+        if plan.method == .bridge, access(path(of: .cib), F_OK) == 0, access(path(of: .bridge), F_OK) != 0 {
+            let remedy = "convert again with --new-address for each node, or pass --method cutover"
+            planner.fail("files", "the method bridge needs \(path(of: .bridge))", remedy: remedy)
+            return [:]
+        }
         let needed: [ClusterConversion.File] = [.corosyncConf, .cib] + (plan.method == .bridge ? [.bridge] : [])
         return try Dictionary(uniqueKeysWithValues: needed.map { ($0, try ConfigurationFile.text(of: path(of: $0))) })
     }
@@ -42,7 +49,7 @@ extension MigrationPlanner {
                 IPAddress(String($0.prefix { $0 != "/" }))
             }
             guard addresses[name] == nil else { continue }
-            let remedy = "pass --new-address \(name)=ADDRESS, or do without a bridge with --method cutover"
+            let remedy = "pass --new-address \(name)=ADDRESS and --spare-address twice, or use --method cutover"
             planner.fail("addresses", "the bridge needs a second IP address for \(name)", remedy: remedy)
         }
         guard !planner.hasFailed else { return [:] }

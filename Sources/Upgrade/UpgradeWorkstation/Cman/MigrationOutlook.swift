@@ -17,7 +17,7 @@ extension MigrationPlanner {
                 lines.append("\(service.name): one stop and start when rgmanager moves it off \(owner)")
             }
         }
-        lines += schedule.costs
+        lines += schedule.costs(besides: Set(migration.services.filter { !$0.wasRunning }.map(\.name)))
         if migration.services.isEmpty {
             lines.append("rgmanager has no service to hand over")
         } else {

@@ -166,7 +166,10 @@ final class MigrationPlanner {
                 migration.nodes[node.name] = own
                 check(host, as: node)
             } catch {
-                planner.findings.append(Finding(.critical, about: "nodes", "\(node.name): \(error.text)"))
+                let remedy = error.isOf(.unreachable) ? "or pass --ssh-node \(node.name)=DESTINATION" : nil
+                planner.findings.append(
+                    Finding(.critical, about: "nodes", "\(node.name): \(error.text)", remedy: remedy)
+                )
             }
         }
     }
@@ -225,6 +228,14 @@ final class MigrationPlanner {
         planner.plan.migration = migration
         try planner.planHooks()
         guard !planner.hasFailed else { return }
+        if !planner.site.hooks.contains(.restoreSystem) {
+            let remedy = "back each old system up after its cman has stopped"
+            planner.note(
+                "hooks",
+                "without a restore-system hook, `rollback` waits for you at each node",
+                remedy: remedy
+            )
+        }
         planner.consultHooks()
         let obstacles = planner.driver.migrationObstacles()
         planner.findings += obstacles.map { Finding(.critical, about: "cluster", $0.sentence) }
