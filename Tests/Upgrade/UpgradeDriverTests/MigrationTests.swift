@@ -74,8 +74,9 @@ import Testing
     }
 
     @Test func stopsNothingThatIsInvalid() throws {
-        let cluster = try afterFirstNode()
+        let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.isValid = false
+        #expect(try cluster.driver().apply().notes.count { $0.contains("is not valid") } == all.count)
         #expect(try cluster.driver().apply().seen.first?.check == .validation)
         #expect(cluster.active(onNew: false) == all)
     }

@@ -111,7 +111,13 @@ extension Driver {
         }
         if let first = state.newNodes.first, !progress.hasDone(.hold) {
             try record(JournalEntry(time: site.now, step: .hold, state: .done))
-            return held(.firstNode, "Check \(first.name) and its CIB. Do not start a service there yourself.\n")
+            var outcome = held(.firstNode, "Check \(first.name) and its CIB. Do not start a service there yourself.\n")
+            // What the first new system lacks, the others will lack too.
+            if let snapshot = surveyCluster().migration, !options.accepted.contains(.validation) {
+                let checks = HandoverChecks(snapshot: snapshot, site: site, services: state.migration.services)
+                outcome.notes = checks.invalidOnNewNodes().map { "This will stop a handover. \($0.sentence)." }
+            }
+            return outcome
         }
         if site.isPauseRequested { return held(.paused) }
         if count >= options.limit ?? .max || options.node.map(progress.isDone) == true { return held(.limit) }

@@ -1,3 +1,5 @@
+import Reporting
+
 /// The part of a plan that moves a cluster from cman and rgmanager to corosync and Pacemaker
 /// (docs/upgrade/cman-to-pacemaker.md).
 package struct Migration: Codable, Sendable {
@@ -128,6 +130,11 @@ package struct Migration: Codable, Sendable {
     }
 
     subscript(node: UpgradePlan.Node) -> Node { nodes[node.name] ?? Node() }
+
+    func names(ofHandover index: Int?) -> String? {
+        guard let index, handovers.indices.contains(index) else { return nil }
+        return Phrase.shortList(handovers[index].services.map(\.name))
+    }
 
     /// The rgmanager of RHEL 4 has no types in its names.
     func toolName(of service: Service) -> String {

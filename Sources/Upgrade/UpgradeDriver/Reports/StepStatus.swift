@@ -11,7 +11,7 @@ package struct StepStatus: Codable, Sendable {
     package var state: State
     /// Since when it has had this state, in seconds since 1970.
     var time: Double?
-    /// Why it has failed, or when a pending step applies.
+    /// Why it has failed, when a pending step applies, or which services it hands over.
     package var reason: String?
 
     /// Nil if the run has ended between two steps.
@@ -28,11 +28,19 @@ package struct StepStatus: Codable, Sendable {
 extension Driver {
     /// The steps of the journal, the current one, and those that remain.
     func stepStatuses(on snapshot: ClusterSnapshot?, stored: StepStatus?, isRunning: Bool) throws -> [StepStatus] {
-        let done = progress.history.map { StepStatus(step: $0.step, node: $0.node, state: .done, time: $0.time) }
+        let done = progress.history.map {
+            StepStatus(
+                step: $0.step,
+                node: $0.node,
+                state: .done,
+                time: $0.time,
+                reason: plan.migration?.names(ofHandover: $0.stage)
+            )
+        }
         guard let snapshot else { return done }
         // The values in the CIB matter only for the commands, which `status` does not show.
         var remaining = try Projection(procedure, on: snapshot) { _ in nil }.steps.map { step in
-            let reason = step.condition.map { "if \($0.text)" }
+            let reason = step.condition.map { "if \($0.text)" } ?? plan.migration?.names(ofHandover: step.stage)
             return StepStatus(step: step.id, node: step.node?.name, state: .pending, reason: reason)
         }
         guard var current = stored ?? journalledStep else { return done + remaining }
