@@ -34,7 +34,9 @@ struct HandoverChecks {
 
     func invalidOnNewNodes() -> [Obstacle] {
         probeNewNodes { service, resource, result in
-            guard result.isInstalled else { return "the agent or script of \(resource) is missing: install it" }
+            guard result.isInstalled else {
+                return "the agent or script of \(resource) is missing: install it, and run `crm_resource --cleanup`"
+            }
             if result.monitor == ProbeResult.success { return "\(resource) is already active: stop and disable it" }
             guard !service.needingStorage.contains(resource) else { return nil }
             guard result.monitor == ProbeResult.notRunning else {
@@ -57,7 +59,9 @@ struct HandoverChecks {
         for operations in transitions { after.apply(operations, like: before) }
         let missing = Set(enabled.flatMap(\.resources) + before.resources).subtracting(after.resources).sorted()
         guard !missing.isEmpty else { return [] }
-        let text = "Pacemaker would not run \(Phrase.commaList(missing)): check its constraints and `crm_mon -1rf`"
+        // Pacemaker remembers a probe that has found no agent.
+        let remedy = "if you have just installed it, run `crm_resource --cleanup`; otherwise check its constraints"
+        let text = "Pacemaker would not run \(Phrase.commaList(missing)): \(remedy)"
         return [Obstacle(.preflight, text).lasting(Self.lag)]
     }
 
@@ -66,7 +70,8 @@ struct HandoverChecks {
         guard let peer = snapshot.cluster.nodesWithDC().first else { throw ClusterSnapshot.noDC }
         let failures = peer.pacemaker.failures
         guard failures.isEmpty else {
-            return [Obstacle(Problem(.pacemakerFailure, "Pacemaker reports \(Phrase.commaList(failures))")).final]
+            let text = "\(Phrase.commaList(failures)) failed: read `journalctl -u pacemaker` there"
+            return [Obstacle(Problem(.pacemakerFailure, text)).final]
         }
         let owners = snapshot.owners
         let stopped = enabled.filter { owners[$0.name] == nil }

@@ -127,6 +127,9 @@ extension MigrationSnapshot {
     }
 
     var missingBridge: Obstacle {
+        if let (host, standby) = survey.bridges.first, let problem = standby.problems.first {
+            return Obstacle(.bridge, node: host, "no bridge is active, and the standby reports: \(problem)")
+        }
         let text = "no bridge is active: read `journalctl -u \(NodePaths.bridgeUnit)` there"
         return Obstacle(.bridge, node: state.migration.bridgeHosts.first?.name, text)
     }
