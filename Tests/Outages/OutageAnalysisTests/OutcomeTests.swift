@@ -86,6 +86,17 @@ import Testing
         #expect(analysis.report().end.verdict == .unknown)
     }
 
+    @Test func aNodeThatIsAMemberOnlyOfItsOwnRingIsDown() throws {
+        var analysis = try ChainTests.analysis([
+            "1 fir corosync[9]: [QUORUM] Members[2]: 2 3",
+            "5 elm corosync[9]: [MAIN  ] Corosync Cluster Engine 3.1.7 starting up",
+            "5 elm corosync[9]: [QUORUM] Members[1]: 1", "5 elm crmd[5]: notice: Node elm state is now member",
+            "60 elm cron[1]: job",
+        ])
+        analysis.namesCauses = false
+        #expect(RebuiltOutageTests.alarms(analysis.report()).map(\.nodes) == [[1]])
+    }
+
     @Test func aPackageLogAddsVersionsAndNoHost() throws {
         let report = try Self.logs("written/package-log").report()
         #expect(report.examined?.hosts == ["alder"] && report.findings[0].candidates.contains("node-isolated"))

@@ -89,10 +89,10 @@ struct NodeFates {
                 ?? Fate(.running, "in a ring of \(Phrase.count(main.members.count, "node"))", main.sighting)
         }
         if let main, let ring = node.ring {
-            if ring.members.isDisjoint(with: main.members),
-                ring.members.count > 1 || node.started?.time ?? 0 < node.report?.time ?? 0
-            {
-                return Fate(.down, "in a separate ring", ring.sighting)
+            let hasLeftSince = node.report?.state == .stopped && node.report?.time ?? 0 > ring.sighting.time
+            if ring.members.isDisjoint(with: main.members), !hasLeftSince {
+                let mayJoin = outline.whole.evidence.end.time - (node.started?.time ?? 0) <= Self.joining
+                return Fate(mayJoin ? .unknown : .down, "in a separate ring", ring.sighting)
             }
             if host.isName, ring.members == main.members {
                 return Fate(.running, "one of the nodes above", ring.sighting)
