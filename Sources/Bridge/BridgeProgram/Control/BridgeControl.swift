@@ -50,7 +50,9 @@ package struct BridgeControl {
     }
 
     private func confirm(_ name: String, to pair: StandbyStatus) throws -> String {
-        guard name == pair.peer else { throw Failure("this bridge is the standby: confirm \(name) on \(pair.peer)") }
+        guard name == pair.peer else {
+            throw Failure("this bridge is the standby, and accepts only the name \(pair.peer), not \(name)")
+        }
         guard pair.awaitsConfirmation else {
             throw Failure("\(name) is not waiting to be fenced: \(pair.summary); check `ringbridge status`")
         }
