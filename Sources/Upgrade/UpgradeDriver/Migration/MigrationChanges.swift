@@ -11,6 +11,9 @@ package struct ClusterConfRevision: Codable, Sendable, Equatable {
     package var isBridged = false
 
     package init(version: Int) { self.version = version }
+
+    /// The command for kernel cman, which ignores a version that it already has.
+    package var announcement: String { "cman_tool version -r \(version)" }
 }
 
 /// A change that needs only a shell and stock tools, because the agent does not run on the old kernels.
@@ -24,9 +27,10 @@ package enum ShellChange: Codable, Sendable {
     case start([Migration.InitScript])
     case enableAtBoot([Migration.InitScript])
     case write(ClusterConfRevision, path: String)
-    case activate(version: Int, Migration.Generation)
-    /// Makes it read the file. `ccs_tool update` needs a ccsd on every member, and a proxy has none.
-    case restartCCSD
+    /// Writes cluster.conf and tells kernel cman its version, in one command that outlives the driver. A node that
+    /// rebooted in between would reject the proxies and the other members, which still have the former version.
+    case writeAndAnnounce(ClusterConfRevision)
+    case activate(Migration.Generation)
     case addAddress(Migration.Address)
     case removeAddress(Migration.Address)
     case release
@@ -34,7 +38,7 @@ package enum ShellChange: Codable, Sendable {
     /// For how many seconds a kernel may refuse to leave, because `fence_tool leave` returns before it is done.
     private static let leaveAttempts = 60
 
-    /// Each can be repeated. That of `write` only describes it, because the file has passwords.
+    /// Each can be repeated. A write is only described, because the file has passwords.
     package var commands: [String] {
         switch self {
         case .claim: return []
@@ -51,10 +55,14 @@ package enum ShellChange: Codable, Sendable {
             let removed = revision.removedServices.sorted() + revision.removedNodes.sorted()
             let difference = removed.isEmpty ? "" : ", without \(Phrase.shortList(removed))"
             return ["write \(path), version \(revision.version)\(difference)"]
-        case .activate(_, .corosync): return ["cman_tool version -r -S"]
-        case .activate(_, .openais): return ["ccs_tool update \(NodePaths.clusterConf)"]
-        case .activate(let version, .kernel): return ["cman_tool version -r \(version)"]
-        case .restartCCSD:
+        case .writeAndAnnounce(let revision):
+            return Self.write(revision, path: NodePaths.clusterConf).commands.map {
+                "\($0) && \(revision.announcement)"
+            }
+        case .activate(.corosync): return ["cman_tool version -r -S"]
+        case .activate(.openais): return ["ccs_tool update \(NodePaths.clusterConf)"]
+        // `ccs_tool update` needs a ccsd on every member, and a proxy has none.
+        case .activate(.kernel):
             // One command, so that a driver that is killed leaves no node without ccsd.
             let ccsd = Migration.InitScript.ccsd.path
             // Without the reload, rgmanager notices the new version within 10 s.

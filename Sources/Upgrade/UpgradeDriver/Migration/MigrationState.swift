@@ -84,13 +84,19 @@ struct MigrationState {
         later.progress.add(step.entry(.started, at: 0))
         let revision = later.revision
         var step = step
-        step.actions += Action.shell(.write(revision, path: NodePaths.clusterConf), on: oldNodes + others)
+        let isKernel = migration.generation == .kernel
+        step.actions += Action.shell(
+            .write(revision, path: NodePaths.clusterConf),
+            on: isKernel ? others : oldNodes + others
+        )
+        if isKernel { step.actions += Action.shell(.writeAndAnnounce(revision), on: oldNodes) }
         if !bridgeHosts.isEmpty, !oldNodes.isEmpty {
             let copy = NodeChange.shell(.write(revision, path: NodePaths.bridgeClusterConf))
             step.actions.append(.send(copy, to: .nodes(bridgeHosts.map(\.name))))
         }
-        if migration.generation == .kernel { step.actions += Action.shell(.restartCCSD, on: oldNodes) }
-        step.actions += Action.shell(.activate(version: revision.version, migration.generation), on: oldNodes.suffix(1))
+        // The ccsd of a node that has just returned must read the file too.
+        let members = oldNodes + (step.id == .addNode ? [] : others)
+        step.actions += Action.shell(.activate(migration.generation), on: isKernel ? members : oldNodes.suffix(1))
         step.actions.append(.wait(GateDefinition(name: .publish, checks: [.published], subject: .cluster)))
         return step
     }

@@ -103,6 +103,11 @@ struct CmanTools: Sendable {
 
     /// Nil if the change's commands can run as they are.
     private func script(for change: ShellChange) throws -> String? {
+        if case .writeAndAnnounce(let revision) = change {
+            return try script(for: .write(revision, path: NodePaths.clusterConf)).map {
+                "\($0) && \(revision.announcement)"
+            }
+        }
         guard case .write(let revision, let path) = change else { return nil }
         guard let text = try clusterConf?.text(of: revision) else {
             throw Obstacle(.stepFailed, "the plan's copy of cluster.conf cannot be read: restore it")
