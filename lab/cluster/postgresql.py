@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from lab.cluster.database import SLOW_LINK, TIMEOUT, Database, require
 from lab.cluster.node import Node
 from lab.cluster.shape import SERVICE, Shape
-from lab.harness import Output
+from lab.harness import Output, run
 
 ADDRESS = "pgsql-address"
 PROGRAMS = "/usr/lib/postgresql/15/bin"
@@ -181,3 +181,9 @@ class UntunedPostgreSQL(PostgreSQL):
 
     segment_megabytes = 16
     tuning = {}
+
+    def create(self, nodes: Sequence[Node]) -> None:
+        """The checkpoint of a second base backup would recycle the WAL that the first one needs."""
+        super().create(nodes[:2])
+        for node in nodes[2:]:
+            require(run(["cp", "--archive", str(nodes[1].volume / "data"), str(node.volume)]), "copy the standby")
