@@ -128,7 +128,7 @@ def _lose_node(administrator: Administrator) -> None:
 
 
 class _Killer:
-    """Kills the driver in each step of a handover: for one service at its start, for the other after its first command."""
+    """Kills the driver in each handover step: for one service at its start, for the other after its first command."""
 
     def __init__(self, site: Site) -> None:
         self.steps: set[tuple[int, str]] = set()

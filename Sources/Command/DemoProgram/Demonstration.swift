@@ -425,7 +425,8 @@ public final class Demonstration {
     private func describeFiles() {
         printLine(
             """
-            \(files.path) has the configurations, the logs (*.log), each node's events (*.events) and a capture of the bridged cluster:
+            \(files.path) has the configurations, the logs (*.log), each node's events (*.events) \
+            and a capture of the bridged cluster:
                 ringbridge decode \(files.path("demo.pcap"))
             """
         )

@@ -34,7 +34,8 @@ package final class BridgeHost: SimulatedHost {
     /// Schedules the answer to `acquireAddress`, which `finishProbing` gives: node, side, and how long probing takes.
     package var answer: (UInt32, SideID, Interval) -> Void = { _, _, _ in }
 
-    /// Whether a crash kills only the process, so that the next one finds its `ResumeState`. Otherwise the host reboots.
+    /// Whether a crash kills only the process, so that the next one finds its `ResumeState`. Otherwise the host
+    /// reboots.
     package var keepsResumeState = false
 
     /// Unowned, because the network owns its hosts.

@@ -58,7 +58,8 @@ package enum ConfigurationEdit {
         return lines.text
     }
 
-    /// The file of a ring that has only the nodes `ids`. With `two_node`, the first stays quorate while the second joins.
+    /// The file of a ring that has only the nodes `ids`. With `two_node`, the first stays quorate while the second
+    /// joins.
     package static func keeping(_ ids: Set<UInt32>, in text: String, _ conf: CorosyncConf) -> String {
         guard ids.count < conf.nodes.count, let quorum = conf.root.section("quorum") else { return text }
         var lines = ConfigurationLines(text)

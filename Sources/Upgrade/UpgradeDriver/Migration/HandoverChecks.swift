@@ -15,7 +15,7 @@ struct HandoverChecks {
         probeOldNodes(for: services) { service, node in snapshot.oldOwner(of: service.name) == node }
     }
 
-    /// On the way back, a service that rgmanager has already started is where it belongs.
+    /// In a rollback, a service that rgmanager has already started is where it belongs.
     func activeOnOldNodes() -> [Obstacle] {
         let silence = snapshot.obstacles(on: state.oldNodes)
         guard silence.isEmpty else { return silence }

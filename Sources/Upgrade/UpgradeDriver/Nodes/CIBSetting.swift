@@ -21,7 +21,7 @@ package enum CIBSetting: Codable, Sendable, Hashable {
 package struct CIBChange: Codable, Sendable, Hashable {
     package var setting: CIBSetting
     package var value: String?
-    /// Whether a constraint ends by itself, in case the driver dies.
+    /// Whether a constraint expires, in case the driver dies.
     var expires: Bool?
 
     /// The value of such a constraint in the CIB is this, followed by its end.

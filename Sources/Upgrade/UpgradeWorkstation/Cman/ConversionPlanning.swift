@@ -92,7 +92,8 @@ extension MigrationPlanner {
                 "quorum",
                 "with the quorum settings of \(file), the ring could lose quorum while it grows",
                 remedy:
-                    "until the end, use one vote for each node, two_node for two, and no device; pass that with --converted"
+                    "until the end, use one vote for each node, two_node for two, and no device; "
+                    + "pass that with --converted"
             )
         }
         let keyFile = try planner.directory.store(key, as: "authkey", for: ring.keyPath, isSecret: true)
