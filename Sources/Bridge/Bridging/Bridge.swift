@@ -24,6 +24,8 @@ public struct Bridge: Sendable {
     var proxies = PerSide<[UInt32: Proxy]>(both: [:])
     /// The failed node whose proxy observes each side.
     var witnesses = PerSide<UInt32?>(both: nil)
+    /// By the side that admits no proxy.
+    var exclusions = PerSide<Exclusion?>(both: nil)
     /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)
@@ -123,7 +125,10 @@ public struct Bridge: Sendable {
         case .uninterrupted(let node):
             queues[side.other][node]?.dismissDoubts()
             dispatch(node, to: side.other, at: now, into: &actions)
-        case .needsVotes: readmitExpelledProxies(on: side, at: now, into: &actions)
+        case .needsVotes:
+            endExclusion(by: side, at: now, into: &actions)
+            readmitExpelledProxies(on: side, at: now, into: &actions)
+        case .hasOwnQuorum(let members): noteOwnQuorum(of: side, members: members, at: now, into: &actions)
         case .rivalMasters(let masters):
             rivalMasters[side] = masters
             if !masters.isEmpty { raise(.rivalMasters(masters, side: side), at: now, into: &actions) }

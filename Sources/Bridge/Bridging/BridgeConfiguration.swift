@@ -81,6 +81,9 @@ public struct BridgeLimits: Sendable, Hashable {
     public var withdraw = Interval.seconds(6)
     /// The delay before retrying an address that another host holds. Doubles with each consecutive failure.
     public var addressRetry = Interval.seconds(5)
+    /// How long a side may have quorum without any proxy before its votes are withheld from the other side. An expelled
+    /// proxy is back sooner.
+    package var exclusion = Interval.seconds(20)
     /// The longest wait between two attempts.
     public var longestBackoff = Interval.seconds(60)
     /// The maximum number of messages queued for one proxy.

@@ -37,6 +37,7 @@ extension Bridge {
         proxies[side][node] = proxy
         raise(.addressRefused(node: node, side: side, holder: holder), at: now, into: &actions)
         actions.append(.note(.proxy(node, .waiting, side: side)))
+        renewVotes(on: side, at: now, into: &actions)
         noteProxyDeadline()
     }
 
@@ -79,7 +80,7 @@ extension Bridge {
         let merged = NativeMember(id: member.id, name: member.name ?? known.name, votes: member.votes ?? known.votes)
         natives[side][member.id] = merged
         guard let votes = merged.votes, votes != known.votes ?? nodes[member.id]?.votes,
-            proxies[side.other][member.id]?.isMember == true
+            let proxy = proxies[side.other][member.id], proxy.isMember, !proxy.withholdsVotes
         else { return }
         actions.append(.order(.setVotes(votes, proxy: member.id), on: side.other))
     }
@@ -93,6 +94,7 @@ extension Bridge {
     ) {
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
+        if natives[side].isEmpty { exclusions[side] = nil }
         actions.append(.note(.memberDown(node, departure, side: side)))
         noteGaps(after: departure, of: node, from: side)
         if proxies[side.other][node] == nil {
@@ -152,12 +154,14 @@ extension Bridge {
             interruptedSenders[side].removeAll()
             interruptedSenders[side.other].remove(node)
             dispatch(node, to: side, at: now, into: &actions)
+            endExclusion(by: side, at: now, into: &actions)
         case (.gone(let loss), .joining), (.gone(let loss), .member), (.gone(let loss), .draining):
             lost(node, loss, on: side, at: now, into: &actions)
         case (.gone, .leaving):
             gone(node, on: side, at: now, into: &actions)
         case (.joining, _), (.member, _), (.gone, _): break
         }
+        renewVotes(on: side, at: now, into: &actions)
         noteProxyDeadline()
     }
 
@@ -194,14 +198,16 @@ extension Bridge {
 
     private mutating func admit(_ node: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
         guard let configured = nodes[node] else { return }
+        let withholds = withholdsVotes(on: side)
         var identity = ProxyIdentity(
             id: node,
             name: configured.name,
-            votes: witnesses[side] == node ? 0 : natives[side.other][node]?.votes ?? configured.votes,
+            votes: withholds || witnesses[side] == node ? 0 : natives[side.other][node]?.votes ?? configured.votes,
             openPorts: listeners[side.other][node] ?? []
         )
         identity.hiddenPorts = uncarriedPorts[side.other]
         proxies[side][node]?.hiddenPorts = identity.hiddenPorts
+        proxies[side][node]?.withholdsVotes = withholds
         // Clients have seen the whole node leave since that gap.
         _ = queues[side][node]?.takeGap()
         proxies[side][node]?.state = .joining

@@ -49,6 +49,8 @@ public enum SideReport: Sendable, Hashable {
     case uninterrupted(UInt32)
     /// The native members lack quorum, and no proxy is among them.
     case needsVotes
+    /// A native member has quorum with so many members, and no proxy is among them. Repeated while that lasts.
+    case hasOwnQuorum(members: Int)
     /// These native members, ascending, each master a transition that makes no progress. Empty when that is over.
     case rivalMasters([UInt32])
 }

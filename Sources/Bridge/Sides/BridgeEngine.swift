@@ -200,6 +200,9 @@ public struct BridgeEngine: Sendable {
         return RingDoubts(unconfirmedMerge: side.unconfirmedMerge, timeSinceStall: side.timeSinceStall(at: now))
     }
 
+    /// Whether the Totem proxies are without votes, because the legacy side has quorum and admits no proxy.
+    package var withholdsLegacyVotes: Bool { bridge.withholdsVotes(on: .totem) }
+
     /// The token rotation times of all Totem proxies together.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 

@@ -15,6 +15,11 @@ import Testing
         print(scenario.name, events.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" })
     }
 
+    /// A kernel that keeps its quorum alone, and a takeover by a bridge that reaches only two of three kernels.
+    @Test(arguments: [660_011, 660_039] as [UInt64]) func partialPartitionsLeaveOneQuorum(seed: UInt64) {
+        #expect(StandbyScenario().run(seed: seed).violations.isEmpty)
+    }
+
     @Test func aStandbyThatDoesNotWaitForItsFenceIsCaught() {
         var scenario = StandbyScenario()
         scenario.waitsForFence = false

@@ -53,6 +53,11 @@ enum BridgeLogText {
         }
     }
 
+    static let withheldVotes = """
+        the ring does not get the legacy nodes' votes, because they have quorum and admit no proxy: \
+        check the network between this host and each legacy node
+        """
+
     static func describeRivalMasters(_ names: [String]) -> String {
         """
         the legacy transition is stalled by \(names.count == 2 ? "two" : "\(names.count)") masters, \

@@ -27,25 +27,26 @@ public struct BridgeProcess: LoopParticipant {
     var settings: BridgeSettings
     let logger: Logger
     private let registry: EventLoop.Registry
-    private let interfaces: PerSide<NetworkInterface>
+    let interfaces: PerSide<NetworkInterface>
     let sockets: BridgeSockets
     let addresses: AddressManager
     let state: StateFile
-    private var resumeRecord: ResumeRecord
+    var resumeRecord: ResumeRecord
     private var hasLoggedResumption = false
+    private var hasLoggedExclusion = false
     private var watchdog = ServiceWatchdog()
-    private let admin: AdminEndpoint
-    private let flight: FlightRecorder?
+    let admin: AdminEndpoint
+    let flight: FlightRecorder?
     var snapshots: SnapshotSchedule
-    private var refusals = PerSide(both: RefusalLog())
-    private var sightings: Sightings
-    private var history = MembershipHistory()
+    var refusals = PerSide(both: RefusalLog())
+    var sightings: Sightings
+    var history = MembershipHistory()
     var fencer: Fencer
-    private var members: BridgedView
+    var members: BridgedView
     var events = StatusEvents()
-    private var sending = SendFailureWatch()
-    private var beginning = MonotonicClock.now()
-    private let hostNode: UInt32?
+    var sending = SendFailureWatch()
+    var beginning = MonotonicClock.now()
+    let hostNode: UInt32?
     private var control: ControlSocket?
 
     let standby: Standby?
@@ -58,14 +59,14 @@ public struct BridgeProcess: LoopParticipant {
     var effects = BridgeEffects()
     var hasStopped = false
     /// The reload in progress.
-    private var reload: SettingsReload?
+    var reload: SettingsReload?
     /// Whether another reload must follow the current one.
-    private var mustReload = false
-    private var nextReloadPoll = Instant.zero
+    var mustReload = false
+    var nextReloadPoll = Instant.zero
     /// Addresses that were requested and have no outcome yet.
-    private var awaitedAddresses: Set<IPAddress> = []
+    var awaitedAddresses: Set<IPAddress> = []
     /// Held addresses that have disappeared from this host, each with its remedy.
-    private var missingAddresses: [IPAddress: String] = [:]
+    var missingAddresses: [IPAddress: String] = [:]
     private var deadlineOfStop: Instant?
     private var isInterrupted = false
     private var input = LineInput()
@@ -78,8 +79,6 @@ public struct BridgeProcess: LoopParticipant {
         let timers = settings.corosyncConf.timers
         return settings.totemClusterConf == nil ? .seconds(40) : .seconds(40) + timers.token + timers.consensus
     }
-    /// The interval at which a reload in progress is polled.
-    private static let reloadPoll = Interval.milliseconds(50)
 
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
@@ -220,44 +219,6 @@ public struct BridgeProcess: LoopParticipant {
         ServiceReadiness.announce()
     }
 
-    /// The node addresses that were added the way a bridge adds them, and that a local process has bound. One may be a
-    /// coincidence; several belong to another bridge, whose proxies would die if the addresses were removed as
-    /// leftovers.
-    private func addressesInUse() throws(SystemCallError) -> Set<IPAddress> {
-        guard !interfaces.legacy.isLoopback, !interfaces.totem.isLoopback else { return [] }
-        let present = try NetworkInterface.localAddresses(withoutNetwork: true)
-        let endpoints = SideID.allCases.flatMap { side in
-            settings.nodes.compactMap { sockets.endpoint(of: $0.id, on: side) }
-        }
-        let inUse = endpoints.filter { present.contains($0.address) && PortWatch($0).isTaken }
-        guard inUse.count < 2 else {
-            throw SystemCallError(
-                """
-                start: a process of this host uses \(inUse.map { "\($0)" }.joined(separator: ", ")). \
-                Another bridge runs here, and there must be only one
-                """,
-                code: EADDRINUSE
-            )
-        }
-        return Set(inUse.map(\.address))
-    }
-
-    /// Addresses are still held at exit only if the stop was interrupted.
-    private func releaseAllAddresses() {
-        for address in addresses.releaseAll(at: MonotonicClock.now()) {
-            logger.error(
-                "\(address) may still be on this host: call the address hook with release, or its node cannot use it"
-            )
-        }
-        for (address, outcome) in addresses.takeOutcomes() {
-            if case .stuck(let reason) = outcome { reportStuck(address, reason) }
-        }
-    }
-
-    private func reportStuck(_ address: IPAddress, _ reason: String) {
-        logger.error("\(address) is still on this host: \(reason); remove it manually, or its node cannot use it")
-    }
-
     // MARK: The loop
 
     public var nextDeadline: Instant? {
@@ -324,6 +285,7 @@ public struct BridgeProcess: LoopParticipant {
         watchdog?.advance(to: now)
         if snapshots.isDue(at: now) {
             followResumption(at: now)
+            followExclusion()
             obeyCommands(at: now)
             advanceFencing(to: now)
             publish(at: now)
@@ -387,6 +349,13 @@ public struct BridgeProcess: LoopParticipant {
         logger.log(level: outcome == .resumed ? .notice : .warning, "\(BridgeLogText.describe(outcome))")
     }
 
+    private mutating func followExclusion() {
+        defer { hasLoggedExclusion = engine.withholdsLegacyVotes }
+        guard engine.withholdsLegacyVotes, !hasLoggedExclusion else { return }
+        logger.warning("\(BridgeLogText.withheldVotes)")
+        events.add(.alarm, side: SideID.totem.name, BridgeLogText.withheldVotes, at: WallClock.now())
+    }
+
     private mutating func obeyCommands(at now: Instant) {
         for command in control?.take(at: now) ?? [] {
             switch command {
@@ -413,259 +382,5 @@ public struct BridgeProcess: LoopParticipant {
             engine.setWitness(fencer.machine.witness(on: side), on: side, at: now, into: &effects)
         }
         settle(at: now)
-    }
-
-    private mutating func publish(at now: Instant) {
-        snapshots.published(at: now)
-        let status = engine.status(at: now)
-        let document = StatusDocument(
-            status,
-            settings: settings,
-            refusedPackets: engine.refusedPackets,
-            tokenRotations: engine.tokenRotations,
-            events: events.list,
-            sockets: sockets.counters,
-            circumstances: circumstances(of: status, at: now),
-            fencing: isActive ? fencer.status : nil,
-            view: members.view,
-            recording: flight?.latestFile,
-            process: admin.process,
-            time: WallClock.now(),
-            clock: now
-        )
-        admin.publish(document)
-        briefStandby(isHealthy: document.problems.isEmpty)
-    }
-
-    private mutating func circumstances(of status: BridgeStatus, at now: Instant) -> UpgradeCircumstances {
-        let ring = status.sides.totem
-        sightings.forgetJoins { node in ring.proxies.isEmpty || ring.natives.contains { $0.id == node } }
-        var circumstances = UpgradeCircumstances(settings, age: now - beginning)
-        circumstances.add(sightings, history, of: settings, at: now) { node, side in
-            status.sides[side].natives.contains { $0.id == node }
-        }
-        circumstances.hostNode = hostNode
-        circumstances.standby = standby?.status(at: now)
-        circumstances.hostProblems += standby?.problems(at: now) ?? []
-        circumstances.ring = engine.ringDoubts(at: now)
-        if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
-            circumstances.hostProblems.append(SendFailureWatch.describe(error))
-        }
-        circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
-        if engine.isResuming {
-            circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
-        }
-        return circumstances
-    }
-
-    // MARK: Effects
-
-    /// Executes effects and passes address outcomes to the engine, until there are none of either.
-    mutating func settle(at now: Instant) {
-        carryOut(at: now)
-        while addresses.hasOutcomes {
-            for (address, outcome) in addresses.takeOutcomes() {
-                guard let (node, side) = sockets.owner(of: address) else { continue }
-                apply(outcome, of: node, on: side, address, at: now)
-                carryOut(at: now)
-            }
-        }
-    }
-
-    private mutating func apply(
-        _ outcome: AddressManager.Outcome,
-        of node: UInt32,
-        on side: SideID,
-        _ address: IPAddress,
-        at now: Instant
-    ) {
-        switch outcome {
-        case .held:
-            // A proxy gets the addresses of all its networks, or none.
-            guard awaitedAddresses.remove(address) != nil,
-                !sockets.addresses(of: node, on: side).contains(where: { awaitedAddresses.contains($0.address) })
-            else { return }
-            do {
-                try sockets.open(node, on: side)
-                logAddresses(of: node, on: side, are: "held")
-                engine.addressHeld(node, on: side, at: now, into: &effects)
-            } catch {
-                releaseAddresses(of: node, on: side, at: now)
-                engine.addressRefused(node, on: side, holder: "\(error)", at: now, into: &effects)
-            }
-        case .refused(let holder):
-            releaseAddresses(of: node, on: side, at: now)
-            engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
-        case .lost(let holder): engine.addressLost(node, on: side, holder: holder, at: now, into: &effects)
-        case .stuck(let reason): reportStuck(address, reason)
-        case .missing(let reason):
-            logger.error("\(reason)")
-            missingAddresses[address] = reason
-        case .restored:
-            logger.info("address \(address) of node \(node) is restored")
-            missingAddresses[address] = nil
-        }
-    }
-
-    mutating func releaseAddresses(of node: UInt32, on side: SideID, at now: Instant) {
-        for (address, _) in sockets.addresses(of: node, on: side) {
-            addresses.release(address, at: now)
-            awaitedAddresses.remove(address)
-            missingAddresses[address] = nil
-        }
-    }
-
-    private func logAddresses(of node: UInt32, on side: SideID, are state: String) {
-        for (address, _) in sockets.addresses(of: node, on: side) {
-            logger.info(
-                "address \(address) of node \(node) is \(state)",
-                metadata: BridgeLogText.fields(node: node, side: side)
-            )
-        }
-    }
-
-    private mutating func carryOut(at now: Instant) {
-        resumeRecord.store(engine.resumeState, revision: engine.resumeRevision)
-        guard !effects.isEmpty else { return }
-        for effect in effects.effects {
-            switch effect {
-            case .transmit(let range, let destination):
-                effects.withBytes(range) { datagram in
-                    sockets.send(datagram, to: destination) { engine.ringMembers(of: $0) }
-                }
-            case .event(let event): handle(event, at: now)
-            }
-        }
-        effects.removeAll()
-        sockets.flush()
-    }
-
-    private mutating func beginReload(at now: Instant) {
-        guard reload == nil else {
-            mustReload = true
-            return
-        }
-        do throws(SystemCallError) {
-            reload = try SettingsReload(of: settings.place.file)
-            nextReloadPoll = now + Self.reloadPoll
-        } catch {
-            logger.error("reload failed, keeping the current configuration: \(error)")
-        }
-    }
-
-    private mutating func finishReload(at now: Instant) {
-        nextReloadPoll = now + Self.reloadPoll
-        guard let result = reload?.result else { return }
-        reload = nil
-        apply(result, at: now)
-        settle(at: now)
-        if mustReload {
-            mustReload = false
-            beginReload(at: now)
-        }
-    }
-
-    /// Applies fencing, and what corosync reloads at run time: the ring's nodes, votes, timers and the version.
-    private mutating func apply(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
-        do throws(ConfigurationError) {
-            let new = try result.get()
-            settings.corosyncConf = new.corosyncConf
-            settings.totemClusterConf = new.totemClusterConf
-            if new.nodes != settings.nodes {
-                logger.error(
-                    "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
-                )
-            }
-            settings.fencing = new.fencing
-            settings.clusterConf.fencing = new.clusterConf.fencing
-            fencer.reconfigure(settings)
-            standby?.reconfigure(settings)
-            if new.standby != settings.standby {
-                logger.error("\(new.place.file): standby has changed; restart the bridge to apply the change")
-            }
-            // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
-            let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
-            settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
-            sockets.setFurtherNodes(settings.furtherNodes)
-            sockets.second?.add(new.secondAddresses)
-            settings.secondAddresses = sockets.second?.addresses ?? [:]
-            engine.reconfigure(settings.totemSettings, at: now, into: &effects)
-        } catch {
-            logger.error("reload failed, keeping the current configuration: \(error)")
-        }
-    }
-
-    /// Triggers the flight recorder for events that its packets may explain.
-    private func noteForRecording(_ event: BridgeEvent, at now: Instant) {
-        switch event {
-        case .alarm(.proxyLost): flight?.note("lost-proxy", at: now)
-        case .note(.operational(false, .totem)): flight?.note("new-ring", at: now)
-        case .refusedPacket: flight?.note("refused-packet", at: now)
-        default: break
-        }
-    }
-
-    private mutating func handle(_ event: BridgeEvent, at now: Instant) {
-        noteForRecording(event, at: now)
-        switch event {
-        case .acquireAddress(let node, let side):
-            for (address, interface) in sockets.addresses(of: node, on: side) {
-                awaitedAddresses.insert(address)
-                addresses.acquire(address, on: interface, isUrgent: engine.isResuming, at: now)
-            }
-        case .releaseAddress(let node, let side):
-            sockets.close(node, on: side)
-            releaseAddresses(of: node, on: side, at: now)
-            logAddresses(of: node, on: side, are: "released")
-        case .storeRingSequence(let proxy, let sequence): state.store(sequence, .ringSequence, of: proxy)
-        case .storeReliableSequence(let sender, let sequence):
-            state.store(UInt64(sequence), .reliableSequence, of: sender)
-        case .storeJoin(let join): state.store(join)
-        case .alarm(let alarm):
-            let text = BridgeLogText.describe(alarm, nodes: settings.nodes)
-            logger.warning("\(text)", metadata: BridgeLogText.fields(of: alarm))
-            events.add(alarm, text, at: WallClock.now())
-            snapshots.hasChanges = true
-        case .note(let note):
-            history.record(note, at: now)
-            fencer.record(note)
-            let text = BridgeLogText.describe(note, nodes: settings.nodes)
-            logger.info("\(text)", metadata: BridgeLogText.fields(of: note))
-            let change = members.apply(note) { [engine] in engine.bootTime(of: $0, on: $1) }
-            events.add(note, clm: change, text, at: WallClock.now())
-            snapshots.hasChanges = true
-        case .reloadOrdered(let node):
-            logger.notice("node \(node) asked all members of the ring to reload corosync.conf")
-            beginReload(at: now)
-        case .refusedPacket(let side, let proxy, let reason):
-            guard let others = refusals[side].admit(at: now) else { return }
-            let text =
-                """
-                the \(side.name) proxy of node \(proxy) refused \
-                \(reason)\(others > 0 ? "; \(others) more suppressed" : "")
-                """
-            logger.warning("\(text)", metadata: BridgeLogText.fields(node: proxy, side: side))
-            events.add(.refused, side: side.name, text, at: WallClock.now())
-        case .stopped: hasStopped = true
-        }
-    }
-}
-
-/// Schedules the snapshots for the admin endpoint: soon after a change, and periodically otherwise.
-struct SnapshotSchedule {
-    private var last = Instant.zero
-    /// Set after a change that an operator may be waiting for.
-    var hasChanges = false
-
-    private static let period = Interval.milliseconds(500)
-    private static let afterChange = Interval.milliseconds(50)
-
-    var nextDeadline: Instant { last + (hasChanges ? Self.afterChange : Self.period) }
-
-    func isDue(at now: Instant) -> Bool { nextDeadline <= now }
-
-    mutating func published(at now: Instant) {
-        last = now
-        hasChanges = false
     }
 }

@@ -19,15 +19,23 @@ struct DeadEnds: Sendable {
     var outsider: (first: Instant, last: Instant)?
     /// The time of each native member's last HELLO, if that was quorate.
     var quorateHellos: [UInt32: Instant] = [:]
-    /// Whether the current input is a HELLO without quorum.
-    var hasInquorateHello = false
+    /// The current input, if that is a HELLO.
+    var hello: CmanHello?
+    /// How often each member that is quorate alone was asked to count its votes.
+    var recounts: [UInt32: Int] = [:]
     /// Since when the proxies have listed native members of which none is heard.
     var unheardSince: Instant?
 
     mutating func note(_ hello: CmanHello, from sender: UInt32, at now: Instant) {
-        hasInquorateHello = hello.flags & CmanHello.quorateFlag == 0
-        quorateHellos[sender] = hasInquorateHello ? nil : now
+        self.hello = hello
+        quorateHellos[sender] = hello.isQuorate ? now : nil
+        if !hello.isQuorateAlone { recounts[sender] = nil }
     }
+}
+
+extension CmanHello {
+    fileprivate var isQuorate: Bool { flags & Self.quorateFlag != 0 }
+    fileprivate var isQuorateAlone: Bool { isQuorate && members == 1 }
 }
 
 extension LegacySide {
@@ -105,9 +113,7 @@ extension LegacySide {
     /// Handles a HELLO from a native host outside the proxies' cluster. If its cluster is quorate and the proxies' is
     /// not, the proxies are in a dead end.
     mutating func handleOutsider(_ hello: CmanHello, at now: Instant, into effects: inout BridgeEffects) {
-        guard let authority, hello.flags & CmanHello.quorateFlag != 0, !proxies[authority].node.quorum.isQuorate else {
-            return
-        }
+        guard let authority, hello.isQuorate, !proxies[authority].node.quorum.isQuorate else { return }
         let isContinued = deadEnds.outsider.map { now - $0.last <= configuration.legacy.timers.hello * 2 } ?? false
         let first = isContinued ? deadEnds.outsider?.first ?? now : now
         deadEnds.outsider = (first, now)
@@ -123,11 +129,10 @@ extension LegacySide {
             case .hello(let hello) = packet.body,
             let sender = UInt32(exactly: packet.header.sourceID)
         else { return false }
-        let isQuorate = hello.flags & CmanHello.quorateFlag != 0
         if let authority {
-            return !view(authority).contains(sender) && (!isQuorate || proxies[authority].node.quorum.isQuorate)
+            return !view(authority).contains(sender) && (!hello.isQuorate || proxies[authority].node.quorum.isQuorate)
         }
-        return !isQuorate && hearsQuorateMember(at: now)
+        return !hello.isQuorate && hearsQuorateMember(at: now)
     }
 
     private func hearsQuorateMember(at now: Instant) -> Bool {
@@ -136,10 +141,31 @@ extension LegacySide {
         }
     }
 
-    /// Tells the bridge when a HELLO has shown that only the proxies can restore quorum.
-    mutating func reportNeedOfVotes(at now: Instant) {
-        guard deadEnds.hasInquorateHello else { return }
-        deadEnds.hasInquorateHello = false
-        if authority == nil, !hearsQuorateMember(at: now) { reports.append(.needsVotes) }
+    /// Tells the bridge what a HELLO has shown about the quorum of members that have no proxy among them.
+    mutating func reportOwnQuorum(at now: Instant) {
+        guard let hello = deadEnds.hello.take(), authority == nil else { return }
+        if hello.isQuorate {
+            reports.append(.hasOwnQuorum(members: Int(hello.members)))
+        } else if !hearsQuorateMember(at: now) {
+            reports.append(.needsVotes)
+        }
+    }
+
+    /// A quorum disk can make the claim true, so the bridge does not ask forever.
+    private static let mostRecounts = 3
+
+    /// Asks an outsider that claims quorum alone for a transition, in which it sends nothing and counts its votes
+    /// (membership.c:1291-1295, 1855-1858@cman-kernel). A kernel keeps its old quorum when it drops members on a
+    /// NODEDOWN that no transition follows, such as one from another partition.
+    mutating func challengeQuorum(
+        of node: UInt32,
+        _ hello: CmanHello,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        guard hello.isQuorateAlone, let authority, proxies[authority].node.quorum.isQuorate,
+            deadEnds.recounts[node, default: 0] < Self.mostRecounts
+        else { return }
+        if requestCheck(from: node, at: now, into: &effects) { deadEnds.recounts[node, default: 0] += 1 }
     }
 }

@@ -64,9 +64,13 @@ extension LegacySide {
             )
         else { return }
         rivalry.noteDeadlock(of: [client, master], at: now)
-        guard authority == nil else { return }
+        if authority == nil, requestCheck(from: nominee, at: now, into: &effects) { deadlock.reset() }
+    }
+
+    /// Nominates `node` as the master of a CHECK transition. Returns false if it has been silent.
+    func requestCheck(from node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
         var check = CmanTransitionStart()
         check.reason = CmanTransitionReason.check.rawValue
-        if sendFromHost(.nominate(check), to: nominee, at: now, into: &effects) { deadlock.reset() }
+        return sendFromHost(.nominate(check), to: node, at: now, into: &effects)
     }
 }

@@ -159,7 +159,7 @@ struct LegacySide: EngineSide {
         removeEndedProxies(at: now)
         reportChanges(at: now)
         askForHellos(at: now, into: &effects)
-        reportNeedOfVotes(at: now)
+        reportOwnQuorum(at: now)
         reportRivalMasters(at: now)
     }
 
@@ -215,7 +215,10 @@ struct LegacySide: EngineSide {
                     invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
                 }
             }
-            if natives[sender] == nil { handleOutsider(hello, at: now, into: &effects) }
+            if natives[sender] == nil {
+                challengeQuorum(of: sender, hello, at: now, into: &effects)
+                handleOutsider(hello, at: now, into: &effects)
+            }
             if hello.flags & CmanHello.masterFlag != 0 {
                 handleWaitingClient(hello, packet.header, at: now, into: &effects)
             }

@@ -1,0 +1,70 @@
+import BridgeConfiguration
+import ClusterTransport
+import Configuration
+import EngineKit
+import LinuxRuntime
+import Logging
+import Reporting
+import Sides
+import WireFormat
+
+/// Reloads the configuration, without blocking the loop.
+extension BridgeProcess {
+    /// The interval at which a reload in progress is polled.
+    private static let reloadPoll = Interval.milliseconds(50)
+
+    mutating func beginReload(at now: Instant) {
+        guard reload == nil else {
+            mustReload = true
+            return
+        }
+        do throws(SystemCallError) {
+            reload = try SettingsReload(of: settings.place.file)
+            nextReloadPoll = now + Self.reloadPoll
+        } catch {
+            logger.error("reload failed, keeping the current configuration: \(error)")
+        }
+    }
+
+    mutating func finishReload(at now: Instant) {
+        nextReloadPoll = now + Self.reloadPoll
+        guard let result = reload?.result else { return }
+        reload = nil
+        apply(result, at: now)
+        settle(at: now)
+        if mustReload {
+            mustReload = false
+            beginReload(at: now)
+        }
+    }
+
+    /// Applies fencing, and what corosync reloads at run time: the ring's nodes, votes, timers and the version.
+    private mutating func apply(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
+        do throws(ConfigurationError) {
+            let new = try result.get()
+            settings.corosyncConf = new.corosyncConf
+            settings.totemClusterConf = new.totemClusterConf
+            if new.nodes != settings.nodes {
+                logger.error(
+                    "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
+                )
+            }
+            settings.fencing = new.fencing
+            settings.clusterConf.fencing = new.clusterConf.fencing
+            fencer.reconfigure(settings)
+            standby?.reconfigure(settings)
+            if new.standby != settings.standby {
+                logger.error("\(new.place.file): standby has changed; restart the bridge to apply the change")
+            }
+            // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
+            let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
+            settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
+            sockets.setFurtherNodes(settings.furtherNodes)
+            sockets.second?.add(new.secondAddresses)
+            settings.secondAddresses = sockets.second?.addresses ?? [:]
+            engine.reconfigure(settings.totemSettings, at: now, into: &effects)
+        } catch {
+            logger.error("reload failed, keeping the current configuration: \(error)")
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import BridgeConfiguration
+import BridgeStatusAPI
+import Bridging
+import ClusterTransport
+import EngineKit
+import LinuxRuntime
+import Sides
+import StatusAPI
+import WireFormat
+
+/// Publishes the status on the admin endpoint.
+extension BridgeProcess {
+    mutating func publish(at now: Instant) {
+        snapshots.published(at: now)
+        let status = engine.status(at: now)
+        let document = StatusDocument(
+            status,
+            settings: settings,
+            refusedPackets: engine.refusedPackets,
+            tokenRotations: engine.tokenRotations,
+            events: events.list,
+            sockets: sockets.counters,
+            circumstances: circumstances(of: status, at: now),
+            fencing: isActive ? fencer.status : nil,
+            view: members.view,
+            recording: flight?.latestFile,
+            process: admin.process,
+            time: WallClock.now(),
+            clock: now
+        )
+        admin.publish(document)
+        briefStandby(isHealthy: document.problems.isEmpty)
+    }
+
+    private mutating func circumstances(of status: BridgeStatus, at now: Instant) -> UpgradeCircumstances {
+        let ring = status.sides.totem
+        sightings.forgetJoins { node in ring.proxies.isEmpty || ring.natives.contains { $0.id == node } }
+        var circumstances = UpgradeCircumstances(settings, age: now - beginning)
+        circumstances.add(sightings, history, of: settings, at: now) { node, side in
+            status.sides[side].natives.contains { $0.id == node }
+        }
+        circumstances.hostNode = hostNode
+        circumstances.standby = standby?.status(at: now)
+        circumstances.hostProblems += standby?.problems(at: now) ?? []
+        circumstances.ring = engine.ringDoubts(at: now)
+        if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
+            circumstances.hostProblems.append(SendFailureWatch.describe(error))
+        }
+        circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
+        if engine.withholdsLegacyVotes { circumstances.hostProblems.append(BridgeLogText.withheldVotes) }
+        if engine.isResuming {
+            circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
+        }
+        return circumstances
+    }
+}
+
+/// Schedules the snapshots for the admin endpoint: soon after a change, and periodically otherwise.
+struct SnapshotSchedule {
+    private var last = Instant.zero
+    /// Set after a change that an operator may be waiting for.
+    var hasChanges = false
+
+    private static let period = Interval.milliseconds(500)
+    private static let afterChange = Interval.milliseconds(50)
+
+    var nextDeadline: Instant { last + (hasChanges ? Self.afterChange : Self.period) }
+
+    func isDue(at now: Instant) -> Bool { nextDeadline <= now }
+
+    mutating func published(at now: Instant) {
+        last = now
+        hasChanges = false
+    }
+}
