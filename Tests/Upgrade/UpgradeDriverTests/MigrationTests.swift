@@ -125,6 +125,14 @@ import Testing
         #expect(cluster.active(onNew: false) == all)
     }
 
+    @Test func twoActiveBridgesCloseTheGate() throws {
+        let cluster = try afterFirstNode(.bridge, size: 3)
+        _ = try cluster.driver().apply()
+        cluster.areAllBridgesActive = true
+        #expect(try cluster.driver(passing: true).apply().seen.map(\.kind) == [.driver(.bridge)])
+        #expect(cluster["n3"].hasCman)
+    }
+
     @Test func neverStopsTheOnlyBridge() throws {
         let cluster = try afterFirstNode(.bridge, size: 3)
         _ = try cluster.driver().apply()

@@ -33,6 +33,7 @@ final class TwoSidedCluster: UpgradeSite {
     var failsToStart: Set<String> = []
     var ignoresStop: Set<String> = []
     var isValid = true
+    var areAllBridgesActive = false
     /// The first is the active one.
     var bridges: [String] = []
     private(set) var journal: [JournalEntry] = []
@@ -228,7 +229,7 @@ final class TwoSidedCluster: UpgradeSite {
         case .simulate: return .simulation([[Self.services.map { ResourceOperation(.start, $0, on: "n1") }]])
         case .readBridge where bridges.contains(node.name):
             var report = BridgeReport()
-            report.isActive = bridges[0] == node.name
+            report.isActive = bridges[0] == node.name || areAllBridgesActive
             report.isStandbyReady = bridges.count > 1
             report.bridged = Set(proxied.map(\.id))
             report.proxied = report.bridged

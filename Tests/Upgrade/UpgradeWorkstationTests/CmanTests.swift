@@ -68,6 +68,8 @@ import UpgradeDriver
     @Test func probesTellStoppedFromUnknown() throws {
         let probes = try ClusterConfDocument(Self.conf, file: "").services.flatMap(\.resources).compactMap(\.probe)
         #expect(try shell.run(probes).map(\.status) == [7, 0, 127, 7, 7])
+        let services = try ClusterConfDocument(Self.conf, file: "").services
+        #expect(services.map(\.hasProbedStorageOrScript) == [true, true, true, false])
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>) func recognisesOnlyItsOwnEdits(seed: UInt64) throws {

@@ -61,6 +61,11 @@ package struct LegacyService: Sendable {
     var isExclusive: Bool
     /// Whether its domain moves it to a better node that joins.
     var failsBack: Bool
+
+    /// Whether more than the absence of an address can show that it has stopped.
+    package var hasProbedStorageOrScript: Bool {
+        resources.contains { [.lvm, .fs, .netfs, .script].contains(ResourceType(rawValue: $0.type)) }
+    }
 }
 
 extension ClusterConfDocument {

@@ -100,7 +100,8 @@ extension MigrationSnapshot {
 
     /// Services that the side without them could start.
     func doubleOwners() -> [Obstacle] {
-        let enabled = cluster.nodesWithDC().first?.report.enabledResources ?? []
+        // Also from nodes without a DC. `pacemakerHealth` objects to those whose Pacemaker does not answer.
+        let enabled = Set(state.plan.nodes.compactMap { survey[$0.name]?.enabledResources }.joined())
         let held = state.services(of: Set(state.migration.handovers.indices).subtracting(state.journal.released))
         let early = held.filter { !enabled.isDisjoint(with: $0.resources) }.map {
             Obstacle(.twoOwners, "\($0.group) is enabled in Pacemaker before its handover: set target-role=Stopped")
@@ -117,6 +118,10 @@ extension MigrationSnapshot {
     func bridgeHealth(between old: [UpgradePlan.Node], and new: [UpgradePlan.Node]) -> [Obstacle] {
         guard state.plan.method == .bridge, !old.isEmpty, !new.isEmpty else { return [] }
         guard let (host, bridge) = activeBridges.first else { return [missingBridge] }
+        guard activeBridges.count == 1 else {
+            let hosts = Phrase.commaList(activeBridges.keys.sorted())
+            return [Obstacle(.bridge, "bridges are active on \(hosts): stop \(NodePaths.bridgeUnit) on all but one")]
+        }
         var problems = (old + new).filter { !bridge.bridged.contains($0.id) }.map { "\($0.name) has no proxy yet" }
         // A node that is away is among the bridge's own problems.
         if old.count + new.count == state.plan.nodes.count { problems += bridge.problems }

@@ -218,6 +218,11 @@ final class MigrationPlanner {
             for resource in service.resources where resource.needsProbe && resource.probe == nil {
                 let summary =
                     "\(resource.label) of \(service.name) cannot be asked, so only rgmanager vouches for its stop"
+                guard service.hasProbedStorageOrScript else {
+                    let remedy = "add a <script> to the service whose `status` succeeds while that resource runs"
+                    planner.fail("services", summary, remedy: remedy)
+                    continue
+                }
                 let remedy = "if `clusvcadm -d` fails, check it yourself before you continue"
                 planner.findings.append(.warn(summary, remedy: remedy, about: "services"))
             }
