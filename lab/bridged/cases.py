@@ -19,7 +19,6 @@ SCRIPTS = {
     "kills-udpu": f"cluster nodes=4 udpu pacemaker3; {EVEN_SPLIT}" + "; kill-bridge" * 10,
     "cold-start": "cluster; upgrade 3; upgrade 2; cold-start",
     "takeover": "cluster standby; upgrade 3; upgrade 2; crash-active",
-    # Over knet, the outcome depends on the moment of path MTU discovery (docs/limitations.md#the-bridge).
     "handover": f"cluster udpu standby; {ONE_LEFT}; kill-bridge; swap-bridges; hand-over mail; upgrade 1",
     "even-handovers": f"cluster nodes=4 standby; {EVEN_SPLIT}" + "; swap-bridges; restart-bridge" * 2,
     "host-deaths": f"cluster nodes=4 standby; {EVEN_SPLIT}" + "; crash-active" * 5,

@@ -48,7 +48,8 @@ def init_script(service: str) -> str:
 
 def corosync(shape: BridgedShape) -> str:
     """corosync.conf"""
-    return corosync_conf.reference(shape, is_knet=not shape.udpu).text() + corosync_conf.NO_REAL_TIME
+    reference = corosync_conf.reference(shape, is_knet=not shape.udpu)
+    return reference.with_totem(knet_mtu=None if shape.udpu else 1280).text() + corosync_conf.NO_REAL_TIME
 
 
 def bridge_yaml(shape: BridgedShape) -> str:

@@ -44,6 +44,22 @@ package enum UpgradeCautions {
         )
     }
 
+    /// The `knet_mtu` to suggest without knowing the network: the least that IPv6 allows.
+    package static let safeKnetMTU = 1280
+
+    /// libknet gives a link up if it goes down during a probe, and may not probe it again for 30 s
+    /// (`threads_pmtud.c:503, 598@kn125`).
+    package static func pathDiscovery(in conf: CorosyncConf) -> Finding? {
+        guard let knet = conf.knet, knet.mtu == nil else { return nil }
+        return Finding(
+            .warning,
+            about: "MTU",
+            at: conf.place,
+            "a restart or handover of the bridge during knet's path MTU discovery can cost quorum for 30 s",
+            remedy: "set totem.knet_mtu to the network's MTU, or to \(safeKnetMTU), until the upgrade is done"
+        )
+    }
+
     /// All cautions for the files of both sides.
     package static func all(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) -> [Finding] {
         var cautions: [Finding] = []

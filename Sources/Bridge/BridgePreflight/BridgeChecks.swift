@@ -18,6 +18,7 @@ extension UpgradeReport {
             + settings.warnings.filter { !reported.contains($0) }.map {
                 Finding(.warning, about: "files", at: $0.place, $0.message)
             }
+        if let caution = UpgradeCautions.pathDiscovery(in: settings.corosyncConf) { results.append(caution) }
         self.init(results: results + FencePlan(settings).findings + UpgradeSchedule(bridge: settings).findings)
     }
 

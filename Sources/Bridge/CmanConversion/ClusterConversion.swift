@@ -37,9 +37,10 @@ package struct ClusterConversion: Sendable {
         bridge.check(against: conf, log: log)
         let ring = RingTranslation(conf: conf, root: root, log: log)
         var cib = PacemakerConfiguration(nodes: ring.nodes(bridge: bridge))
-        let corosyncConf = ring.corosyncConf(nodes: cib.nodes)
         let bridgeObstacle = BridgeFileWriter.obstacle(in: text, file: file)
-        if bridgeObstacle == nil, !bridge.newAddresses.isEmpty {
+        let isBridged = bridgeObstacle == nil && !bridge.newAddresses.isEmpty
+        let corosyncConf = ring.corosyncConf(nodes: cib.nodes, isBridged: isBridged)
+        if isBridged {
             cib.legacyNodes = bridge.legacyNodes(among: cib.nodes, expectedVotes: conf.expectedVotes)
             for node in cib.legacyNodes { cib.add(.banAll(node: node.name), named: node.exclusion.banID) }
         }

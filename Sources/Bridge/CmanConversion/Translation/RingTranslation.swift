@@ -62,13 +62,13 @@ struct RingTranslation {
         }
     }
 
-    func corosyncConf(nodes: [ConvertedNode]) -> String {
+    func corosyncConf(nodes: [ConvertedNode], isBridged: Bool) -> String {
         let entries = nodes.flatMap { node in
             let links = node.links.enumerated().map { "ring\($0)_addr: \($1)" }
             return section("node", links + ["name: \(node.name)", "nodeid: \(node.id)", "quorum_votes: \(node.votes)"])
         }
         let sections = [
-            section("totem", totem()),
+            section("totem", totem() + (isBridged ? fixedMTU() : [])),
             section("nodelist", entries),
             section("quorum", quorum()),
             section("logging", ["to_syslog: yes"]),
@@ -118,6 +118,12 @@ struct RingTranslation {
         ]
         // cman's token timeout does not grow with the number of nodes.
         return fixed + kept + ["token_coefficient: 0"]
+    }
+
+    /// See `UpgradeCautions.pathDiscovery`.
+    private func fixedMTU() -> [String] {
+        log.note(.changed, nil, "knet_mtu turns off path MTU discovery for the bridge; remove it after the upgrade")
+        return ["knet_mtu: \(UpgradeCautions.safeKnetMTU)"]
     }
 
     private func timers() -> [String: UInt32] {
