@@ -63,6 +63,10 @@ extension SystemRelease {
                 + "and REINDEX before clients use the new primary; "
                 + "see \(Documentation.path("docs/upgrade/applications.md"))"
             findings.append(.warn(nil, summary, remedy: remedy))
+        } else if before.glibc != after.glibc {
+            let summary = "\(new) has another glibc, so \(resource) may report a collation version mismatch"
+            let remedy = "if it does, REINDEX, and run ALTER DATABASE with REFRESH COLLATION VERSION"
+            findings.append(.warn(nil, summary, remedy: remedy))
         }
         return findings
     }
