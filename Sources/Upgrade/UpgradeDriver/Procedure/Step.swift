@@ -4,6 +4,8 @@ struct Step: Sendable {
     enum Milestone: Sendable {
         case started(UpgradeStep)
         case done(UpgradeStep)
+        /// The node has a download that is still fresh, or its visit has begun.
+        case downloaded
     }
 
     /// What is checked or read after the gates, and before the step is journalled.
@@ -114,11 +116,11 @@ extension UpgradeProgress {
     /// Whether `step` is never to be run again.
     func isComplete(_ step: Step) -> Bool {
         let ownVisit = visit.flatMap { $0.node == step.node?.name && $0.purpose == step.purpose ? $0 : nil }
-        if step.id == .download { return ownVisit != nil || step.node.flatMap { downloads[$0.name] } == .done }
         return step.completedBy.contains { milestone in
             switch milestone {
             case .started(let id): step.node == nil ? hasStarted(id) : ownVisit?.hasStarted(id) == true
             case .done(let id): step.node == nil ? hasDone(id) : ownVisit?.hasDone(id) == true
+            case .downloaded: ownVisit != nil || step.node.flatMap { downloads[$0.name] } == .done
             }
         }
     }

@@ -19,8 +19,9 @@ struct VisitProcedure {
         begin.retreats = mayHarmServices
         let end = Step(.end, "\(purpose.rawValue) is complete", first: [.recordPackages, .recordSystem])
         let downloads = purpose == .upgrade && plan.system != nil && hooks.contains(.prepare)
+        let fetching: [Action] = [.hook(.prepare), .skipIfIdle]
         let download =
-            downloads ? [Step(.download, first: [.checkDeadline], actions: [.hook(.prepare), .skipIfIdle])] : []
+            downloads ? [Step(.download, first: [.checkDeadline], actions: fetching, completedBy: [.downloaded])] : []
         return assigned(download + [begin] + leaving + changing + starting(stopsFirst: true) + resuming + [end])
     }
 
