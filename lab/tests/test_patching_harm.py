@@ -5,7 +5,7 @@ import unittest
 from dataclasses import replace
 
 from lab.patching.harm.cases import CASES, DRAWN, draw
-from lab.patching.harm.judge import Facts, check
+from lab.patching.harm.judge import Facts, check, check_switchovers, switchover_pauses
 
 
 def report(**item):
@@ -20,6 +20,7 @@ RETREAT = Facts(
     lost=[],
     excused=math.inf,
     end=21,
+    retreat_delay=3,
 )
 
 
@@ -38,6 +39,8 @@ class HarmJudgeTests(unittest.TestCase):
             "advised commands": {"statuses": [1, 2]},
             "writes are lost": {"lost": [12]},
             "down at the end": {"end": 40},
+            "too late": {"retreat_delay": 5.1},
+            "no retreat": {"retreat_delay": None},
             "left on an updated": {"clients": {"writer": [(20, 2)]}},
             "reported 0.0 s": {"result": {"interruptions": []}},
             "reported 5.0 s": {"result": report(start=15, end=20)},
@@ -60,6 +63,12 @@ class HarmJudgeTests(unittest.TestCase):
     def test_a_lost_peer_excuses_only_the_writes_since_the_standby(self):
         self.assertEqual(self.findings("lost-peer", lost=[6], excused=5), "")
         self.assertIn("writes are lost", self.findings("lost-peer", lost=[4], excused=5))
+
+    def test_a_slow_or_a_further_switchover_is_found(self):
+        self.assertEqual(switchover_pauses([(0, 1), (2.25, 2), (9, 2), (12.25, 1)]), [2, 3])
+        self.assertEqual(list(check_switchovers(1, [2, 2.3])), [])
+        self.assertIn("1.50 times", next(check_switchovers(1, [2, 3])))
+        self.assertIn("3 switchovers", next(check_switchovers(1, [2, 2, 2])))
 
     def test_the_seeds_draw_every_update_on_both_sizes(self):
         self.assertEqual(len({(harm.name, harm.layout.nodes) for harm in map(draw, range(500))}), 2 * len(DRAWN))

@@ -37,7 +37,6 @@ class Administrator:
         self.lines: list[Line] = []
         self.result: Line = {}
         self.excused = math.inf
-        self.manual_periods: list[tuple[float, float]] = []
         self._harm = harm
         self._site = site
         self._directory = directory
@@ -65,9 +64,7 @@ class Administrator:
         """Returns the nodes that got the update."""
         for number in range(self._harm.manual_rounds or 1):
             if self._harm.manual_rounds:
-                start = time.time()
                 switchover.by_hand(self._site)
-                self.manual_periods.append((start, time.time()))
             self._apply(f"patch{number}")
         if self._harm.accident is Accident.DEAD_DRIVER:
             self._outlast_ban()

@@ -125,7 +125,7 @@ class Harm:
     """node1 is updated first, and constraints bring the services back there."""
     accident: Accident | None = None
     is_measured: bool = False
-    """A reported interruption must not be too long either, which needs a machine that is not overloaded."""
+    """The retreat must be prompt and the report precise, which needs a machine that is not overloaded."""
     manual_rounds: int = 0
     """So many times, a switchover by hand and a patch run take turns."""
 
@@ -169,5 +169,5 @@ CASES = {f"harm-{name}": _harm(name) for name in DRAWN} | {
     "harm-fence-peer-relay": Harm("nothing", replace(TWO, knet=False), accident=Accident.PEER_TO_FENCE),
     "harm-dead-driver": Harm("nothing", POSTGRESQL, accident=Accident.DEAD_DRIVER),
     "bundle": Harm("bundle", replace(TWO, nodes=3)),
-    "pause": Harm("nothing", POSTGRESQL, manual_rounds=3),
+    "pause": Harm("nothing", POSTGRESQL, manual_rounds=5),
 }

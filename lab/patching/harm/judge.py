@@ -2,6 +2,7 @@
 
 import itertools
 import math
+import statistics
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -13,6 +14,10 @@ NOTICED = 5.0
 """A client that has not written for so many seconds has seen an outage, and not only a busy machine."""
 TOLERANCE = 2.0
 """By how many seconds a measured run's report may differ from the client's pause."""
+RETREAT_LIMIT = 5.0
+"""Within so many seconds of a failure's appearance in the CIB, a measured run must retreat."""
+PAUSE_RATIO = 1.2
+"""How many times as long as a manual switchover the driver's may pause the client, by their medians."""
 WRITE_PERIOD = 0.25
 NEEDS = {"writer": ("writer",), "pgsqld": ("pgsqld", "pgsql-address")}
 """The resources that each client depends on."""
@@ -37,6 +42,8 @@ class Facts:
     excused: float
     """From when on an accident excuses lost writes."""
     end: float
+    retreat_delay: float | None = None
+    """In seconds. None unless there was a failure in the CIB and a retreat."""
 
 
 class Episode(NamedTuple):
@@ -65,6 +72,11 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
         yield f"the advised commands exited with {facts.statuses[1:]}"
     if lost := [time for time in facts.lost if time < facts.excused]:
         yield f"{len(lost)} acknowledged writes are lost"
+    if shows is Shows.IN_SERVICE and harm.is_measured:
+        if facts.retreat_delay is None:
+            yield "no retreat followed a failure"
+        elif facts.retreat_delay > RETREAT_LIMIT:
+            yield "the retreat began too late"
     for resource, writes in facts.clients.items():
         hosts = [node for node, _ in itertools.groupby(node for _, node in writes)]
         if not writes or facts.end - writes[-1][0] > NOTICED:
@@ -79,6 +91,19 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
                 yield f"the report is wrong: {resource} {episode}"
             if shows is Shows.BEFORE_SERVICE and episode.paused > NOTICED:
                 yield f"{resource} was interrupted without need"
+
+
+def switchover_pauses(writes: list[Write]) -> list[float]:
+    """The seconds between the last write on one node and the first on the next."""
+    return [after - before - WRITE_PERIOD for (before, old), (after, new) in itertools.pairwise(writes) if old != new]
+
+
+def check_switchovers(rounds: int, seconds: list[float]) -> Iterator[str]:
+    """Each round has a switchover by hand, and then one by the driver."""
+    if len(seconds) != 2 * rounds:
+        yield f"{rounds} rounds had {len(seconds)} switchovers"
+    elif (ratio := statistics.median(seconds[1::2]) / statistics.median(seconds[::2])) > PAUSE_RATIO:
+        yield f"the driver's switchover pauses the client {ratio:.2f} times as long as a manual one"
 
 
 def pauses(writes: list[Write]) -> list[tuple[float, float]]:

@@ -3,7 +3,6 @@
 import re
 import shutil
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
@@ -52,24 +51,27 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         lost=[when for when, row, _ in evidence.writes if when < end and row not in rows],
         excused=administrator.excused,
         end=end,
+        retreat_delay=_retreat_delay(directory, administrator.lines, start),
     )
     findings = list(judge.check(harm, facts))
     if harm.accident is Accident.PEER_TO_FENCE and not evidence.events("fence"):
         findings.append("the lost node was not fenced")
     figures = [f"{name}: {episode}" for name in clients for episode in judge.episodes(facts, name)]
-    figures += _retreat_delay(directory, administrator.lines, start)
-    for began, ended in judge.pauses(clients["pgsqld"]) if harm.manual_rounds else ():
-        is_manual = any(first < ended < last for first, last in administrator.manual_periods)
-        figures.append(f"{'by hand' if is_manual else 'driver'}: paused {ended - began:.2f} s")
+    if facts.retreat_delay is not None:
+        figures.append(f"the retreat began {facts.retreat_delay:.1f} s after the failure")
+    if harm.manual_rounds:
+        seconds = judge.switchover_pauses(clients["pgsqld"])
+        findings += judge.check_switchovers(harm.manual_rounds, seconds)
+        for name, own in (("by hand", seconds[::2]), ("driver", seconds[1::2])):
+            figures.append(f"{name}: paused {', '.join(f'{pause:.2f}' for pause in own)} s")
     figures += [f"{len(facts.lost)} of {len(evidence.writes)} writes lost"] if site.database else []
     figures += [obstacle["text"] for obstacle in facts.result.get("seen", [])]
     return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)
 
 
-def _retreat_delay(directory: Path, lines: list[Line], start: float) -> Iterator[str]:
+def _retreat_delay(directory: Path, lines: list[Line], start: float) -> float | None:
     logs = "".join(path.read_text(errors="replace") for path in directory.glob("node*/var/log/pacemaker/pacemaker.log"))
     times = [log_time(stamp, start) + float(fraction) for stamp, fraction in FAILURE.findall(logs)]
     failures = [when for when in times if when > start]
     retreats = [line["time"] for line in lines if line.get("step") == "retreat"]
-    if failures and retreats:
-        yield f"the retreat began {retreats[0] - min(failures):.1f} s after the failure"
+    return retreats[0] - min(failures) if failures and retreats else None
