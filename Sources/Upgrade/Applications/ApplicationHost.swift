@@ -66,6 +66,8 @@ package struct ApplicationAnswer: Codable, Sendable, Equatable {
     /// By node.
     package var states: [String: SyncState]
     package var commitQuorum: CommitQuorum?
+    /// The last commit that the primary replayed before its promotion, in seconds since 1970.
+    package var lastReplayedCommit: Double?
 
     package init(_ states: [String: SyncState]) { self.states = states }
 

@@ -46,7 +46,7 @@ final class NodeObserver {
             let isDC =
                 status.first { $0.name == "current_dc" }?["id"] == report.observed.corosync.value?.node.map(String.init)
             // Most gates need no history, so a report without it is still of use.
-            if isDC { report.operations = try? ResourceOperation.history() }
+            if isDC { report.operations = try? ResourceOperation.history().map(TransitionLog.read().dating) }
             if isDC, report.observed.pacemaker.value?.failures.isEmpty == false {
                 report.failCounts = try? CIBTools.failCounts()
             }

@@ -47,15 +47,20 @@ import Testing
     ])
     func postgreSQLAsksThePrimary(rows: String, expected: String) throws {
         for kind in [ApplicationKind.pgsqlms, .pgsql] {
-            let answer = try ask(service(kind), "could not change directory\nrow|150008|f|on|", rows)
+            let answer = try ask(service(kind), "could not change directory\nrow|150008|f|on||", rows)
             #expect(verdict(answer.states["node2"]) == expected)
         }
+    }
+
+    @Test(arguments: [("1800000000.25", 1_800_000_000.25), ("", nil), ("Infinity", nil)] as [(String, Double?)])
+    func aPromotedPostgreSQLKnowsTheLastCommitOfItsPredecessor(field: String, time: Double?) throws {
+        #expect(try ask(service(.pgsqlms), "row|150008|f|on|\(field)|").lastReplayedCommit == time)
     }
 
     /// The primary is at 5000, and the standby replays `step` bytes between two queries.
     @Test(arguments: [(400, "in sync"), (1, "catching up"), (0, "not in sync")])
     func aStandbyMustReplayThePresentPosition(step: Int, expected: String) throws {
-        var outputs = ["row|150008|f|on|", "row|streaming|async|1000|9|node2", "row|5000"][...]
+        var outputs = ["row|150008|f|on||", "row|streaming|async|1000|9|node2", "row|5000"][...]
         var replayed = 4000
         var host = ApplicationHost(node: "node1") { _ in (0, outputs.popFirst() ?? "row|\(replayed)|node2") }
         host.sleep = { _ in replayed += step }
@@ -78,7 +83,7 @@ import Testing
         let database = service(.pgsqlms, scores: [1001, 1000, 990])
         let rows = "row|streaming|quorum|0|9|node2\nrow|streaming|quorum|0|9|node3"
         for (names, faults) in [("ANY 1 (*)", 0), ("FIRST 2 (node2, node3)", 1)] {
-            let answer = try ask(database, "row|150008|f|on|\(names)", rows)
+            let answer = try ask(database, "row|150008|f|on||\(names)", rows)
             #expect(database.faults(in: answer, from: "node1", leaving: "node3").count == faults)
         }
     }

@@ -17,7 +17,8 @@ struct AgentTarget: FuzzTarget {
         """,
         "E: Failed to fetch\nringbridge-update a - 1\nringbridge-updates 1\nringbridge-reboot yes\n",
         "public\n  services: ssh\n  ports: 5404-5412/udp\n\trule port port=\"1\" protocol=\"tcp\" accept\n",
-        "row|150008|f|on|ANY 1 (*)\nrow|streaming|quorum|0|9.5|node2\n",
+        "May 1 03:04:05.678 Initiating stop operation a_stop_0 on n (a_stop_0 on n) confirmed: ok\n",
+        "row|150008|f|on||ANY 1 (*)\nrow|streaming|quorum|0|9.5|node2\n",
         "exists device disk:Inconsistent\nexists peer-device replication:SyncTarget out-of-sync:4\n",
         "wsrep_cluster_size\t2\nHADR_STATE = PEER\nmode: primary\nlibc6:amd64 2.36 install ok installed\n",
         #"<lrm_rsc_op operation="start" operation_key="a_start_0" on_node="n" call-id="7" exec-time="25"/>"#,
@@ -31,6 +32,7 @@ struct AgentTarget: FuzzTarget {
         _ = try? ResourceCatalog(cib: text)
         _ = try? ResourceOperation.list(history: text)
         _ = try? ResourceOperation.list(graph: text)
+        _ = TransitionLog(text)
         _ = HookOutput(text).quotation
         _ = CmanStatus(text).membership(nodes: text)
         _ = CmanOutput.services(clustat: text)

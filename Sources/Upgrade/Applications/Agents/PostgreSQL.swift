@@ -20,8 +20,8 @@ struct PostgreSQL {
     func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
         let settings =
             "current_setting('server_version_num'), pg_is_in_recovery(), current_setting('synchronous_commit'), "
-            + "current_setting('synchronous_standby_names')"
-        guard let server = try select(settings, columns: 4, on: host).first, let version = Int(server[0]) else {
+            + "extract(epoch FROM pg_last_xact_replay_timestamp()), current_setting('synchronous_standby_names')"
+        guard let server = try select(settings, columns: 5, on: host).first, let version = Int(server[0]) else {
             throw QueryFailure.unreadable("psql")
         }
         guard server[1] == "f" else { throw QueryFailure("the primary is in recovery") }
@@ -29,7 +29,9 @@ struct PostgreSQL {
         let lag = "\(names.difference)(\(names.current), \(names.replayed))"
         let columns = "state, sync_state, \(lag), extract(epoch FROM now() - backend_start), lower(application_name)"
         let rows = try select("\(columns) FROM pg_stat_replication", columns: 5, on: host)
+        let listedAt = ContinuousClock.now
         var answer = ApplicationAnswer([host.node: .inSync])
+        answer.lastReplayedCommit = Self.seconds(server[3])
         var trailing: [String] = []
         for copy in service.copies where copy.node != host.node {
             // The sender of a standby that has crashed can linger beside the new one.
@@ -40,11 +42,12 @@ struct PostgreSQL {
             if answer.states[copy.node] == .inSync, newest?[2] != "0" { trailing.append(copy.node) }
         }
         answer.states.merge(try awaitReplay(on: trailing, names, host)) { $1 }
-        if !server[3].isEmpty, !["off", "local"].contains(server[2]) {
+        if !server[4].isEmpty, !["off", "local"].contains(server[2]) {
             let candidates = rows.filter { $0[0] == "streaming" && $0[1] != "async" }
-            let ages = candidates.map { (String($0[4]), Double($0[3]).flatMap { $0.isFinite ? $0 : nil } ?? 0) }
+            let waited = listedAt.duration(to: .now) / .seconds(1)
+            let ages = candidates.map { (String($0[4]), (Self.seconds($0[3]) ?? 0) + waited) }
             answer.commitQuorum = .init(
-                required: Self.requiredStandbys(server[3]),
+                required: Self.requiredStandbys(server[4]),
                 standbys: Dictionary(ages, uniquingKeysWith: min)
             )
         }
@@ -77,6 +80,8 @@ struct PostgreSQL {
         }
         return behind.mapValues { _ in .catchingUp("its replay is more than \(Int(Self.replayLimit)) s behind") }
     }
+
+    private static func seconds(_ field: Substring) -> Double? { Double(field).flatMap { $0.isFinite ? $0 : nil } }
 
     private static func state(_ state: Substring, lag: Int64?) -> SyncState {
         guard let lag else { return .catchingUp("its state is \(state)") }

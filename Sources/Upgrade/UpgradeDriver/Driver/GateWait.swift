@@ -55,9 +55,7 @@ struct GateWait {
             if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
                 obstacles = probeObstacles(evaluation)
                 probedAt = site.now
-                for (resource, time) in evaluation.commitsSince {
-                    driver.availability.noteCommits(of: resource, since: time)
-                }
+                noteCommits(in: evaluation)
                 // The cluster may have changed during a slow probe.
                 if obstacles.isEmpty, !driver.hasFreshSurvey { continue }
             }
@@ -94,6 +92,11 @@ struct GateWait {
         guard obstacles.isEmpty, site.now - start > Self.lifetime else { return obstacles }
         evaluation.services = nil
         return evaluation.obstacles(to: checks.filter { $0 == .replication || $0 == .replicas })
+    }
+
+    private func noteCommits(in evaluation: GateEvaluation) {
+        for (resource, time) in evaluation.lastCommits { driver.availability.noteLastCommit(of: resource, at: time) }
+        for (resource, time) in evaluation.commitsSince { driver.availability.noteCommits(of: resource, since: time) }
     }
 
     private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(Obstacle) {

@@ -13,6 +13,8 @@ final class GateEvaluation {
     var hostSetup: HostSetup?
     /// Since when each primary has had the standbys that its commits wait for.
     var commitsSince: [String: Double] = [:]
+    /// When the predecessor of each primary made its last commit.
+    var lastCommits: [String: Double] = [:]
 
     init(_ gate: GateDefinition, on snapshot: ClusterSnapshot, site: any UpgradeSite, options: Driver.Options) {
         self.gate = gate

@@ -35,6 +35,7 @@ extension GateEvaluation {
                 case .success(let value):
                     obstacles += service.faults(in: value, from: answer.node, leaving: leavingNode).map(obstacle)
                     commitsSince[service.resource] = value.commitQuorum?.age.map { site.now - max($0, 0) }
+                    lastCommits[service.resource] = value.lastReplayedCommit
                 case .failure(let failure):
                     let remedy = "fix that, or rely on the CIB and a healthy hook with --accept replication"
                     let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): \(remedy)"

@@ -60,7 +60,7 @@ extension ClusterSnapshot {
         else { return false }
         return service.nodes.filter { $0 != node.name }.allSatisfy { peer in
             func own(_ operations: [ResourceOperation]) -> [ResourceOperation] {
-                operations.filter { $0.resource == service.resource && $0.node == peer }
+                operations.filter { $0.resource == service.resource && $0.node == peer }.map(\.asInCIB)
             }
             guard onlineNodes.contains(peer) else { return false }
             let now = own(report.operations ?? [])

@@ -83,6 +83,8 @@ package struct Availability: PlanRecord, Equatable {
     var requestedAt: Double?
     /// Since when no survey has shown whether the resources run.
     private(set) var unobservedSince: Double?
+    /// The nodes whose clocks agreed with ours at the latest survey.
+    private var synchronised: Set<String>?
 
     package init() {}
 
@@ -108,7 +110,8 @@ package struct Availability: PlanRecord, Equatable {
             return
         }
         unobservedSince = nil
-        let operations = Self.operations(in: peer.report, of: snapshot.survey, arrival: now)
+        noteClocks(in: snapshot.survey, arrival: now)
+        let operations = operations(in: peer.report, of: snapshot.dc?.name)
         promotable.formUnion(peer.report.instances.filter(\.isPromoted).map(\.resource))
         noteStops(among: operations, until: now)
         let unclean = snapshot.uncleanNodes
@@ -155,6 +158,19 @@ package struct Availability: PlanRecord, Equatable {
         interruptions[index].seconds = max(end, time + Self.resolution) - interruptions[index].start
     }
 
+    /// A primary serves its clients for a part of its demotion. Its successor knows the `time` of its last commit.
+    mutating func noteLastCommit(of resource: String, at time: Double) {
+        guard let index = interruptions.lastIndex(where: { $0.resource == resource && $0.kind == .down }) else {
+            return
+        }
+        let item = interruptions[index]
+        guard let former = item.from, former != item.to, synchronised?.contains(former) == true,
+            item.isObserved == true, let end = item.end, item.start < time, time < end
+        else { return }
+        interruptions[index].start = time
+        interruptions[index].seconds = end - time
+    }
+
     mutating func beginGap(of node: String, at time: Double) {
         if !gaps.contains(where: { $0.node == node && $0.end == nil }) {
             gaps.append(RedundancyGap(node: node, start: time))
@@ -180,15 +196,18 @@ package struct Availability: PlanRecord, Equatable {
         for (index, gap) in gaps.enumerated() { gaps[index].seconds = max(0, (gap.end ?? now) - gap.start) }
     }
 
+    private mutating func noteClocks(in survey: ClusterSurvey, arrival: Double) {
+        let tolerance = Self.resolution / 4
+        let clocks = survey.reports.compactMapValues(\.clock)
+        synchronised = Set(clocks.filter { $1 >= survey.time - tolerance && $1 <= arrival + tolerance }.keys)
+    }
+
     /// Without the times of the nodes whose clocks differ from ours.
-    private static func operations(in report: NodeReport, of survey: ClusterSurvey, arrival: Double)
-        -> [ResourceOperation]
-    {
-        let tolerance = resolution / 4
+    private func operations(in report: NodeReport, of dc: String?) -> [ResourceOperation] {
+        let trusted = synchronised ?? []
         return (report.operations ?? []).map { operation in
-            var operation = operation
-            let clock = survey[operation.node]?.clock ?? -.infinity
-            if clock < survey.time - tolerance || clock > arrival + tolerance { operation.start = nil }
+            var operation = dc.map(trusted.contains) == true ? operation : operation.asInCIB
+            if !trusted.contains(operation.node) { operation.start = nil }
             return operation
         }
     }
@@ -201,7 +220,7 @@ package struct Availability: PlanRecord, Equatable {
             else { continue }
             let requested = requestedAt.flatMap { $0 < start + Self.resolution ? $0 : nil } ?? start
             stoppedAt[operation.resource] = min(
-                max(start, idleAt, requested),
+                max(operation.logged?.initiated ?? start, idleAt, requested),
                 stoppedAt[operation.resource] ?? .infinity
             )
         }
@@ -276,7 +295,7 @@ package struct Availability: PlanRecord, Equatable {
         let index = open ?? interruptions.count - 1
         let ends = current.map { run in
             guard let operation = run.operation, let start = operation.start else { return now }
-            let end = start + Self.resolution + operation.seconds
+            let end = operation.logged?.confirmed ?? start + Self.resolution + operation.seconds
             return end > interruptions[index].start ? min(end, now) : now
         }
         interruptions[index].end = ends.max()
