@@ -36,6 +36,14 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     case setLoss(Int)
     /// A node is killed while the node `lagging` misses large packets, which the next ring has to recover.
     case killDuringLoss(Int, lagging: Int)
+    /// A node is killed when the next node in the ring has sent only some fragments of a message.
+    case killMidMessage(Int)
+    /// A node is killed during the synchronisation that follows the quick restart of another.
+    case killDuringSync(Int, restarting: Int)
+    /// The joins that a node has sent so far arrive again, and must not cause a new ring.
+    case replayJoins(of: Int)
+    /// Every node sends one message of each size.
+    case sendEverySize(upTo: Int)
     /// Every node sends this many messages at once.
     case burst(Int, bytes: Int)
     /// An administrator sets the expected votes on a node.
@@ -66,6 +74,10 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .lose: "lose packets"
         case .setLoss(let percent): "set the packet loss to \(percent) %"
         case .killDuringLoss(let node, let lagging): "kill node \(node) while node \(lagging) loses large packets"
+        case .killMidMessage(let node): "kill node \(node) while a message is partly sent"
+        case .killDuringSync(let node, let other): "restart node \(other), and kill node \(node) during synchronisation"
+        case .replayJoins(let node): "replay the joins of node \(node)"
+        case .sendEverySize(let limit): "send messages of every size up to \(limit) bytes"
         case .pacemaker(let step): step.description
         case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"
         case .expect(let votes, let node): "set expected votes to \(votes) on node \(node)"
@@ -84,7 +96,8 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     private var stoppedNode: Int? {
         switch self {
         case .leave(let node), .kill(let node), .request(.kill(let node), _), .request(.shutDown, let node): node
-        case .killDuringLoss(let node, _), .pacemaker(.fence(let node, _)): node
+        case .killDuringLoss(let node, _), .killMidMessage(let node), .killDuringSync(let node, _): node
+        case .pacemaker(.fence(let node, _)): node
         default: nil
         }
     }

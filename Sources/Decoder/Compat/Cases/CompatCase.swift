@@ -31,9 +31,17 @@ package enum CompatCase: String, Sendable, CaseIterable {
     case lossAndJoin = "loss-and-join"
     case twoNodeStale = "two-node-stale"
     case twoNodeFaults = "two-node-faults"
+    case messageSizes = "message-sizes"
+    case killMidMessage = "kill-mid-message"
+    case killInSync = "kill-in-sync"
+    case restartOrder = "restart-order"
+    case lateJoins = "late-joins"
     case pacemakerJoin = "pacemaker-join"
     case pacemakerChanges = "pacemaker-changes"
     case pacemakerFencing = "pacemaker-fencing"
+
+    /// The `netmtu` of `message-sizes`. Every size up to knet's default of 64 kB would add up to 2 GB.
+    static let smallPacket = 1500
 
     var usesPacemaker: Bool { [.pacemakerJoin, .pacemakerChanges, .pacemakerFencing].contains(self) }
 
@@ -64,7 +72,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
         switch self {
         // In a ring of three, a stale node completes the synchronisation before it exits.
         case .staleConfig: 5
-        case .twoNodeStale, .twoNodeFaults: 2
+        case .twoNodeStale, .twoNodeFaults, .messageSizes, .lateJoins: 2
         default: rule?.nodes ?? 3
         }
     }
@@ -107,6 +115,11 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .lossAndJoin: ("nodes stop and return during packet loss", ["SRP-5.3-1", "SRP-6-2"])
         case .twoNodeStale: ("a node with an old config_version meets a lone node", ["SVC-7.5-1"])
         case .twoNodeFaults: ("a pause, a quick restart and a partition of two nodes", ["SRP-6-2", "SRP-7-2"])
+        case .messageSizes: ("messages of every size up to a full packet", ["TOTEM-5.3-1", "TOTEM-5.3-2"])
+        case .killMidMessage: ("the ring changes between the fragments of a message", ["TOTEM-5.3-2", "SRP-6-2"])
+        case .killInSync: ("a second failure interrupts the synchronisation", ["SVC-7.1-3", "SVC-7.2-5"])
+        case .restartOrder: ("a restarted node becomes the representative", ["SRP-2-1", "SRP-3-3"])
+        case .lateJoins: ("joins of earlier rings arrive again", ["SRP-2-2", "SRP-3-1"])
         case .pacemakerJoin: ("each build joins under a DC of the other", ["SVC-7.2-3"])
         case .pacemakerChanges: ("CIB changes, attributes, moves and the DC's shutdown", ["SVC-7.2-3"])
         case .pacemakerFencing: ("each build fences the other", ["SVC-7.2-3"])
@@ -116,6 +129,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
     /// The build that a node begins with. Node 1 is the representative; in a rolling upgrade it changes first or last.
     package func initialRole(of node: Int, representative: BuildRole) -> BuildRole {
         if self == .rollForward || self == .rollBack { return .old }
+        // The second representative inherits the order of the members from the first, so both run the same build.
+        if self == .restartOrder { return node < nodes ? representative : representative.other }
         return node % 2 == 1 ? representative : representative.other
     }
 
@@ -179,6 +194,12 @@ package enum CompatCase: String, Sendable, CaseIterable {
         // A node compares versions only in its first ring with others, so node 1 begins alone.
         case .twoNodeStale: return [.joinStale(last), .start(last)]
         case .twoNodeFaults: return [.pause(first, isLong: true), .restartQuickly(first), .part([[1], [2]]), .heal]
+        case .messageSizes: return [.sendEverySize(upTo: Self.smallPacket)]
+        case .killMidMessage: return [.killMidMessage(last)]
+        case .killInSync: return [.killDuringSync(last, restarting: 2)]
+        case .restartOrder: return [.leave(2), .start(2), .leave(first)]
+        // Without the restart, knet would discard the joins as duplicates.
+        case .lateJoins: return [.leave(last), .start(last), .replayJoins(of: first)]
         case .pacemakerJoin: return PacemakerScript(firstDC: leader).joins
         case .pacemakerChanges: return PacemakerScript(firstDC: leader).changes
         case .pacemakerFencing: return PacemakerScript(firstDC: leader).fencing

@@ -29,6 +29,8 @@ final class CaseRun {
 
     private var allNodes: [Int] { Array(1...trial.scenario.nodes) }
 
+    private var kills: TimedKills { TimedKills(trial: trial, cluster: cluster, traffic: traffic) }
+
     /// The groups of running nodes that can reach each other.
     private var parts: [[Int]] {
         (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty }
@@ -113,7 +115,14 @@ final class CaseRun {
             try traffic.exchange(count: 50, size: 1000, among: allNodes)
             try cluster.drop([])
         case .setLoss(let percent): try setLoss(percent)
-        case .killDuringLoss(let node, let lagging): try kill(node, whileLagging: lagging)
+        case .killDuringLoss(let node, let lagging): try kills.kill(node, whileLagging: lagging)
+        case .killMidMessage(let node): try kills.killMidMessage(node)
+        case .killDuringSync(let node, let restarted):
+            try kills.killDuringSync(node, restarting: restarted) {
+                try cluster.launch(restarted, side(of: restarted), version: configVersion)
+            }
+        case .replayJoins(let node): try LateJoins(cluster: cluster, traffic: traffic).replay(from: node)
+        case .sendEverySize(let limit): try traffic.exchangeEverySize(upTo: limit, among: allNodes)
         case .pacemaker(let step): try pacemaker?.perform(step)
         case .burst(let count, let bytes): try traffic.exchange(count: count, size: bytes, among: allNodes)
         case .expect(let votes, let node): try cluster.nodes[node]?.member.setExpectedVotes(votes)
@@ -153,24 +162,6 @@ final class CaseRun {
     private func setLoss(_ percent: Int) throws {
         // Two lost pings in a row take a knet link down, which 5 % causes every few seconds.
         try cluster.drop(["meta l4proto udp numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"])
-    }
-
-    private func kill(_ victim: Int, whileLagging lagging: Int) throws {
-        guard let witness = cluster.nodes[victim] else { return }
-        // Pings and tokens pass, and the fragments of knet's smallest MTU do not.
-        let addresses = trial.links.map { Trial.address(of: lagging, link: $0) }
-        try cluster.drop(addresses.map { "ip daddr \($0) ip length > 500" })
-        let position = witness.log.entries.count
-        let survivors = allNodes.filter { $0 != victim }
-        var unseen = Set(survivors.flatMap { traffic.send(count: 1, size: 140_000, from: $0) })
-        // The ring retransmits at full speed, and over udpu that can hold the rest of these messages back.
-        let deadline = ContinuousClock.now + .seconds(1)
-        while !unseen.isEmpty, ContinuousClock.now < deadline {
-            try cluster.idle(for: .milliseconds(1))
-            unseen.subtract(witness.log.messages(since: position))
-        }
-        try cluster.stop(victim, signal: SIGKILL)
-        try cluster.drop([])
     }
 
     private func runsCorosync(_ node: Int) -> Bool { side(of: node).build.kind != .ours }
@@ -335,5 +326,4 @@ final class CaseRun {
             }
         }
     }
-
 }

@@ -2,9 +2,11 @@
 final class CheckedTraffic {
     private typealias Batch = (count: Int, size: Int)
 
+    /// Leaves room for the tag that tells messages apart.
+    private static let smallestSize = 24
     /// Enough small messages to fill knet's largest packet, a message that exceeds that packet, and a few small ones.
     private static let heavyBatches: [Batch] = [(60, 1200), (1, 70_000), (10, 300)]
-    private static let lightBatches: [Batch] = [(1, 24), (1, 1400), (2, 101), (1, 4000)]
+    private static let lightBatches: [Batch] = [(1, smallestSize), (1, 1400), (2, 101), (1, 4000)]
     private static let steadyBatches = heavyBatches.flatMap { lightBatches + [$0] }
     /// After every message, the token makes 30 rounds at full speed, so a shorter interval costs much CPU time.
     private static let interval = Duration.milliseconds(500)
@@ -79,8 +81,22 @@ final class CheckedTraffic {
 
     /// Every node sends, and must receive all of these messages. The audit then covers all earlier ones too.
     func exchange(count: Int, size: Int, among part: [Int], inPartsFrom splitters: [Int] = []) throws {
-        let starts = cluster.nodes.mapValues(\.log.entries.count)
         let sent = part.flatMap { send(count: count, size: size, from: $0, inParts: splitters.contains($0)) }
+        try awaitDelivery(of: sent, among: part)
+    }
+
+    /// Every node sends a message of each size, so that messages end at many positions in Totem's packets.
+    func exchangeEverySize(upTo limit: Int, among part: [Int]) throws {
+        for first in stride(from: Self.smallestSize, through: limit, by: Self.backlogLimit) {
+            let sizes = (first...limit).prefix(Self.backlogLimit)
+            let sent = part.flatMap { node in sizes.flatMap { send(count: 1, size: $0, from: node) } }
+            try awaitDelivery(of: sent, among: part)
+        }
+    }
+
+    /// The clients must not have been served since these messages were queued.
+    private func awaitDelivery(of sent: [DeliveryLog.Message], among part: [Int]) throws {
+        let starts = cluster.nodes.mapValues(\.log.entries.count)
         for number in part {
             guard let node = cluster.nodes[number], var position = starts[number] else { continue }
             var missing = Set(sent)

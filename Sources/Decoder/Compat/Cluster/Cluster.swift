@@ -95,6 +95,10 @@ final class Cluster {
         try installNewKey()
     }
 
+    var capturePath: String { directory + "/" + Self.captureFile }
+
+    var keyPaths: [String] { keyFiles.map { directory + "/" + $0 } }
+
     /// Writes a random authkey to every host, and keeps a copy.
     func installNewKey() throws {
         // The sizes that corosync-keygen writes.
@@ -345,6 +349,13 @@ final class Cluster {
             hook forward priority 0;\n\(rules)}\n}
             """
         try Command.require(laboratory.enterSwitch + ["nft", script], to: "filter packets with nft")
+    }
+
+    /// Has the switch deliver an Ethernet frame, which the capture does not record.
+    func inject(_ frame: [UInt8]) throws {
+        guard write(capture.number, frame, frame.count) == frame.count else {
+            throw RunFailure(.laboratory, "cannot send a frame on the switch: \(String(cString: strerror(errno)))")
+        }
     }
 
     /// Drops all packets between two groups of nodes.

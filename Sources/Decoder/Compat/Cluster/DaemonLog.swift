@@ -20,6 +20,9 @@ struct DaemonLog {
         return .milliseconds(line.firstMatch(of: /for ([0-9]{1,9})/).flatMap { Int($0.1) } ?? 0)
     }
 
+    /// How many rings the node has entered.
+    var formations: Int { lines.count { $0.contains("was formed") } }
+
     /// The messages for which the daemon has no handler (`exec/main.c:610` in 3.1.7), by the decoder's names.
     var discardedMessages: Set<String> {
         let pattern = /discarded unknown message ([0-9]{1,5}) for service ([0-9]{1,5})/
@@ -38,7 +41,8 @@ struct DaemonLog {
     /// Totem's first complaint about a packet that it has dropped as malformed (`exec/totemsrp.c:3678` and the
     /// following functions in 3.1.9). A ring survives without some messages, so no other check may notice.
     var rejectedPacket: String? {
-        let line = lines.first { $0.contains("is too short...") || $0.contains("has wrong type...") }
+        let complaints = ["is too short...", "has wrong type...", "doesn't have expected length"]
+        let line = lines.first { line in complaints.contains { line.contains($0) } }
         return line.map { String($0.drop { $0 != "[" }) }
     }
 }

@@ -26,6 +26,8 @@ final class DaemonMember: Member {
 
     var group: CPGGroup? { connection?.state }
 
+    var formations: Int { DaemonLog(lines: Files.lines(process.log), startupLines: nil).formations }
+
     func poll() throws -> [DeliveryLog.Entry] {
         if connection == nil, wantsConnection, process.status == nil {
             // Each start has a process ID of its own, as a real client would.

@@ -11,6 +11,8 @@ protocol Member: AnyObject {
     var refusalStatus: Int32 { get }
     /// What its CPG client knows about the processes in the group; nil if that cannot be observed.
     var group: CPGGroup? { get }
+    /// A count that grows with each ring that it enters, even if the services have yet to synchronise.
+    var formations: Int { get }
 
     /// The events delivered to its client since the last call. Never waits.
     func poll() throws -> [DeliveryLog.Entry]

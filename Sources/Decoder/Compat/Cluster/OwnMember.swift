@@ -7,6 +7,7 @@ final class OwnMember: Member {
     let process: HostProgram
     let refusalStatus: Int32 = 2
     let group: CPGGroup? = nil
+    private(set) var formations = 0
 
     private var reader = LineReader()
     /// The fields of the last event of each name.
@@ -35,6 +36,7 @@ final class OwnMember: Member {
                 if let sign = word.firstIndex(of: "=") { fields[word[..<sign]] = word[sign...].dropFirst() }
             }
             latest[name] = fields
+            if name == "ring" { formations += 1 }
             if name == "group" { return .view(Self.numbers(fields["nodes"])) }
             guard name == "message", let sender = UInt32(fields["from"] ?? ""),
                 let length = Int(fields["length"] ?? ""),

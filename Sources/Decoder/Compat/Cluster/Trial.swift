@@ -96,6 +96,7 @@ struct Trial: Sendable, Hashable {
                 "crypto_hash: \(isPlain ? "none" : "sha256")",
             ]
             if profile == .twoLinks { totem.append("\(isKnet ? "link_mode" : "rrp_mode"): passive") }
+            if scenario == .messageSizes, wiring == .direct { totem.append("netmtu: \(CompatCase.smallPacket)") }
             if wiring == .behindRelay { totem += ["netmtu: 8000"] + Self.section("interface", ["mcastport: 5407"]) }
         }
         let nodes = (1...scenario.nodes).flatMap { node in

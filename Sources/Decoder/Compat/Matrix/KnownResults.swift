@@ -18,7 +18,7 @@ package struct KnownResults: Sendable {
         2: [.cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages],
         3: [
             .bursts, .lossAndKill, .lossAndJoin, .twoNodeStale, .twoNodeFaults, .pacemakerJoin, .pacemakerChanges,
-            .pacemakerFencing,
+            .pacemakerFencing, .messageSizes, .killMidMessage, .killInSync, .restartOrder, .lateJoins,
         ],
     ]
     /// Earlier formats have no `restricted`, and come from runs that skipped a feature which a build lacked.

@@ -69,8 +69,8 @@ struct TrialRunner: Sendable {
         into record: inout RunRecord
     ) throws {
         let path = output + "/" + directory
-        let capture = path + "/" + Cluster.captureFile
-        let keys = cluster.keyFiles.map { path + "/" + $0 }
+        let capture = cluster.capturePath
+        let keys = cluster.keyPaths
         let timeline = cluster.timeline
         var reader = TrafficReader(capture: directory + "/" + Cluster.captureFile, nodes: timeline.startedNodes)
         var wire: [String: WireSurvey] = [:]

@@ -7,7 +7,7 @@ extension CompatReport {
 }
 
 extension CompatReport.Section {
-    static let neverTested = ["qnetd", "IPv6", "compression", "mixed byte orders"]
+    static let neverTested = ["qnetd", "IPv6", "compression", "mixed byte orders", "counter wrap-around"]
     /// More cases than this are counted instead of named.
     private static let namedCasesLimit = 4
 

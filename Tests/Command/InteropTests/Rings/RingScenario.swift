@@ -151,7 +151,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .expect(let votes, let node): self = .expect(votes, by: node)
             case .quorum(let quorum, let nodes): self = .quorum(quorum, of: nodes)
             case .install, .restartQuickly, .joinStale, .reload, .request, .changeKey, .sendInParts, .setLoss,
-                .killDuringLoss, .pacemaker:
+                .killDuringLoss, .killMidMessage, .killDuringSync, .replayJoins, .sendEverySize, .pacemaker:
                 preconditionFailure("only `ringbridge compat` can \(step)")
             }
         }
