@@ -148,6 +148,9 @@ def summary(results: dict[str, Result]) -> list[str]:
             lines.append(
                 f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}"
             )
+    # Often only the end of a log is kept.
+    failures = {name: result for name, result in results.items() if result.outcome is Outcome.FAIL}
+    lines += [f"    {name}: {line}" for name, result in failures.items() for line in result.lines[:2]]
     if repeats := [f"    {name}: {repeat}" for name, result in results.items() for repeat in result.repeats]:
         lines += [f"{len(repeats)} runs were discarded or repeated:", *repeats]
     if answers := sum(result.answers for result in results.values()):

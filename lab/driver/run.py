@@ -113,11 +113,22 @@ class Trial:
         return result
 
 
+def lost_key_race(directory: Path) -> bool:
+    """Whether the ring broke although every node had loaded the same new key (docs/protocol/daemon-defects.md)."""
+    keys = {path.read_bytes() for path in directory.glob("node*/etc/corosync/authkey")}
+    logs = [path.read_text(errors="replace") for path in directory.glob("node*/var/log/corosync.log")]
+    afterwards = [log.partition("crypto reconfigured")[2] for log in logs]
+    is_broken = any("Unable to decrypt" in log and "A processor failed" in log for log in afterwards)
+    return len(keys) == 1 and all(afterwards) and is_broken
+
+
 def judged(directory: Path) -> Result:
     """What the judge and the list of expected failures make of a run."""
     verdict = judge(directory)
     if verdict.spoiled and not verdict.is_damaged:
         return Result(Outcome.SPOILED, [verdict.spoiled, *map(str, verdict.findings)])
+    if verdict.findings and not verdict.is_damaged and lost_key_race(directory):
+        return Result(Outcome.SPOILED, ["a corosync missed the change of key", *map(str, verdict.findings)])
     evidence = read(directory)
     names = {finding: expected.explain(finding, evidence) for finding in verdict.findings}
     lines = [f"{finding} ({name})" if name else str(finding) for finding, name in names.items()]

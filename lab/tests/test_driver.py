@@ -13,6 +13,7 @@ from lab.driver import cib, runbook, tree
 from lab.driver.cases import CASES
 from lab.driver.draw import ONLY_DONE, draw, steps
 from lab.driver.plan import Mishap, Workload
+from lab.driver.run import lost_key_race
 from lab.judge import wire
 from lab.judge.evidence import Evidence
 from lab.judge.leftovers import facts
@@ -370,3 +371,24 @@ class PlanTests(unittest.TestCase):
             self.assertEqual(found.keys(), {"etc", "etc/masked", "etc/key"})
             tree.write(Path(other), found)
             self.assertEqual(tree.read(Path(other), ["etc"]), found)
+
+
+class KeyRaceTests(unittest.TestCase):
+    LOADED = "crypto reconfigured on index 2\n"
+    DEAF = "Unable to decrypt packet\nA processor failed\n"
+
+    def is_race(self, *nodes):
+        with tempfile.TemporaryDirectory() as directory:
+            for number, (key, log) in enumerate(nodes):
+                for name, text in (("etc/corosync/authkey", key), ("var/log/corosync.log", log)):
+                    path = Path(directory, f"node{number}", name)
+                    path.parent.mkdir(parents=True)
+                    path.write_text(text)
+            return lost_key_race(Path(directory))
+
+    def test_only_a_key_that_all_have_loaded_excuses_a_broken_ring(self):
+        deaf = ("new", self.LOADED + self.DEAF)
+        self.assertTrue(self.is_race(deaf, ("new", self.LOADED)))
+        self.assertFalse(self.is_race(deaf, ("other", self.LOADED)))
+        self.assertFalse(self.is_race(deaf, ("new", self.DEAF)))
+        self.assertFalse(self.is_race(("new", self.DEAF + self.LOADED), ("new", self.LOADED)))

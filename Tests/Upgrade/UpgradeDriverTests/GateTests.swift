@@ -179,12 +179,22 @@ import UpgradeModel
         }
     }
 
+    @Test(arguments: [UpgradePlan.Method.reload, .rolling])
+    func onlyAReloadRunsInMaintenanceMode(_ method: UpgradePlan.Method) throws {
+        let admin = Administrator(method, size: 2)
+        Self.inject(.fails, into: .othersHealthy, about: nil, in: admin.cluster)
+        let outcome = try admin.apply()
+        #expect(outcome.seen.contains { $0.isOf(problem: .maintenance) } == (method != .reload))
+        #expect(UpgradeProgress(admin.cluster.journal).hasDone(.reload) == (method == .reload))
+    }
+
     private static func failing(_ check: Check, in report: NodeReport, isSubject: Bool, _ subject: String?)
         -> NodeReport
     {
         var report = report
         switch check {
-        case .clusterHealthy, .clusterRecovered, .othersHealthy: report.editPacemaker { $0.isInMaintenance = true }
+        case .clusterHealthy: report.editPacemaker { $0.nodes[0].state = .unclean }
+        case .clusterRecovered, .othersHealthy: report.editPacemaker { $0.isInMaintenance = true }
         case .servicesSurvive: report.editPacemaker { $0.failures = ["database_monitor"] }
         case .quorumMargin, .joinedPacemaker:
             report.editPacemaker { state in

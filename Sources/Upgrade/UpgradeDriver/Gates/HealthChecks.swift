@@ -15,6 +15,8 @@ extension ClusterSnapshot {
             obstacles += node.kind == .cluster ? faults(of: node, report, excusing: excused) : connection(of: node)
         }
         if toleratingFailures { obstacles.removeAll { $0.isOf(problem: .pacemakerFailure) } }
+        // A reload moves no resource, and maintenance-mode protects a node that misses a change of key.
+        if plan.method == .reload { obstacles.removeAll { $0.isOf(problem: .maintenance) } }
         // All nodes see most problems, and one of them is enough.
         var seen: Set<String> = []
         return obstacles.filter {
