@@ -59,11 +59,13 @@ private func reading(_ bytes: [UInt8], into header: GroupHeader) throws -> Group
     #expect(throws: WireError.self) { try cut.withUnsafeBytes { _ = try GroupHeader(reading: $0) } }
 }
 
-@Test func bytesBehindTheMessagesAreStaleUntilCorosync1AndWrongSinceCorosync2() throws {
+@Test func onlyOlderGenerationsPadTheirPackets() throws {
     let longer = try (recorded + [1, 2, 3]).withUnsafeBytes { try ProcessGroupPacket(reading: $0) }
+    let padded = try (recorded + [1, 2]).withUnsafeBytes { try ProcessGroupPacket(reading: $0) }
     let shorter = try recorded.dropLast().withUnsafeBytes { try ProcessGroupPacket(reading: $0) }
     for generation in TotemGeneration.allCases {
         #expect(longer.lengthsAreSound(in: generation) == (generation < .corosync2))
+        #expect(padded.lengthsAreSound(in: generation) == (generation <= .corosync2))
         #expect(!shorter.lengthsAreSound(in: generation))
     }
 }

@@ -87,6 +87,14 @@ import WireFormat
         }
     }
 
+    @Test(arguments: [[0xAA], [0xAA, 0xBB]] as [[UInt8]])
+    func thePaddingOfEarlyCorosync2IsRemoved(padding: [UInt8]) throws {
+        var both = BothWays(nodes: Self.nodes)
+        let exact = try Self.packet(0, [Array(repeating: 0x78, count: 20)])
+        let old = try #require(try exact.withUnsafeBytes { try both.downgrade($0) })
+        #expect(try (old + padding).withUnsafeBytes { try both.upgrade($0) } == exact)
+    }
+
     @Test func aRestWaitsForTheBeginningThatWasLost() throws {
         let message = try Self.messages()[1]
         let first = try Self.packet(0, [[1, 2, 3]])

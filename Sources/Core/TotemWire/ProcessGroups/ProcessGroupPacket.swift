@@ -35,11 +35,15 @@ public struct ProcessGroupPacket: WireMessage, Equatable {
         try visitor.payload("data", &data)
     }
 
-    /// Whether receivers of `generation` accept the packet. Up to corosync 1, a full fragment was always sent at its
-    /// maximum length, so bytes after the messages are meaningless (docs/protocol/process-groups.md#packet).
+    /// Whether a daemon of `generation` can have sent these lengths. Up to corosync 2.4.3, a full packet was always
+    /// sent at its maximum length, so bytes after the messages are meaningless
+    /// (docs/protocol/process-groups.md#packet).
     @inlinable
     public func lengthsAreSound(in generation: TotemGeneration) -> Bool {
-        generation >= .corosync2 ? lengthsMatchData : messageLengths.reduce(0) { $0 + Int($1) } <= data.count
+        let padding = data.count - messageLengths.reduce(0) { $0 + Int($1) }
+        guard padding > 0 else { return padding == 0 }
+        // A packet counts as full once it has no room beyond that for another length.
+        return generation < .corosync2 || generation == .corosync2 && padding <= MemoryLayout<UInt16>.size
     }
 
     /// Whether the lengths add up to the data; daemons since 2.4.6 and 3.0.3 drop the packet otherwise

@@ -38,8 +38,9 @@ struct GroupPackets: Sendable {
         _ names: inout NameTable
     ) throws -> Outcome {
         var reader = WireReader(packet, byteOrder: byteOrder)
+        let generation: TotemGeneration = form == .addressed ? .corosync2 : .corosync3
         // Leave anything that is not a totempg packet for the receivers to reject.
-        guard (try? header.visit(&reader)) != nil, header.lengthsMatchData else { return .same }
+        guard (try? header.visit(&reader)) != nil, header.lengthsAreSound(in: generation) else { return .same }
         var end = SenderTrace.End.ordinary
         var changes: [(index: Int, bytes: [UInt8])] = []
         var start = header.data.start
@@ -100,7 +101,8 @@ struct GroupPackets: Sendable {
             fragment: header.fragmented,
             end
         )
-        return changes.isEmpty ? .same : .changed(try assemble(packet, changes, byteOrder))
+        // corosync 3 drops a packet that has the padding of corosync 2.4.3 and earlier.
+        return changes.isEmpty && start == packet.count ? .same : .changed(try assemble(packet, changes, byteOrder))
     }
 
     /// Records a recovery packet, which lies between two packets of its sender without continuing them.
@@ -108,7 +110,7 @@ struct GroupPackets: Sendable {
         traces[origin.sender, default: SenderTrace()].passOn(origin.number, ring: origin.ring)
     }
 
-    /// `packet`, whose header was read, with other bytes in place of some messages.
+    /// `packet`, whose header was read, with other bytes in place of some messages, and without padding.
     private mutating func assemble(
         _ packet: UnsafeRawBufferPointer,
         _ changes: [(index: Int, bytes: [UInt8])],
