@@ -26,6 +26,8 @@ package protocol Application: Sendable {
     func mayNeedOperator(_ service: ReplicatedService) -> Bool
     /// The replicas of which the agent gives one a promotion score only once the primary has gone.
     func lateCandidates(of service: ReplicatedService) -> [String]
+    /// Makes the agent on the primary's node update the replicas' promotion scores, ahead of its next monitor.
+    func scoringCommand(for resource: String) -> [String]?
     /// When commits can wait although there is a primary.
     func commitPause(of service: ReplicatedService) -> CommitPause?
     /// The step that the administrator must take before the stopped copy on `host` can start.
@@ -46,6 +48,7 @@ extension Application {
     package func holdsData(_ copy: Copy, of service: ReplicatedService) -> Bool { true }
     package func mayNeedOperator(_ service: ReplicatedService) -> Bool { false }
     package func lateCandidates(of service: ReplicatedService) -> [String] { [] }
+    package func scoringCommand(for resource: String) -> [String]? { nil }
     package func commitPause(of service: ReplicatedService) -> CommitPause? { nil }
     package func manualStep(for service: ReplicatedService, on host: ApplicationHost) -> ManualStep? { nil }
     package func findings(for service: ReplicatedService) -> [Finding] { [] }

@@ -66,8 +66,18 @@ import UpgradeModel
         start.logged = .init(initiated: nil, confirmed: 113.25)
         observe(&availability, at: 130, on: "node1", skew: skew, [stop, start])
         let logged = availability.interruptions
-        for time in [50.0, 106, 200] { availability.noteLastCommit(of: "database", at: time) }
+        for time in [50.0, 106, 200] { availability.note(CommitTimes(lastOfPredecessor: time), of: "database") }
         #expect((logged + availability.interruptions).map(\.seconds) == expected)
+    }
+
+    @Test func anAnswerCountsThatCameBeforePacemakerWasIdle() {
+        var availability = Availability()
+        observe(&availability, at: 100, on: "node2", [])
+        let move = [operation(.stop, on: "node2", call: 2, at: 104), operation(.start, on: "node1", call: 1, at: 110)]
+        observe(&availability, at: 112, on: "node1", isIdle: false, move)
+        availability.note(CommitTimes(lastOfPredecessor: 106), of: "database")
+        observe(&availability, at: 130, on: "node1", move)
+        #expect(availability.interruptions.map(\.seconds) == [5])
     }
 
     @Test func aLaterStopDoesNotHideAFailure() {

@@ -106,6 +106,37 @@ import UpgradeModel
         }
     }
 
+    @Test func theLastSynchronousStandbyStaysWhileAnotherIsStillStopping() throws {
+        let admin = administrator(.pgsqlms, .failsToStart, size: 3)
+        admin.cluster.interceptor = { primary, _, reply in
+            guard case .answer(var answer) = reply else { return reply }
+            answer.commitQuorum = .init(required: 1, standbys: ["node1": 9, "node2": 9, "node3": 9])
+            answer.commitQuorum?.standbys[primary] = nil
+            return .answer(answer)
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.text.contains("its commits would hang") && admin.cluster.serviceNode == "node3")
+        #expect(["node1", "node2"].count { admin.cluster.settings[.standby(node: $0)] == "on" } == 1)
+    }
+
+    @Test func aReplicaNeedsNoMonitorOfTheFailingPrimaryForItsScore() throws {
+        let admin = administrator(.pgsqlms, .keepsRestarting(after: 9))
+        var scorers: [String] = []
+        admin.cluster.interceptor = { node, request, reply in
+            if case .change(.updateScores) = request { scorers.append(node) }
+            if case .report(var report) = reply {
+                report.editPacemaker { $0.isIdle = true }
+                return .report(report)
+            }
+            let isRecalled = admin.cluster.journal.contains { $0.step == .recall }
+            guard isRecalled, scorers.isEmpty, case .services(var services) = reply else { return reply }
+            services[0].scores["node2"] = -1000
+            return .services(services)
+        }
+        expectRetreat(admin, try admin.apply())
+        #expect(scorers == ["node1"])
+    }
+
     @Test func onlyTheAdministratorKnowsThatAnUnknownAgentHasCaughtUp() throws {
         let admin = administrator(.other, .keepsRestarting(after: 9))
         #expect(try admin.apply().seen.last?.check == .caughtUp && admin.cluster.serviceNode == "node1")

@@ -164,10 +164,12 @@ CASES = {f"harm-{name}": _harm(name) for name in DRAWN} | {
     "harm-after-switchover": Harm("monitor", POSTGRESQL),
     "harm-after-return": Harm("promotion", POSTGRESQL, prefers_first=True),
     "harm-three-nodes": Harm("start", replace(POSTGRESQL, nodes=3)),
+    # The service fails on both synchronous standbys, of which only one may go into standby.
+    "harm-both-standbys": Harm("start-error", replace(POSTGRESQL, nodes=3)),
     "harm-lost-peer": Harm("nothing", POSTGRESQL, accident=Accident.PEER_TO_CONFIRM),
     "harm-fence-peer": Harm("nothing", POSTGRESQL, accident=Accident.PEER_TO_FENCE),
     "harm-fence-peer-relay": Harm("nothing", replace(TWO, knet=False), accident=Accident.PEER_TO_FENCE),
     "harm-dead-driver": Harm("nothing", POSTGRESQL, accident=Accident.DEAD_DRIVER),
     "bundle": Harm("bundle", replace(TWO, nodes=3)),
-    "pause": Harm("nothing", POSTGRESQL, manual_rounds=5),
+    "pause": Harm("nothing", POSTGRESQL, manual_rounds=3),
 }

@@ -19,6 +19,11 @@ struct PAF: Application {
             ? .inSync : .notInSync(service.describeScore(of: copy))
     }
 
+    /// Any monitor of the primary does that (line 911). It needs an attribute that only the scheduler derives.
+    func scoringCommand(for resource: String) -> [String]? {
+        ["env", "OCF_RESKEY_CRM_meta_master_max=1", "crm_resource", "--resource=\(resource)", "--force-check"]
+    }
+
     func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
         try withServer(of: service) { try $0.ask(about: service, on: host) }
     }

@@ -9,6 +9,9 @@ struct GateWait {
     /// How many seconds a monitor operation gets to report its result.
     private static let monitorMargin = 5.0
     private static let pollInterval = 0.5...3.0
+    /// The longest interval while a failure would begin a retreat, and at an urgent gate.
+    private static let watchInterval = 2.0
+    private static let urgentInterval = 1.0
     private static let lifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
 
     private let driver: Driver
@@ -55,7 +58,7 @@ struct GateWait {
             if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
                 obstacles = probeObstacles(evaluation)
                 probedAt = site.now
-                noteCommits(in: evaluation)
+                for (resource, times) in evaluation.commits { driver.availability.note(times, of: resource) }
                 // The cluster may have changed during a slow probe.
                 if obstacles.isEmpty, !driver.hasFreshSurvey { continue }
             }
@@ -64,6 +67,12 @@ struct GateWait {
             if !obstacles.isEmpty { try handle(obstacles, on: snapshot) }
             report(obstacles, on: snapshot)
             var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
+            if retreats { backoff = min(backoff, Self.watchInterval) }
+            if gate.isUrgent {
+                let lacksOnlyScores = !obstacles.isEmpty && obstacles.allSatisfy { $0.check == .replicas }
+                if lacksOnlyScores { driver.updateScores(on: snapshot) }
+                backoff = min(backoff, Self.urgentInterval)
+            }
             if obstacles.isEmpty { backoff = min(backoff, timer.remaining(at: site.now)) }
             if gate.name == .stop, obstacles.contains(where: { $0.isOf(.notMoved) }), snapshot.transition != nil {
                 driver.movingDC = snapshot.dc?.name
@@ -92,11 +101,6 @@ struct GateWait {
         guard obstacles.isEmpty, site.now - start > Self.lifetime else { return obstacles }
         evaluation.services = nil
         return evaluation.obstacles(to: checks.filter { $0 == .replication || $0 == .replicas })
-    }
-
-    private func noteCommits(in evaluation: GateEvaluation) {
-        for (resource, time) in evaluation.lastCommits { driver.availability.noteLastCommit(of: resource, at: time) }
-        for (resource, time) in evaluation.commitsSince { driver.availability.noteCommits(of: resource, since: time) }
     }
 
     private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(Obstacle) {

@@ -1,3 +1,4 @@
+import Applications
 import Reporting
 import UpgradeModel
 
@@ -42,6 +43,18 @@ extension Driver {
             throw advising(outcome, adviceAfterRetreat)
         }
         try endRetreat()
+    }
+
+    /// A replica that has caught up gets its promotion score from the primary's next monitor, and a primary that fails
+    /// within the monitor's interval would never give it one.
+    func updateScores(on snapshot: ClusterSnapshot) {
+        // The agent must not run beside an action of Pacemaker's.
+        guard snapshot.transition == nil else { return }
+        for service in plan.replicated where service.kind.application.scoringCommand(for: service.resource) != nil {
+            let primaries = snapshot.primaries(of: service.resource).filter(plan.order.contains)
+            // A primary's monitor exits with 8. The check `replicas` decides whether it has helped.
+            _ = site.make(.updateScores(resource: service.resource, service.kind), on: primaries)
+        }
     }
 
     var adviceAfterRetreat: String {

@@ -48,6 +48,8 @@ struct GateDefinition: Sendable, Equatable {
     var subject: Subject
     var condition: Condition?
     var duration: Duration?
+    /// A failing primary may live only for seconds, so the gate polls fast, and does not wait for its next monitor.
+    var isUrgent = false
 
     var node: UpgradePlan.Node? { if case .node(let node, _) = subject { node } else { nil } }
     var isForRollback: Bool { if case .node(_, .rollback) = subject { true } else { false } }

@@ -11,10 +11,8 @@ final class GateEvaluation {
     var examinations: [NodeAnswer<[Check: Verdict]>]?
     var services: [ReplicatedService]?
     var hostSetup: HostSetup?
-    /// Since when each primary has had the standbys that its commits wait for.
-    var commitsSince: [String: Double] = [:]
-    /// When the predecessor of each primary made its last commit.
-    var lastCommits: [String: Double] = [:]
+    /// By resource.
+    var commits: [String: CommitTimes] = [:]
 
     init(_ gate: GateDefinition, on snapshot: ClusterSnapshot, site: any UpgradeSite, options: Driver.Options) {
         self.gate = gate

@@ -32,10 +32,14 @@ extension GateEvaluation {
                 for: \.asAnswer
             ) {
                 switch answer.result {
-                case .success(let value):
+                case .success(var value):
+                    commits[service.resource] = CommitTimes(
+                        lastOfPredecessor: value.lastReplayedCommit,
+                        possibleSince: value.commitQuorum?.age.map { site.now - max($0, 0) }
+                    )
+                    // The copy of a node that has just gone into standby streams until Pacemaker has stopped it.
+                    for name in snapshot.progress.withdrawn { value.commitQuorum?.standbys[name.lowercased()] = nil }
                     obstacles += service.faults(in: value, from: answer.node, leaving: leavingNode).map(obstacle)
-                    commitsSince[service.resource] = value.commitQuorum?.age.map { site.now - max($0, 0) }
-                    lastCommits[service.resource] = value.lastReplayedCommit
                 case .failure(let failure):
                     let remedy = "fix that, or rely on the CIB and a healthy hook with --accept replication"
                     let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): \(remedy)"

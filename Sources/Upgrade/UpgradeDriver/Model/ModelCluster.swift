@@ -314,7 +314,7 @@ package final class ModelCluster: UpgradeSite {
         case .delete(let paths): for path in paths { node.digests[path] = nil }
         case .confirmFencing(let name), .fence(let name):
             if ring.contains(where: { $0.name == name }) { harm.append("\(name) was confirmed as fenced while it ran") }
-        case .startServices: break
+        case .startServices, .updateScores: break
         case .release: node.isLocked = false
         case .claim, .write, .suspendCopying, .setCIBAside, .reload, .renumber, .removeDropIns, .deleteRecordings: break
         }

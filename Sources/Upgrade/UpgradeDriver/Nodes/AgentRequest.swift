@@ -105,6 +105,7 @@ package enum NodeChange: Codable, Sendable {
     case confirmFencing(node: String)
     /// The same, after a fence device has switched `node` off.
     case fence(node: String)
+    case updateScores(resource: String, ApplicationKind)
     case removeDropIns
     /// Stops and removes the relay, and closes those of `ports` that the driver opened.
     case removeRelay(ports: [UInt16])

@@ -1,3 +1,5 @@
+import Applications
+
 private typealias Operation = NodeOperation
 
 /// Everything that the driver does as root on a node, apart from taking its lock and copying the program.
@@ -49,6 +51,8 @@ extension NodeChange {
         case .reopen: [Operation(.reopen)]
         case .confirmFencing(let node): [Operation(.run(["stonith_admin", "--confirm=\(node)"])), Self.quorumRelease]
         case .fence(let node): [Operation(.run(["stonith_admin", "--fence=\(node)"])), Self.quorumRelease]
+        case .updateScores(let resource, let kind):
+            kind.application.scoringCommand(for: resource).map { [Operation(.run($0))] } ?? []
         case .removeDropIns: Self.removingDropIns
         case .removeRelay(let ports): Self.removingRelay(ports: ports)
         case .deleteRecordings:

@@ -96,7 +96,9 @@ extension Procedure {
     }
 
     private func gate(sparing node: UpgradePlan.Node, and more: [Check] = []) -> GateDefinition {
-        visit(node, .upgrade).gate(.retreat, [.replication, .replicas] + more)
+        var gate = visit(node, .upgrade).gate(.retreat, [.replication, .replicas] + more)
+        gate.isUrgent = true
+        return gate
     }
 
     private var bansOfOtherNodes: [CIBSetting] {

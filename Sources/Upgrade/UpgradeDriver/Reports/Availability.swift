@@ -29,6 +29,14 @@ package struct RedundancyGap: Codable, Sendable, Equatable {
     package var seconds = 0.0
 }
 
+/// What a primary knows of the time around its promotion, in seconds since 1970.
+struct CommitTimes: Codable, Equatable {
+    /// The last commit of its predecessor, which serves its clients for a part of the demotion.
+    var lastOfPredecessor: Double?
+    /// Since when it has had the standbys that synchronous commits wait for.
+    var possibleSince: Double?
+}
+
 /// Follows Pacemaker's operation history from survey to survey.
 ///
 /// The CIB keeps only the latest action of a resource on each node, so a stop can be overwritten before it is seen. The
@@ -85,6 +93,8 @@ package struct Availability: PlanRecord, Equatable {
     private(set) var unobservedSince: Double?
     /// The nodes whose clocks agreed with ours at the latest survey.
     private var synchronised: Set<String>?
+    /// By resource, what its new primary has said of its commits before Pacemaker was idle.
+    private var earlyCommits: [String: CommitTimes]?
 
     package init() {}
 
@@ -131,6 +141,8 @@ package struct Availability: PlanRecord, Equatable {
         for resource in Set(runs.keys).union(current.keys).sorted() where snapshot.plan[resource] == nil {
             update(resource, to: current[resource] ?? [], at: now)
         }
+        for (resource, times) in earlyCommits ?? [:] { note(times, of: resource) }
+        earlyCommits = nil
         idleAt = snapshot.survey.time
         stoppedAt = [:]
         failed = nil
@@ -148,27 +160,29 @@ package struct Availability: PlanRecord, Equatable {
         failed = (failed ?? []).union(instances.flatMap { [$0.resource, $0.family] }).union(orphans.keys)
     }
 
-    /// With synchronous replication, a new primary acknowledges nothing until a standby has connected.
-    mutating func noteCommits(of resource: String, since time: Double) {
-        guard unconfirmed.remove(resource) != nil,
-            let index = interruptions.lastIndex(where: { $0.resource == resource && $0.kind == .down }),
-            let end = interruptions[index].end
-        else { return }
-        interruptions[index].end = max(end, time + Self.resolution)
-        interruptions[index].seconds = max(end, time + Self.resolution) - interruptions[index].start
-    }
-
-    /// A primary serves its clients for a part of its demotion. Its successor knows the `time` of its last commit.
-    mutating func noteLastCommit(of resource: String, at time: Double) {
-        guard let index = interruptions.lastIndex(where: { $0.resource == resource && $0.kind == .down }) else {
+    /// Corrects the latest interruption of `resource`.
+    mutating func note(_ times: CommitTimes, of resource: String) {
+        guard unsettled?.contains(where: { $0.resource == resource }) != true else {
+            // A later answer may lack the standby that connected first.
+            earlyCommits = (earlyCommits ?? [:]).merging([resource: times]) { $0.possibleSince == nil ? $1 : $0 }
             return
         }
-        let item = interruptions[index]
-        guard let former = item.from, former != item.to, synchronised?.contains(former) == true,
-            item.isObserved == true, let end = item.end, item.start < time, time < end
+        guard let index = interruptions.lastIndex(where: { $0.resource == resource && $0.kind == .down }),
+            var end = interruptions[index].end
         else { return }
-        interruptions[index].start = time
-        interruptions[index].seconds = end - time
+        var item = interruptions[index]
+        let isSwitchover = item.isObserved == true && item.from != item.to
+        if isSwitchover, let former = item.from, synchronised?.contains(former) == true,
+            let time = times.lastOfPredecessor, time < end
+        {
+            item.start = max(item.start, time)
+        }
+        if let time = times.possibleSince, unconfirmed.remove(resource) != nil {
+            end = max(end, time + Self.resolution)
+        }
+        item.end = end
+        item.seconds = end - item.start
+        interruptions[index] = item
     }
 
     mutating func beginGap(of node: String, at time: Double) {
