@@ -112,6 +112,8 @@ private struct DecodeRun {
     private let source: any PacketSource
     private var output = StandardOutput()
     private var decodability = Decodability()
+    /// The packets that the filter has rejected although no key decrypts them.
+    private var hiddenEncrypted = 0
 
     init(output: DecodeOutput, displayFilter: String?, source: any PacketSource, keys: [SecurityKey]) throws {
         // Building the catalogue takes longer than decoding a small file, so do it only if a name is looked up.
@@ -137,7 +139,10 @@ private struct DecodeRun {
         let dissection = dissection
         dissector.dissect(packet, into: dissection)
         decodability.count(dissection)
-        if filter?.admits(dissection) == false { return }
+        if filter?.admits(dissection) == false {
+            if dissection.message.isEqual(to: "encrypted"), dissection.envelope == nil { hiddenEncrypted += 1 }
+            return
+        }
         if file != nil { try write(packet) }
         renderer?.append(dissection, to: &output.text)
         for index in statistics.indices { statistics[index].count(dissection) }
@@ -163,6 +168,12 @@ private struct DecodeRun {
             table.append(to: &output.text)
         }
         try output.flush()
+        if hiddenEncrypted > 0 {
+            StandardError.report(
+                "ringbridge: warning: the filter could not look into \(hiddenEncrypted) encrypted packets; "
+                    + "pass the cluster's key with --key"
+            )
+        }
         if let warning = decodability.warning {
             StandardError.report("ringbridge: warning: \(warning); \(Decodability.advice)")
         }

@@ -17,11 +17,13 @@ enum FieldRule: Sendable {
     /// The length of the message.
     case length
 
-    /// No run lasts long enough to count further.
-    private static let counterLimit: UInt64 = 1 << 24
+    /// No run lasts long enough to count further, and a 1 in the wrong byte order exceeds it.
+    private static let counterLimit: UInt64 = (1 << 24) - 1
     static let counter = within(0...counterLimit)
     private static let positive = within(1...counterLimit)
     static let flag = within(0...1)
+    /// Leaves room for new flags, but not for the known ones in the wrong byte order.
+    private static let lowBits = within(0...0xFFFF)
     /// `PROCESSOR_COUNT_MAX`.
     private static let memberLimit: UInt64 = 384
     /// `KNET_MAX_LINK` - 1.
@@ -52,7 +54,7 @@ enum FieldRule: Sendable {
             "token": [
                 "seq": counter, "aru": atMost("seq"), "aru_addr": nodeOrNone, "retrans_flg": flag,
                 "rtr_list.ring_id.rep": node, "rtr_list.ring_id.seq": atMost("ring_id.seq"),
-                "rtr_list.seq": atMost("seq"),
+                "rtr_list.seq": atMost("seq"), "fcc": counter, "backlog": counter,
             ],
             "mcast": [
                 "encapsulated": within(1...2), "seq": positive, "totempg.version": same,
@@ -99,7 +101,7 @@ enum FieldRule: Sendable {
             "cpg.mcast": [:],
             "cpg.partial-mcast": ["msglen": same, "fraglen": same, "type": same],
             "cpg.downlist": ["left_nodes": atMost("old_members"), "nodeids": node],
-            "votequorum.nodeinfo": ["nodeid": same, "votes": same, "expected_votes": same],
+            "votequorum.nodeinfo": ["nodeid": same, "votes": same, "expected_votes": same, "flags": lowBits],
             "votequorum.reconfigure": ["nodeid": same, "value": same, "param": same],
             "votequorum.qdevice-reg": ["operation": same, "name": same],
             "votequorum.qdevice-reconfigure": ["oldname": same, "newname": same],

@@ -70,6 +70,12 @@ struct LayoutChecker {
         func broken(_ path: String, _ expected: String) -> (SentMessage.Field, String)? {
             message[path].map { ($0, expected) }
         }
+        // Only knet sets this field, and it routes the tokens by it.
+        if message.isInsideKnet, message.name.hasSuffix("token"), let target = message.number("target_nodeid"),
+            !nodes.contains(UInt32(clamping: target))
+        {
+            return broken("target_nodeid", "a node id")
+        }
         switch message.name {
         case "join" where message.number("proc_list_entries") == 0 && message.number("nodeid") != 0:
             return broken("proc_list_entries", "at least 1")

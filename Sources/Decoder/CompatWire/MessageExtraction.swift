@@ -48,8 +48,9 @@ extension SentMessage {
         let knet = nodes(from: "knet", in: packet)
         if let totem = nodes(from: "totem", in: packet) {
             let isKnown = name != knetData && name != "other"
-            let message = SentMessage(isKnown ? name : unknown, .totem, totem, of: packet, source)
+            var message = SentMessage(isKnown ? name : unknown, .totem, totem, of: packet, source)
             guard let knet else { return [message] }
+            message.isInsideKnet = true
             return [SentMessage(knetData, .knet, knet.lowerBound..<totem.lowerBound, of: packet, source), message]
         }
         guard let knet else { return [] }

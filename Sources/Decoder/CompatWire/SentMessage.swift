@@ -32,6 +32,7 @@ struct SentMessage: Sendable {
     var name: String
     var layer: Layer
     var dialect: Dialect?
+    var isInsideKnet = false
     var sender: UInt32
     var capture = ""
     var frame: Int

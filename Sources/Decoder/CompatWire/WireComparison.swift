@@ -184,12 +184,28 @@ package struct WireComparison {
         let candidates = other.traffic.conforming.values.compactMap { $0[message.length] }.filter { candidate in
             // Messages that have all grown alike share a changed structure, whatever their new lengths coincide with.
             let hasGrownAlike = growth != 0 && growth == Self.growth(of: candidate.name, on: side, over: other)
+            // With the same layout, another id would not explain why the message does not fit.
+            let hasSameLayout = !message.isUnknown && candidate.fields.map(\.path) == message.fields.map(\.path)
             return candidate.layer == message.layer && candidate.name != message.name && !hasGrownAlike
-                && side.traffic.conforming[candidate.name] == nil
+                && side.traffic.conforming[candidate.name] == nil && !hasSameLayout
         }
         guard let original = candidates.min(by: { $0.name < $1.name }),
             let id = original["header.id"] ?? original["cmd"] ?? original["type"]
         else { return nil }
+        if message.isUnknown, message.layer == .totem, let version = original["version"],
+            let value = message.bytes.dropFirst(version.range.lowerBound).first, version.value != .number(UInt64(value))
+        {
+            return Finding(
+                kind: .format,
+                name: "totem",
+                field: version.path,
+                offset: version.range.lowerBound,
+                summary: "Totem's version is \(value) from \(side.build), but \(version.value) from \(other.build)",
+                build: side.build,
+                own: message,
+                other: original
+            )
+        }
         let meaning = message.isUnknown ? "an unknown \(id.path)" : "the \(id.path) of \(message.name)"
         return Finding(
             kind: .renumbered,

@@ -69,7 +69,8 @@ import WireFormat
         try FileManager.default.copyItem(atPath: Self.small + "/stop.pcap.gz", toPath: stored)
         var proposal = try FixtureProposal(captures: [stored], keys: [], clusters: [], catalogue: catalogue)
         proposal.settings.shows = "node 2 stops"
-        _ = try proposal.write(as: "stop", behaviourOnly: true)
+        #expect(throws: FixtureError.self) { try proposal.write(as: "../stop", behaviourOnly: true) }
+        #expect(try proposal.write(as: "stop", behaviourOnly: true).contains("sync.barrier"))
         let fixture = try catalogue.fixture("corosync-3/stop")
         let changed = fixture.with(captures: [Self.small + "/stop-changed.pcap.gz"], keys: [])
         let text = failure(FixtureVerifier().verify(changed))
@@ -94,6 +95,17 @@ import WireFormat
         let aru = 21..<25
         let text = try failure(Self.totem, changing: "token") { for index in aru { $0.swapAt(index, index + 4) } }
         #expect(text.hasPrefix("token from the new build: aru") && text.contains("from the stored build"))
+    }
+
+    @Test func implausibleValuesInsideKnetAreNamed() throws {
+        let knet = "corosync-3/3.1.7-knet-form"
+        let totem = 14
+        let target = try failure(knet, changing: "token") { $0[totem + 9] = 0 }
+        #expect(target.hasPrefix("token from the new build: target_nodeid is 0"))
+        let swapped = try failure(knet, changing: "token") { $0[totem + 45..<totem + 49].reverse() }
+        #expect(swapped.hasPrefix("token from the new build: fcc is 0x"))
+        let version = try failure(knet, changing: "token") { $0[totem + 2] = 4 }
+        #expect(version.hasPrefix("Totem's version is 4 from the new build, but 3"))
     }
 
     @Test func changesOfKernelCmanFail() throws {

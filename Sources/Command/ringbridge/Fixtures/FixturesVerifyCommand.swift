@@ -72,7 +72,9 @@ struct FixturesVerifyCommand: ParsableCommand {
             // A name can also be a part of other names.
             let exact = fixtures.filter { names.contains($0.name) }
             guard exact.count == 1 || fixtures.count == 1 else {
-                throw ValidationError("--capture needs the name of one fixture, but \(fixtures.count) match")
+                throw ValidationError(
+                    "--capture needs the name of one fixture, but \(fixtures.count) match, such as \(fixtures[0].name)"
+                )
             }
             fixtures = [(exact.first ?? fixtures[0]).with(captures: capture, keys: key)]
         }

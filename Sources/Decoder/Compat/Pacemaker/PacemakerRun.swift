@@ -130,7 +130,8 @@ final class PacemakerRun {
         }
         let name = joiner.build.name
         let rule = "once the DC runs \(leader.name), do not start a node with \(name) or roll one back"
-        rules.append(UpgradeRule(rule: rule, evidence: "the DC (\(other)) refuses \(name) (\(own)), as documented"))
+        let evidence = "\(name) (\(own)) cannot join the DC (\(other)), as documented"
+        rules.append(UpgradeRule(rule: rule, evidence: evidence))
         powerOff(number)
     }
 

@@ -4,10 +4,14 @@ import TotemWire
 struct BehaviourCheck {
     /// A ring that lasts fewer seconds is treated as an accident of timing.
     private static let lasting = 2.0
+    /// The same for the growing rings at the beginning, which depend on the order in which the nodes start.
+    private static let lastingAtStart = 10.0
+    /// A scenario has these messages in every recording or in none.
+    private static let certainMessages = ["token", "join", "commit-token", "mcast", "sync.barrier", "cpg.mcast"]
 
     let timeline: CaptureTimeline
 
-    /// The behaviour that the packets show: the rings that lasted, and the nodes that left.
+    /// The behaviour that the packets show: the rings that lasted, the nodes that left, and the messages.
     var draft: Behaviour {
         var behaviour = Behaviour()
         var spans: [RingID: (begin: Double, end: Double)] = [:]
@@ -15,12 +19,21 @@ struct BehaviourCheck {
             let span = spans[presence.ring] ?? (begin: presence.begin, end: presence.end)
             spans[presence.ring] = (min(span.begin, presence.begin), max(span.end, presence.end))
         }
+        var previousDuration = 0.0
         for (ring, span) in spans.sorted(by: { $0.value.begin < $1.value.begin })
         where span.end - span.begin >= Self.lasting {
             let members = timeline.members(of: ring).sorted()
-            if members.count > 1, members != behaviour.rings.last { behaviour.rings.append(members) }
+            guard members.count > 1, members != behaviour.rings.last else { continue }
+            if behaviour.rings.count == 1, previousDuration < Self.lastingAtStart,
+                Set(members).isSuperset(of: behaviour.rings[0])
+            {
+                behaviour.rings = []
+            }
+            behaviour.rings.append(members)
+            previousDuration = span.end - span.begin
         }
         behaviour.leaves = Set(timeline.totemLeaves.map(\.node)).sorted()
+        if !behaviour.isEmpty { behaviour.messages = Self.certainMessages.filter(occurs) }
         return behaviour
     }
 
@@ -51,12 +64,15 @@ struct BehaviourCheck {
         if let node = expected.leaves.first(where: { !leaves.contains($0) }) {
             return .failed("node \(node) sends no LEAVE")
         }
-        func occurs(_ message: String) -> Bool { timeline.messages[message] != nil || timeline.carried[message] != nil }
         if let message = expected.messages.first(where: { !occurs($0) }) { return .failed("no \(message) occurs") }
         if let message = expected.absentMessages.first(where: occurs) {
             return .failed("\(message) occurs, but must not")
         }
         return .passed("\(expected.rings.count) rings")
+    }
+
+    private func occurs(_ message: String) -> Bool {
+        timeline.messages[message] != nil || timeline.carried[message] != nil
     }
 
     private func rings(of node: UInt32) -> [[UInt32]] {

@@ -69,7 +69,7 @@ public struct FixtureVerifier: Sendable {
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
             add("departures", DepartureCheck(timeline: timeline).outcome(expected.departures))
             add("deliveries", DeliveryCheck(timeline: timeline, views: expected.views).outcome(expected.receptions))
-        } else {
+        } else if expected.behaviour.isEmpty || !expected.views.isEmpty {
             add("views", .skipped("expected.yaml is a draft: its values come from the decoder itself"))
         }
         if let reason = vacuity(of: result.checks) {
@@ -100,6 +100,7 @@ public struct FixtureVerifier: Sendable {
         let wanted = fixture.settings.dialect
         guard timeline.dialects[wanted] != nil else {
             if timeline.encrypted > 0 { return .failed("no key decrypts its \(timeline.encrypted) encrypted packets") }
+            if timeline.dialects.isEmpty { return .failed("no packet is \(wanted), or of any other known dialect") }
             return .failed(
                 "no packet is \(wanted); the packets are \(timeline.dialects.keys.sorted().joined(separator: ", "))"
             )

@@ -15,6 +15,9 @@ public struct FixtureProposal {
         settings.keys = try keys.map { try catalogue.relative($0) }
         settings.clusters = clusters
         reading = try FixtureDraft.read(captures, keys: keys, clusters: clusters)
+        guard reading.timeline.packets > 0 else {
+            throw FixtureError(captures.joined(separator: ", "), "has no packets; check the interface and the filter")
+        }
         settings.dialect = reading.timeline.mainDialect ?? ""
         settings.nodes = reading.timeline.nodes
     }
@@ -89,6 +92,7 @@ public struct FixtureProposal {
                 "no packet of a known dialect, so no expectations can be derived"
             )
         }
+        try FixtureCatalogue.checkName(name)
         let draft = FixtureDraft(catalogue)
         let full = "\(settings.dialect)/\(name)"
         let directory = "\(catalogue.fixturesDirectory)/\(full)"
