@@ -47,6 +47,8 @@ ONLY_VICTIMS_FAIL = {
 VICTIM_LOGS_PAUSES = {Cause.PAUSE, Cause.SHORT_PAUSE, Cause.OVERLOAD, Cause.TIMEOUTS}
 """A node with a far longer token timeout than its ring logs pauses on an idle machine too."""
 STARVED = re.compile("was not scheduled|Process pause detected")
+LOCKED_OUT = "is incompatible with DC's"
+"""An upgraded node that is slow to find the others elects itself, and can then lock out a bystander."""
 FAILED = re.compile(r"Failed to receive the leave message\. failed:([ \d]+)")
 
 
@@ -59,7 +61,8 @@ def unplanned(plan: Plan, entries: Sequence[Entry], fault: float, fenced: float 
         is_starved = bool(STARVED.search(entry.text)) and not may_log_pauses
         has_timed_out = is_calm and (bool(failed) or "A processor failed" in entry.text)
         has_lost_bystander = plan.cause in ONLY_VICTIMS_FAIL and not is_victim and not failed <= set(plan.victims)
-        if entry.host in plan.members and (is_starved or has_timed_out or has_lost_bystander):
+        is_locked_out = LOCKED_OUT in entry.text and not is_victim
+        if entry.host in plan.members and (is_starved or has_timed_out or has_lost_bystander or is_locked_out):
             return entry
     return None
 

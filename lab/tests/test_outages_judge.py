@@ -46,7 +46,11 @@ def truth(cause, traffic=(PING,), log=(), stopped=(), fenced=(), service=((1, -5
     document = {
         "plan": plan | {"logs": [{"form": "syslog"}] * 5} | changes,
         "hosts": {
-            str(host): {"addresses": [f"10.0.0.{host}"], "role": "node" if host < 20 else "stranger"}
+            str(host): {
+                "name": f"n{host}",
+                "addresses": [f"10.0.0.{host}"],
+                "role": "node" if host < 20 else "stranger",
+            }
             for host in (1, 2, 3, 4, 21)
         },
         "absent": changes.get("absent", []),
@@ -216,6 +220,17 @@ class FirstFinding(unittest.TestCase):
         outcomes = [outcome(case, finding("partition", nodes)) for nodes in ((1, 2), (3, 4), (3,))]
         self.assertEqual(outcomes, [Outcome.NAMED, Outcome.NAMED, Outcome.WRONG_NODE])
 
+    def test_a_name_stands_for_its_node(self):
+        case = truth("monitor-fails", service=[(3, -9, 1), (2, 5, 60)])
+        for name, restart, expected in (
+            ("n3", "n2", Outcome.NAMED),
+            ("n2", "n2", Outcome.WRONG_NODE),
+            ("install", "n2", Outcome.WRONG_NODE),
+            ("n3", "n1", Outcome.BROKEN_CHAIN),
+        ):
+            answer = finding("resource-failed", [], names=[name], restart_names=[restart])
+            self.assertEqual(outcome(case, answer, source="logs"), expected)
+
     def test_the_link_must_be_right(self):
         outcomes = [outcome(truth("dead-link"), finding("link-down", links=[link])) for link in (1, 0)]
         self.assertEqual(outcomes, [Outcome.NAMED, Outcome.WRONG_NODE])
@@ -250,7 +265,8 @@ class CriticalFindings(unittest.TestCase):
     def test_the_logs_of_two_nodes_may_leave_the_side_open(self):
         case, causes = truth("firewall-reject", nodes=2, victims=[2]), "one-way firewall-reject"
         both = judge([finding(causes, [1, 2])], case, "logs")
-        self.assertEqual((both.outcome, both.false_criticals), (Outcome.WRONG_NODE, ()))
+        self.assertEqual((both.outcome, both.false_criticals), (Outcome.UNDECIDABLE, ()))
+        self.assertEqual(outcome(case, finding(causes, [1, 2]), source="both"), Outcome.WRONG_NODE)
         self.assertTrue(judge([finding(causes, [1])], case, "logs").false_criticals)
         self.assertTrue(judge([finding(causes, [1, 2])], case, "packets").false_criticals)
 

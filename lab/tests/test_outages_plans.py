@@ -203,6 +203,9 @@ class Recording(unittest.TestCase):
                 is not None
             )
 
+        lockout = "Local feature set (3.16.1) is incompatible with DC's (3.20.0)"
+        self.assertTrue(is_spoiled(Cause.MISSING_AGENT, lockout, 1))
+        self.assertFalse(is_spoiled(Cause.OLD_FEATURE_SET, lockout, 3))
         lost, starved = (
             "Failed to receive the leave message. failed: ",
             "Corosync main process was not scheduled (@1) for 2500 ms",

@@ -60,6 +60,9 @@ class Finding:
     """Whether the service is said to have stayed down."""
     names_witnesses: bool = False
     """Whether `nodes` and `addresses` are all that the summary mentions, and not just those at fault."""
+    names: frozenset[str] = frozenset()
+    restart_names: frozenset[str] = frozenset()
+    """Logs without a membership show no node IDs. These then stand for `nodes` and `restarts`."""
 
 
 def _released(finding: dict[str, Any]) -> Finding:
@@ -80,6 +83,7 @@ def _finding(finding: dict[str, Any]) -> Finding:
         settings = [finding["setting"]] if "setting" in finding else finding.get("settings") or SETTINGS
         causes = causes - {"config-mismatch"} | {f"config-mismatch:{setting}" for setting in settings}
     service = [each for each in finding.get("consequences", ()) if each.get("resource") == SERVICE]
+    unnumbered = " ".join(each["summary"] for each in service if not each["nodes"])
     return Finding(
         finding["severity"],
         frozenset(causes),
@@ -90,6 +94,8 @@ def _finding(finding: dict[str, Any]) -> Finding:
         finding["summary"],
         frozenset(node for each in service if each["kind"] == "resource-started" for node in each["nodes"]),
         any(each["kind"] == "resource-down" for each in service),
+        names=frozenset(finding.get("names", ())),
+        restart_names=frozenset(re.findall(r"started on (\S+), after", unnumbered)),
     )
 
 

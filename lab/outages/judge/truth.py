@@ -14,9 +14,9 @@ from lab.outages.judge.traffic import Packet, packets
 HEALTHY = {"nothing", "planned-stop", "planned-restart", "rolling-restart", "join", "reload"}
 HEALTHY |= {"planned-move", "maintenance", "planned-reboot", "upgrade", "disabled"}
 IN_MESSAGES = {"monitor-fails", "monitor-hangs", "starts-nowhere", "stop-fails", "old-feature-set", "newer-cib"}
-IN_MESSAGES |= {"missing-agent"}
+IN_MESSAGES |= {"missing-agent", "forgotten-ban"}
 """The faults that Pacemaker's messages state, if the capture is readable."""
-IN_PACEMAKER = IN_MESSAGES | {"fence-request", "pacemaker-crash", "uplink-lost", "forgotten-ban", "rejected-config"}
+IN_PACEMAKER = IN_MESSAGES | {"fence-request", "pacemaker-crash", "uplink-lost", "rejected-config"}
 IN_PACEMAKER |= {"old-schema", "started-at-boot"}
 """The faults that the ring has no part in."""
 COMPLICATIONS = {"fence-race": "isolation", "fencing-fails": "power-loss", "short-token": "timeouts"}
@@ -127,6 +127,7 @@ class Truth:
         self.hosts: dict[str, int] = {
             address: int(number) for number, host in document["hosts"].items() for address in host["addresses"]
         }
+        self.numbers: dict[str, int] = {host["name"]: int(number) for number, host in document["hosts"].items()}
         self.strangers = {int(number) for number, host in document["hosts"].items() if host["role"] == "stranger"}
         self.stopped: set[int] = {
             host for event in document["events"] if event["action"] == "stop" for host in event["hosts"]

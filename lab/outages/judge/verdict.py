@@ -55,6 +55,8 @@ ON_A_PATH = {"packet-loss", "slow-link", "mtu", "multicast", "dead-link", "flapp
 """With two nodes, these need no node: there is only one path."""
 MUTUAL = ON_A_PATH | {"isolation", "deaf", "mute", "key", "cipher", "hash", "transport", "version", "port", "timeouts"}
 """With two nodes, either is at fault as much as the other."""
+MIRRORED = {"firewall-drop", "firewall-reject", "duplicate-address"}
+"""knet gives up the link at both ends, so the logs of two nodes are the same whichever node has one of these."""
 ANONYMOUS_IN_LOGS = {
     "packet-loss",
     "slow-link",
@@ -113,8 +115,13 @@ def true_names(truth: Truth) -> set[str]:
 
 
 def _blamed(finding: Finding, truth: Truth) -> set[int]:
-    """An unknown address counts as a host 0."""
-    return set(finding.nodes) | {truth.hosts.get(address, 0) for address in finding.addresses}
+    """An unknown address or name counts as a host 0."""
+    nodes = set(finding.nodes) or {truth.numbers.get(name, 0) for name in finding.names}
+    return nodes | {truth.hosts.get(address, 0) for address in finding.addresses}
+
+
+def _restarts(finding: Finding, truth: Truth) -> set[int]:
+    return set(finding.restarts) | {truth.numbers.get(name, 0) for name in finding.restart_names}
 
 
 def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
@@ -125,7 +132,9 @@ def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
         return False
     if cause == "started-at-boot":
         return truth.victim in blamed and blamed <= truth.service_hosts
-    if cause in ("qdevice", "forgotten-ban") or (cause == "multicast" and truth.variant % 2 == 0):
+    if cause == "forgotten-ban":
+        return blamed <= truth.victims
+    if cause == "qdevice" or (cause == "multicast" and truth.variant % 2 == 0):
         return True
     if not blamed:
         is_anonymous = source == "logs" and cause in ANONYMOUS_IN_LOGS and not truth.logged("[KNET  ] link:")
@@ -137,6 +146,8 @@ def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
         return {truth.hosts.get(address, 0) for address in finding.addresses} <= truth.strangers
     if is_pair and cause in MUTUAL:
         return blamed <= truth.nodes
+    if is_pair and cause in MIRRORED and source == "logs" and truth.transport == "knet" and len(finding.causes) > 1:
+        return truth.victim in blamed and blamed <= truth.nodes
     if cause == "partition":
         return blamed in (truth.victims, truth.nodes - truth.victims)
     if cause == "too-many-stopped":
@@ -154,7 +165,8 @@ def _has_true_consequences(finding: Finding, truth: Truth) -> bool:
         "fencing-failed": truth.logged("was not terminated"),
         "fence-race": truth.was_race,
     }
-    is_service_right = finding.restarts <= truth.service_hosts and finding.is_service_down <= truth.is_service_down
+    restarts = _restarts(finding, truth)
+    is_service_right = restarts <= truth.service_hosts and finding.is_service_down <= truth.is_service_down
     return is_service_right and all(happened.get(kind, True) for kind in finding.consequences)
 
 
@@ -172,9 +184,8 @@ def _has_whole_chain(finding: Finding, truth: Truth, source: str) -> bool:
     if truth.cause in ("starts-nowhere", "missing-agent", "forgotten-ban"):
         return finding.is_service_down
     is_on_the_service = truth.cause in ("monitor-fails", "monitor-hangs", "stop-fails", "uplink-lost")
-    return not is_on_the_service or (
-        bool(finding.restarts) == bool(truth.restarts) and finding.restarts <= truth.restarts
-    )
+    restarts = _restarts(finding, truth)
+    return not is_on_the_service or (bool(restarts) == bool(truth.restarts) and restarts <= truth.restarts)
 
 
 def is_true(finding: Finding, truth: Truth, source: str) -> bool:
