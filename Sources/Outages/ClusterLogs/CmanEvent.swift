@@ -22,5 +22,7 @@ public enum CmanEvent: Sendable, Hashable {
     /// Nil for the writer.
     case joinRefused(name: String?)
     case transitionStuck
+    /// The other nodes have a newer cluster.conf.
+    case configOutdated
     case fragment(Fragment)
 }

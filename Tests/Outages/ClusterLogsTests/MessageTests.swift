@@ -137,7 +137,7 @@ struct MessageTests {
                     .failed
                 ),
                 "Operation 'on' targeting beta by alpha for pacemaker-controld.5@alpha: OK (complete)": nil,
-                "Operation 'reboot' [77] targeting beta using fence-beta returned 0": nil,
+                "Operation 'off' [77] targeting beta using fence-beta returned 0": nil,
                 "Peer beta was not terminated (reboot) by the cluster on behalf of x: error": .fencing(
                     target: "beta",
                     .failed

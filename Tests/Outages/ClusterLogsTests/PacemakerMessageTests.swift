@@ -17,6 +17,24 @@ struct PacemakerMessageTests {
         .pacemaker(.result(.init("my_db", action, on: node, outcome)))
     }
 
+    @Test func earlyReleases() throws {
+        try expect(
+            .fencing(target: "fir", .failed),
+            "Peer fir was terminated (reboot) by elm for elm (ref=1a): Operation timed out",
+            "remote_op_done: Operation reboot of fir by <no-one> for elm[1a]: Operation timed out"
+        )
+        try expect(
+            .fencing(target: "fir", .succeeded),
+            "Peer fir was terminated (reboot) by elm for elm (ref=1a): OK",
+            "remote_op_done: Operation reboot of fir by elm for elm[1a]: OK"
+        )
+        try expect(
+            .pacemaker(.planned(.init(.move, "db", on: "elm", to: "fir"))),
+            "LogActions: Move resource db\t(Started elm -> fir)"
+        )
+        try expect(.pacemaker(.activeTwice(resource: "db")), "Resource ocf::pgsql:db appears to be active on 2 nodes.")
+    }
+
     @Test func results() throws {
         try expect(
             result(.start, .succeeded),

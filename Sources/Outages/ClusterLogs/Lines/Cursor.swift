@@ -35,8 +35,22 @@ struct Cursor {
         count -= length
     }
 
+    /// A Bloom filter of the pairs of adjacent bytes. That of a text includes those of its parts.
+    var pairs: UInt64 {
+        guard let start else { return 0 }
+        var bits: UInt64 = 0
+        var index = 1
+        while index < count {
+            bits |= 1 &<< UInt64(start[index &- 1] &* 5 &+ start[index])
+            index &+= 1
+        }
+        return bits
+    }
+
+    /// `word` is not empty.
+    @inline(__always)
     func starts(with word: StaticString) -> Bool {
-        guard let start, count >= word.utf8CodeUnitCount else { return false }
+        guard let start, count >= word.utf8CodeUnitCount, start[0] == word.utf8Start[0] else { return false }
         return memcmp(start, word.utf8Start, word.utf8CodeUnitCount) == 0
     }
 
@@ -49,12 +63,21 @@ struct Cursor {
 
     /// Where `word`, which is not empty, first occurs.
     func offset(of word: [UInt8]) -> Int? {
-        guard let start, let found = memmem(start, count, word, word.count) else { return nil }
-        return UnsafeRawPointer(found) - UnsafeRawPointer(start)
+        // memmem builds a table in each call, which costs more than the search of a short line.
+        let anchor = word[0] == 0x20 && word.count > 1 ? 1 : 0
+        var offset = 0
+        while let start, offset + word.count <= count,
+            let found = memchr(start + offset + anchor, Int32(word[anchor]), count - word.count - offset + 1)
+        {
+            offset = UnsafeRawPointer(found) - UnsafeRawPointer(start) - anchor
+            if memcmp(start + offset, word, word.count) == 0 { return offset }
+            offset += 1
+        }
+        return nil
     }
 
     /// Consumes `word` if it comes next.
-    @discardableResult
+    @discardableResult @inline(__always)
     mutating func skip(_ word: StaticString) -> Bool {
         guard starts(with: word) else { return false }
         advance(word.utf8CodeUnitCount)
@@ -72,8 +95,10 @@ struct Cursor {
     /// Consumes everything before the first space or one of the `stops`.
     mutating func word(until stops: StaticString = "") -> Cursor {
         var length = 0
-        while self[length] > 0x20, memchr(stops.utf8Start, Int32(self[length]), stops.utf8CodeUnitCount) == nil {
-            length += 1
+        while let start, length < count, start[length] > 0x20 { length &+= 1 }
+        for index in 0..<stops.utf8CodeUnitCount {
+            guard let start, let stop = memchr(start, Int32(stops.utf8Start[index]), length) else { continue }
+            length = UnsafeRawPointer(stop) - UnsafeRawPointer(start)
         }
         defer { advance(length) }
         return prefix(length)
@@ -98,12 +123,15 @@ struct Pattern: Sendable, ExpressibleByStringLiteral {
     private let literals: [[UInt8]]
     /// The first byte of every match; nil if the pattern begins with `{}`.
     let initial: UInt8?
+    /// A line can match only if its `Cursor.pairs` include these.
+    let pairs: UInt64
 
     init(stringLiteral template: String) {
         literals = template.split(separator: "{", omittingEmptySubsequences: false).map {
             Array($0.utf8.drop { $0 == 0x7D })
         }
         initial = literals[0].first
+        pairs = literals.reduce(0) { bits, literal in bits | literal.withUnsafeBytes { Cursor($0).pairs } }
     }
 
     /// The text that each `{}` matched. Matching is non-greedy, but a final `{}` gets the rest of the line.
@@ -115,9 +143,28 @@ struct Pattern: Sendable, ExpressibleByStringLiteral {
         var values: [Cursor] = []
         for literal in literals.dropFirst() {
             guard let length = literal.isEmpty ? rest.count : rest.offset(of: literal) else { return nil }
+            if values.isEmpty { values.reserveCapacity(literals.count - 1) }
             values.append(rest.prefix(length))
             rest.advance(length + literal.count)
         }
         return values
     }
+}
+
+extension String {
+    /// As `contains`, but by bytes, which is many times faster.
+    func has(_ word: StaticString) -> Bool {
+        var text = self
+        return text.withUTF8 { bytes in
+            bytes.baseAddress.flatMap { memmem($0, bytes.count, word.utf8Start, word.utf8CodeUnitCount) } != nil
+        }
+    }
+
+    /// As `lowercased`, but without the tables of Unicode.
+    var lowercasedASCII: String {
+        String(decoding: utf8.map { $0 &- UInt8(ascii: "A") < 26 ? $0 | 0x20 : $0 }, as: UTF8.self)
+    }
+
+    /// The parts between spaces and tabs.
+    var words: [String] { utf8.split { $0 <= 0x20 }.map { String(Substring($0)) } }
 }

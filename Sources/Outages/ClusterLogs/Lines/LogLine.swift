@@ -121,6 +121,8 @@ struct LogLine {
         return rest.equals(": ") && !digits.isEmpty ? name : prefix.prefix(0)
     }
 
+    private static let structuredData: Pattern = "[{}] {}"
+
     /// `HOST PROGRAM PID MSGID [DATA] message`
     private mutating func readRFC5424() -> Bool {
         var fields: [Cursor] = []
@@ -130,7 +132,7 @@ struct LogLine {
         }
         host = fields[0]
         program = Program(tag: fields[1])
-        if !message.skip("-") { message = Pattern("[{}] {}").match(message)?[1] ?? message }
+        if !message.skip("-") { message = Self.structuredData.match(message)?[1] ?? message }
         return true
     }
 

@@ -182,7 +182,14 @@ struct LogStream {
             freed += entries[index].cost
             if entries[index].kind == .booted { timeBeforeMarker[entries[index].line] = nil }
         }
-        entries = entries.indices.filter { isKept[$0] }.map { entries[$0] }
+        // Swapping spares the copy of each event that stays.
+        var kept = 0
+        for index in entries.indices where isKept[index] {
+            entries.swapAt(kept, index)
+            kept += 1
+        }
+        entries.removeLast(entries.count - kept)
+        if entries.capacity > 4 * kept { entries = entries.map { $0 } }
         return freed
     }
 }

@@ -160,7 +160,8 @@ struct MessageRule: Sendable {
         case .other: return reading
         }
         let rules = table.rules[Int(body[0])]
-        for index in rules.indices {
+        let absentPairs = ~body.pairs
+        for index in rules.indices where rules[index].pattern.pairs & absentPairs == 0 {
             guard let values = rules[index].pattern.match(body) else { continue }
             reading.isKnown = true
             reading.kinds = rules[index].kinds(Values(all: values, time: time)).compactMap { $0 }

@@ -1,4 +1,4 @@
-/// Pacemaker 1.1 to 3.0. The comments name the files of Pacemaker 2.1; older wordings follow the newer ones.
+/// Pacemaker 1.1 to 3.0. The comments name the files of Pacemaker 2.1; older wordings have their own position.
 extension MessageRule {
     static let pacemaker: [MessageRule] = Array(
         [operations, scheduler, fencer, membership, daemons, administration, versions].joined()
@@ -9,14 +9,16 @@ extension MessageRule {
         MessageRule("Result of {} operation for {} on {}: {}") { values in
             result(values[1], values[0], on: values[2], values[3])
         },
-        MessageRule("Operation {}: {} (node={},") { result(key: $0[0], on: $0[2], $0[1]) },
+        MessageRule("Operation {}: {} (node={},") { result(key: $0[0], on: $0[2], $0[1]) },  // crmd/lrm.c:2126@pcmk1-12
+        // crmd/lrm.c:1990@pcmk1-7
         MessageRule("LRM operation {} ({}) {}") { result(key: $0[0], on: nil, $0[2]) },
         MessageRule("Transition {} action {} ({} on {}): expected '{}' but got '{}'") { values in
             result(key: values[2], on: values[3], values[5], hasFailed: true)
         },
-        MessageRule("Action {} ({}) on {} failed (target: {} vs. rc: {})") { values in
+        MessageRule("Action {} ({}) on {} failed (target: {} vs. rc: {})") { values in  // crmd/te_events.c:208@pcmk1-7
             result(key: values[1], on: values[2], PacemakerEvent.Outcome.text(ofStatus: values[4]), hasFailed: true)
         },
+        // crmd/te_events.c:166@pcmk1-7
         MessageRule("Updating failcount for {} on {} after failed {}: rc={}") { values in
             result(
                 values[0],
@@ -39,28 +41,34 @@ extension MessageRule {
             MessageRule("Unexpected result ({}) was recorded for {} of {} on {} at {}") { values in
                 recorded(values[2], values[1], on: values[3], values[0], isOld: values.isLongAgo(4))
             },
+            // lib/pengine/unpack.c:2427@pcmk1-12
             MessageRule("Processing failed op {} for {} on {}: {}") { recorded($0[1], $0[0], on: $0[2], $0[3]) },
             MessageRule("Processing failed {} of {} on {}: {}") { recorded($0[1], $0[0], on: $0[2], $0[3]) },
             MessageRule("Cluster node {} will be fenced: {}") { decided($0[0], $0[1]) },
             MessageRule("Remote node {} will be fenced: {}") { decided($0[0], $0[1]) },
-            MessageRule("Node {} will be fenced {}") { decided($0[0], $0[1]) },
+            MessageRule("Node {} will be fenced {}") { decided($0[0], $0[1]) },  // lib/pengine/unpack.c:55@pcmk1-7
             MessageRule("Fence ({}) {} '{}'") { decided($0[1], $0[2]) },
             MessageRule("Scheduling {}ode {} for {}") { values in
                 ["STONITH", "fencing"].contains(values.word(2)) ? decided(values[1], "") : nil
             },
             MessageRule("Cluster node {} is unclean: ", .pacemaker(.fencingBlocked)),
-            MessageRule("Cannot fence unclean nodes", .pacemaker(.fencingBlocked)),
+            MessageRule("Cannot fence unclean nodes", .pacemaker(.fencingBlocked)),  // pengine/allocate.c:1303@pcmk1-7
             MessageRule("Node {} is unclean but cannot be fenced", .pacemaker(.fencingBlocked)),
             MessageRule("Scheduling shutdown of node {}") { .pacemaker(.shutdownRequested(node: $0.word(0))) },
+            // pengine/allocate.c:1278@pcmk1-7
             MessageRule("Scheduling Node {} for shutdown") { .pacemaker(.shutdownRequested(node: $0[0])) },
+            // lib/pengine/native.c:70@pcmk1-2
+            MessageRule("Resource {}::{}:{} appears to be active on") {
+                .pacemaker(.activeTwice(resource: resource($0[2])))
+            },
             MessageRule("{}esource {} active on {} nodes") { .pacemaker(.activeTwice(resource: resource($0[1]))) },
-            MessageRule("Processing failed op {} on {}: {}") { values in
+            MessageRule("Processing failed op {} on {}: {}") { values in  // lib/pengine/unpack.c:2119@pcmk1-7
                 guard case .pacemaker(.result(let operation)) = result(key: values[0], on: values[1], values[2]) else {
                     return nil
                 }
                 return .pacemaker(.recordedFailure(operation, isOld: nil))
             },
-            MessageRule("Forcing {} away from {} after") { threshold($0[0], $0[1]) },
+            MessageRule("Forcing {} away from {} after") { threshold($0[0], $0[1]) },  // pengine/allocate.c:614@pcmk1-7
             MessageRule("{} cannot run on {} due to reaching migration threshold") { threshold($0[0], $0[1]) },
             MessageRule("Resource {} cannot run anywhere") {
                 .pacemaker(.cannotRunAnywhere(resource: resource($0[0])))
@@ -74,33 +82,47 @@ extension MessageRule {
     private static let fencer: [MessageRule] = [
         MessageRule("Requesting fencing ({}) of node {}") { fencing($0[0], $0.word(1), .requested) },
         MessageRule("Requesting fencing ({}) targeting node {}") { fencing($0[0], $0.word(1), .requested) },
+        // crmd/te_actions.c:128@pcmk1-7
         MessageRule("Executing {} fencing operation ({}) on {}") { fencing($0[0], $0.word(2), .requested) },
+        // fencing/remote.c:364@pcmk1-7
         MessageRule("Initiating remote operation {} for {}:") { fencing($0[0], $0[1], .requested) },
         MessageRule("Couldn't find anyone to fence ({}) {}") { fencing($0[0], $0.word(1), .failed) },
         MessageRule(pattern: "Client {} wants to fence ({}) {}") { values in
             let request = fencing(values[1], values.word(2), .requested)
             return [client(values[0], on: nil, of: request), request]
         },
+        // 1.1.2 logs "was terminated" whatever the result (crmd/te_utils.c:125@pcmk1-2).
+        MessageRule("Peer {} was terminated ({}) by {} (ref={}): {}") {
+            fencing($0[1], $0[0], $0[4] == "OK" ? .succeeded : .failed)
+        },
+        // crmd/te_utils.c:125@pcmk1-2
         MessageRule("Peer {} was terminated ({})") { fencing($0[1], $0[0], .succeeded) },
+        // crmd/te_utils.c:140@pcmk1-7
         MessageRule("Peer {} was not terminated ({})") { fencing($0[1], $0[0], .failed) },
         MessageRule(pattern: "Operation {} targeting {} for {}@{}: {}", kinds: fencingResult),
+        // fencing/remote.c:310@pcmk1-12
         MessageRule(pattern: "Operation {} of {} for {}@{}: {}", kinds: fencingResult),
+        // fencing/remote.c:140@pcmk1-7
+        MessageRule("Operation {} of {} by {}]: {}") { fencing($0[0], $0[1], $0[3] == "OK" ? .succeeded : .failed) },
         MessageRule("Too many failures ({}) to fence {}") { fencing("off", $0.word(1), .failed) },
+        // crmd/te_callbacks.c:579@pcmk1-12
         MessageRule("Too many failures to fence {}") { fencing("off", $0.word(0), .failed) },
+        // A level with several devices gets "off" and "on", so a reboot by one device is final.
+        MessageRule("Operation 'reboot' [{} targeting {} using {} returned 0") { fencing("reboot", $0[1], .succeeded) },
         MessageRule("Received manual confirmation that {}") { fencing("off", $0.word(0), .succeeded) },
         MessageRule("fence_{}[ {}ERROR", .fenceAgentError),
         MessageRule("fence_{}[ {}Failed", .fenceAgentError),
         MessageRule("fence_{}[ {}Unable", .fenceAgentError),
         MessageRule("We were allegedly just fenced", .pacemaker(.toldFenced)),
-        MessageRule("We were alegedly just fenced", .pacemaker(.toldFenced)),
+        MessageRule("We were alegedly just fenced", .pacemaker(.toldFenced)),  // crmd/te_utils.c:134@pcmk1-7
         MessageRule("Added '{}' to {}device list") { .pacemaker(.fenceDevice($0[0])) },
         MessageRule("{} is {}eligible to fence") { .pacemaker(.fenceDevice($0[0])) },
-        MessageRule("{} can {}fence (") { .pacemaker(.fenceDevice($0[0])) },
+        MessageRule("{} can {}fence (") { .pacemaker(.fenceDevice($0[0])) },  // fencing/commands.c:1204@pcmk1-12
     ]
 
     /// membership.c, cpg.c and corosync.c of lib/cluster.
     private static let membership: [MessageRule] = [
-        MessageRule(pattern: "Node {}[{}] - state is now {}") {
+        MessageRule(pattern: "Node {}[{}] - state is now {}") {  // lib/cluster/membership.c:710@pcmk1-12
             [named($0[0], $0.number(1)), peer($0[0], $0.word(2))]
         },
         MessageRule(pattern: "Node {} state is now {}") { values in
@@ -109,13 +131,15 @@ extension MessageRule {
         MessageRule("Node {} is now known as {}") { named($0.word(1), $0.number(0)) },
         MessageRule("Purged {} with id={} and/or uname={}") { named($0.word(2), $0.number(1)) },
         MessageRule("Purged {} with cluster layer ID {} and/or name={}") { named($0.word(2), $0.number(1)) },
+        // lib/cluster/membership.c:391@pcmk1-7
         MessageRule(pattern: "Node {}: id={} state={} (new)") { [named($0[0], $0.number(1)), peer($0[0], $0[2])] },
         MessageRule("do_shutdown of peer {} is complete") { .pacemaker(.shutdownRequested(node: $0[0])) },
-        MessageRule("Corosync connection lost", .corosyncGone),
+        MessageRule("Corosync connection lost", .corosyncGone),  // cib/main.c:447@pcmk1-7
+        // fencing/main.c:284@pcmk1-7
         MessageRule("AIS connection terminated", .corosyncGone),
         MessageRule("Quorum lost", .quorum(false)),
         MessageRule("Quorum acquired", .quorum(true)),
-        MessageRule("Membership {}: quorum lost", .quorum(false)),
+        MessageRule("Membership {}: quorum lost", .quorum(false)),  // lib/cluster/corosync.c:598@pcmk1-7
         MessageRule("Membership {}: quorum acquired", .quorum(true)),
         MessageRule("Connection to the CPG API failed", .corosyncGone),
     ]
@@ -129,15 +153,18 @@ extension MessageRule {
         MessageRule("Shutting cluster down because {} had fatal failure", .pacemaker(.gaveUp)),
         MessageRule("Shutting down and staying down", .pacemaker(.gaveUp)),
         MessageRule("The {} process ({}) can no longer be respawned", .pacemaker(.gaveUp)),
+        // mcp/pacemaker.c:166@pcmk1-7
         MessageRule("Pacemaker child process {} no longer wishes to be respawned", .pacemaker(.gaveUp)),
+        // lib/ais/plugin.c:477@pcmk1-7
         MessageRule("Child process {} exited (pid={}, rc={})") { $0[2] == "0" ? nil : died($0[0]) },
         MessageRule("Shutting down Pacemaker", .pacemaker(.stopping)),
-        MessageRule("Shuting down Pacemaker", .pacemaker(.stopping)),
+        MessageRule("Shuting down Pacemaker", .pacemaker(.stopping)),  // lib/ais/plugin.c:1098@pcmk1-7
         MessageRule("Shutdown complete", .pacemaker(.stopped)),
         MessageRule("Rebooting system") { _ in .selfFenced(reason: "Pacemaker reset the host") },
         MessageRule("The {} process ({}) terminated with signal") { died($0[0]) },
         MessageRule("The {} process ({}) exited: {}") { $0[2].hasPrefix("OK") ? nil : died($0[0]) },
-        MessageRule("Child process {} terminated with signal") { died($0.word(0)) },
+        MessageRule("Child process {} terminated with signal") { died($0.word(0)) },  // lib/ais/plugin.c:468@pcmk1-7
+        // mcp/pacemaker.c:177@pcmk1-12
         MessageRule("Child process {} ({}) exited: {}") { $0[2].hasPrefix("OK") ? nil : died($0[0]) },
         MessageRule("Subdaemon {}[{}] is unresponsive to IPC{}will now be killed") { died($0[0]) },
         MessageRule("pacemaker-{}[{}] is unresponsive to ipc{}have it killed") { died("pacemaker-" + $0[0]) },
@@ -233,7 +260,7 @@ extension MessageRule {
     private static func result(key: String, on node: String?, _ text: String, hasFailed: Bool = false) -> LogEvent.Kind?
     {
         var parts = key.split(separator: "_", omittingEmptySubsequences: false)
-        guard parts.count > 2, !key.contains(" "), let interval = Int(parts.removeLast()) else { return nil }
+        guard parts.count > 2, !key.has(" "), let interval = Int(parts.removeLast()) else { return nil }
         var action = String(parts.removeLast())
         if parts.count > 1, parts.last == "migrate" { action = parts.removeLast() + "_" + action }
         if action == "monitor", interval == 0 { action = "probe" }
@@ -260,10 +287,10 @@ extension MessageRule {
     private static func probe(_ name: String, on node: String?, _ text: String) -> LogEvent.Kind? {
         guard let outcome = outcome(text) else { return nil }
         if outcome == .succeeded { return .pacemaker(.foundRunning(resource: resource(name), node: node)) }
-        if text.lowercased().contains("not installed") {
+        if text.lowercasedASCII.has("not installed") {
             return .pacemaker(.notInstalled(resource: resource(name), node: node))
         }
-        if case .failed(let reason) = outcome, !probeFailures.contains(where: reason.lowercased().hasPrefix) {
+        if case .failed(let reason) = outcome, !probeFailures.contains(where: reason.lowercasedASCII.hasPrefix) {
             return nil
         }
         return .pacemaker(.result(PacemakerEvent.Operation(resource(name), .monitor, on: node, outcome)))
@@ -278,22 +305,22 @@ extension MessageRule {
     private static func outcome(_ text: String) -> PacemakerEvent.Outcome? {
         var words = text[...]
         if words.first?.isNumber == true, words.last == ")" { words = words.drop { $0 != "(" }.dropFirst().dropLast() }
-        let lowercased = words.lowercased()
+        let lowercased = String(words).lowercasedASCII
         if lowercased == "ok" || lowercased.hasPrefix("ok ") { return .succeeded }
-        let isHarmless = harmlessResults.contains(where: lowercased.hasPrefix) && !lowercased.contains("failed")
+        let isHarmless = harmlessResults.contains(where: lowercased.hasPrefix) && !lowercased.has("failed")
         return isHarmless || words.isEmpty ? nil : failure(String(words))
     }
 
     private static func failure(_ text: String) -> PacemakerEvent.Outcome {
-        let lowercased = text.lowercased()
-        let isTimeout = lowercased.hasPrefix("timed out") || lowercased.contains("did not complete within")
+        let lowercased = text.lowercasedASCII
+        let isTimeout = lowercased.hasPrefix("timed out") || lowercased.has("did not complete within")
         return isTimeout ? .timedOut : .failed(text)
     }
 
     private static func recorded(_ name: String, _ action: String, on node: String, _ text: String, isOld: Bool? = nil)
         -> LogEvent.Kind?
     {
-        if action == "probe", text.lowercased().hasPrefix("not installed") { return probe(name, on: node, text) }
+        if action == "probe", text.lowercasedASCII.hasPrefix("not installed") { return probe(name, on: node, text) }
         guard let action = action == "probe" ? .monitor : PacemakerEvent.Action(rawValue: action) else { return nil }
         let operation = PacemakerEvent.Operation(resource(name), action, on: node, failure(text))
         return .pacemaker(.recordedFailure(operation, isOld: isOld))
@@ -307,15 +334,15 @@ extension MessageRule {
     private static func plan(_ step: PacemakerEvent.Plan.Step, _ name: String, _ places: String, _ rest: String)
         -> LogEvent.Kind?
     {
-        // rsyslog writes a tab as #011.
-        let names = name.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
-        let words = places.split(separator: " ").map(String.init)
+        // rsyslog writes a tab as #011, and 1.1.2 has "Move resource NAME" (pengine/native.c:1218@pcmk1-2).
+        let names = name.words.dropFirst(name.hasPrefix("resource ") ? 1 : 0).map { String($0.prefix { $0 != "#" }) }
+        let words = places.words
         let nodes = words.filter { !notNodes.contains($0) }
         guard names.count == 1, let node = nodes.first, nodes.count <= 2 else { return nil }
-        var plan = PacemakerEvent.Plan(step, resource(String(names[0])), on: node, to: nodes.dropFirst().first)
-        plan.isCloneInstance = names[0].contains(":")
+        var plan = PacemakerEvent.Plan(step, resource(names[0]), on: node, to: nodes.dropFirst().first)
+        plan.isCloneInstance = names[0].has(":")
         plan.isPromoted = words[0] == "Master" || words[0] == "Promoted"
-        plan.isBlocked = words.contains("blocked") || rest.contains("blocked")
+        plan.isBlocked = words.contains("blocked") || rest.has("blocked")
         return .pacemaker(.planned(plan))
     }
 
@@ -325,17 +352,17 @@ extension MessageRule {
 
     private static func decided(_ target: String, _ text: String) -> LogEvent.Kind {
         let reason: PacemakerEvent.FenceReason =
-            if text.contains(" failed there") || text.contains(" is thought to be active there") {
-                text.contains("thought") ? .nodeLost : .resourceFailed(resource(text))
-            } else if text.contains("resource failure") {
+            if text.has(" failed there") || text.has(" is thought to be active there") {
+                text.has("thought") ? .nodeLost : .resourceFailed(resource(text))
+            } else if text.has("resource failure") {
                 .resourceFailed(nil)
-            } else if text.contains("no longer part of the cluster") || text.contains("expectedly down") {
+            } else if text.has("no longer part of the cluster") || text.has("expectedly down") {
                 .nodeLost
-            } else if text.contains("process is no longer available") {
+            } else if text.has("process is no longer available") {
                 .pacemakerLost
-            } else if text.contains("was requested") {
+            } else if text.has("was requested") {
                 .requested
-            } else if text.contains("has not been seen") {
+            } else if text.has("has not been seen") {
                 .unseen
             } else {
                 .other
@@ -344,7 +371,7 @@ extension MessageRule {
     }
 
     private static func fencing(_ action: String, _ target: String, _ step: LogEvent.FencingStep) -> LogEvent.Kind? {
-        // The action "on" is unfencing. The result of a single device has its process id here, and is not final.
+        // The action "on" is unfencing. The result of a single device has its process id here.
         guard ["reboot", "off", "poweroff"].contains(action.filter { $0 != "'" }) else { return nil }
         return .fencing(target: target.filter { $0 != "'" }, step)
     }
@@ -374,7 +401,7 @@ extension MessageRule {
 
     private static func peer(_ name: String, _ state: String) -> LogEvent.Kind? {
         // The controller also logs `Node NAME[ID] - expected state is now member`.
-        guard name != "(null)", !name.contains(" "), state == "lost" || state == "member" else { return nil }
+        guard name != "(null)", !name.has(" "), state == "lost" || state == "member" else { return nil }
         return .pacemaker(.peer(name: name, isMember: state == "member"))
     }
 
@@ -383,6 +410,6 @@ extension MessageRule {
     }
 
     private static func maintenance(_ value: String) -> LogEvent.Kind {
-        .pacemaker(.maintenance(isOn: ["true", "on", "yes", "1"].contains(value.lowercased())))
+        .pacemaker(.maintenance(isOn: ["true", "on", "yes", "1"].contains(value.lowercasedASCII)))
     }
 }

@@ -49,7 +49,7 @@ struct Repeats {
         case .rejectedPacket: return thin(.kind(kind), now)
         case .pacemaker(.attribute(let name, let node, _)): return thin(.attribute(name: name, node: node), now)
         case .pacemaker(.election), .pacemaker(.newerCIB), .pacemaker(.activeTwice), .pacemaker(.incompatible),
-            .cman(.quorumDiskFailed):
+            .cman(.quorumDiskFailed), .cman(.configOutdated):
             return fold(.kind(kind), now, within: Self.burst)
         // Each of Pacemaker's daemons logs these at each change.
         case .peerNamed(let node, _): return compare(kind, about: .node(node), at: time, within: .max)

@@ -148,7 +148,7 @@ struct FenceHistory {
         default:
             let index = fence(for: report)
             fences[index].last = sighting.time
-            note(step, sighting, in: &fences[index])
+            Self.note(step, sighting, in: &fences[index])
         }
     }
 
@@ -174,7 +174,7 @@ struct FenceHistory {
         return fences.count - 1
     }
 
-    private func note(_ step: Step, _ sighting: Sighting, in fence: inout Fence) {
+    private static func note(_ step: Step, _ sighting: Sighting, in fence: inout Fence) {
         switch step {
         case .decided(let event, let reason):
             if fence.decision == nil || fence.decision?.reason == .other && reason != .other {

@@ -150,6 +150,13 @@ extension ChainRules {
         .init("joinRefused", .warning, [.joinRefused], "{node} could not join: {line}") {
             if case .cman(.joinRefused) = $0.kind { true } else { false }
         },
+        .init(
+            "cmanLacksNewConfig",
+            .warning,
+            [.configMismatch],
+            "{node} could not load the new cluster.conf: {line}",
+            advice: Cause.configRejected.adviceForCman
+        ) { $0.kind == .cman(.configOutdated) },
         .init("transitionStuck", .critical, [.transitionStuck], "{node} gave up a transition that did not end") {
             $0.kind == .cman(.transitionStuck)
         },
