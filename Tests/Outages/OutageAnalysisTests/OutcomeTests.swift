@@ -83,7 +83,71 @@ import Testing
     @Test func aFailedFenceIsNotGoodWithoutRules() throws {
         var analysis = try ChainTests.analysis(["5 elm fenced[3]: fence fir failed"])
         analysis.namesCauses = false
-        #expect(analysis.report().end.verdict == .unknown)
+        #expect(analysis.report().findings[0].summary == "fir may be down for no known reason: was to be fenced")
+    }
+
+    @Test(arguments: [("forgotten-ban", ["writer"]), ("disabled", [])])
+    func aCaptureShowsAMissingServiceWithoutRules(_ name: String, _ missing: [String]) throws {
+        let source = try PacketReader(path: "\(Self.folder)/outages/\(name).pcap.gz")
+        var analysis = try RebuiltOutageTests.analysis(of: source, keys: [])
+        analysis.namesCauses = false
+        let report = analysis.report()
+        #expect(report.end.services.map(\.name) == ["writer"])
+        #expect(RebuiltOutageTests.alarms(report).compactMap(\.resource) == missing)
+    }
+
+    @Test func aFailureWithoutARecoveryIsAFindingWithoutRules() throws {
+        var analysis = try ChainTests.analysis(["5 elm crmd[5]: notice: Result of stop operation for db on elm: error"])
+        analysis.namesCauses = false
+        #expect(RebuiltOutageTests.alarms(analysis.report()).map(\.resource) == ["db"])
+    }
+
+    @Test func aCaptureThatEndsInAStalledRingIsNotGoodWithoutRules() throws {
+        let source = try PacketReader(path: "\(Self.folder)/outages/deaf.pcap.gz")
+        var analysis = try RebuiltOutageTests.analysis(of: source, keys: [])
+        analysis.namesCauses = false
+        #expect(analysis.report().end.verdict == .bad)
+    }
+
+    @Test(arguments: ["restarted-with-another-key", "restarted-on-another-port"])
+    func aCleanLeaveDoesNotExcuseWhatFollows(_ name: String) throws {
+        var analysis = try GeneratedOutageTests.analysis(name)
+        analysis.namesCauses = false
+        #expect(analysis.report().end.verdict == .bad)
+    }
+
+    @Test func aCrashFromWhichTheNodeDoesNotReturnIsCritical() throws {
+        let crash = "5 elm corosync[9]: corosync: totemsrp.c:1: main: Assertion `range < 9' failed."
+        #expect(try Self.alarms([crash]).map(\.outcome) == ["elm did not return"])
+    }
+
+    @Test func theAgentsReasonIsInTheHeadline() throws {
+        let alarms = try Self.alarms([
+            "4 elm pgsql(db)[7]: ERROR: no data directory",
+            "5 elm crmd[5]: notice: Result of start operation for db on elm: error",
+        ])
+        #expect(alarms.map(\.summary) == ["the start of db failed on elm: error (ERROR: no data directory)"])
+    }
+
+    @Test func theShutdownOfAFencedNodeIsNotPlanned() throws {
+        let shutdown = [
+            "90 elm crmd[5]: crit: We were allegedly just fenced by fir for fir!",
+            "91 elm corosync[9]: [MAIN  ] Node was shut down by a signal",
+        ]
+        let causes = try ChainTests.analysis(shutdown).report().findings.map(\.cause)
+        #expect(causes.contains("node-killed") && !causes.contains("planned-leave"))
+    }
+
+    @Test func aLateNoticeOfItsFencingLeavesTheNodeDown() throws {
+        let sequel = [
+            "29 fir pacemaker-fenced[3]: notice: Operation 'reboot' [7] targeting elm using ipmi returned 0 (OK)",
+            "90 elm crmd[5]: crit: We were allegedly just fenced by fir for fir!",
+            "91 fir corosync[9]: [TOTEM ] A new membership (1.30) was formed. Members joined: 1",
+            "92 fir corosync[9]: [TOTEM ] A new membership (2.34) was formed. Members left: 1",
+        ]
+        let report = try ChainTests.analysis(ChainTests.loss + ChainTests.fencing.prefix(4) + sequel).report()
+        #expect(report.end.nodes.map(\.state) == ["down", "running"])
+        #expect(report.findings[0].consequences.first { $0.kind == "node-fenced" }?.source == "messages:11")
     }
 
     @Test func aNodeThatIsAMemberOnlyOfItsOwnRingIsDown() throws {
@@ -116,6 +180,10 @@ import Testing
     @Test(arguments: [
         ("kernel: Out of memory: Killed process 812 (corosync) total-vm:9000kB", "daemon-died"),
         ("ringbridge[6]: the relay is gone: killed corosync to prevent a split brain; start it again", "relay-failed"),
+        ("corosync[6]: [CMAN  ] Can't get updated config version 9: too old.", "config-mismatch"),
+        ("openais[6]: [MAIN ] local node name \"elm\" not found in cluster.conf", "config-rejected"),
+        ("openais[6]: [SERV ] AIS Executive exiting (reason: could not fork).", "daemon-died"),
+        ("fenced[6]: daemon node 2 kill due to stateful merge", "undecided"),
         ("qdiskd[6]: <info> Heuristic: 'ping -c1 gateway' DOWN (3/3)", "node-isolated"),
         ("kernel: CMAN: Join request from fir rejected, config version local 4 remote 3", "join-refused"),
     ])

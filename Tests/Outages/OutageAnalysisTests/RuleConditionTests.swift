@@ -33,7 +33,6 @@ import Testing
         case .gatheringDespiteContact: (.capture("endless-gathering"), .capture("locked-crash"))
         case .severalAreAbsent:
             (.capture("dead-ring", listing: 1, 2, 3, 4, 5), .capture("dead-ring", listing: 1, 2, 3, 4))
-        case .absentWithoutClosedPort: (nil, .capture("token-skips-a-node"))
         case .portClosedAfterTimeToBoot: (.capture("boot-between-tokens"), .capture("locked-crash"))
         case .unreadableRingsStayApart: (.capture("busy-ring-other-key"), .capture("hold-cancels"))
         case .ringsTriedToMerge: (.settingsOnASwitch("busy-ring-other-key"), .capture("busy-ring-other-key"))
@@ -84,6 +83,8 @@ import Testing
         case .ownIDLeftTheRing: (exchange(of: 1), exchange(of: 2))
         case .ringUsesNoMulticast:
             (.logs(of: 3, over: "udpu", retransmissions), .logs(of: 3, over: "udp", retransmissions))
+        case .retransmitListOnlyGrows:
+            (retransmitLists((1...6).map { 1...$0 }), retransmitLists((1...6).map { $0...$0 }))
         case .probesFailOnPoorPaths:
             (
                 .logs(of: 3, over: "knet", [failedProbe]),
@@ -218,6 +219,10 @@ import Testing
     }
 
     // MARK: Situations
+
+    private func retransmitLists(_ lists: [ClosedRange<Int>]) -> RuleSituation {
+        .excerpt(lists.map { "5 elm corosync[9]: [TOTEM ] Retransmit List:" + $0.map { " \($0)" }.joined() })
+    }
 
     private var isolated: RuleSituation { loss(ofLast: 3, reforming: []) }
 

@@ -181,9 +181,7 @@ struct RuleSituation {
             let analysis = try GeneratedOutageTests.analysis("reboot-of-two")
             let onset = Moment(time: try #require(analysis.recording.first).time + seconds * Span.second)
             var deafness = OutageAnalysis.Observation(.hearsNobody, [.node(3)], from: onset, "").applying(
-                .logsShowNoICMPOrARP,
-                .adds(Cause.deafness),
-                ""
+                Rule(.logsShowNoICMPOrARP, when: true, .adds(Cause.deafness), "")
             )
             deafness.isOnlyLogged = true
             var evidence = Evidence()

@@ -19,8 +19,8 @@ import Testing
     }
 
     @Test func theOrderOfTheNamesDecidesAndNotThatOfTheEvidence() {
-        let earlier = Rule(.startedAlone, .leaves([.oneWay]), "")
-        let later = Rule(.portOrNodelistUnknown, .adds([.configMismatch]), "")
+        let earlier = Rule(.startedAlone, when: true, .leaves([.oneWay]), "")
+        let later = Rule(.portOrNodelistUnknown, when: true, .adds([.configMismatch]), "")
         #expect(silence.applying(earlier).applying(later).suggests == [.oneWay, .configMismatch])
         #expect(silence.applying(later).applying(earlier).suggests == [.oneWay, .configMismatch])
     }

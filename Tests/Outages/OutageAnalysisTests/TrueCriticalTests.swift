@@ -61,6 +61,16 @@ import Testing
         #expect(first.candidates.contains(cause) && first.nodes == [1, 2], "\(first.summary)")
     }
 
+    @Test(arguments: [true, false]) func unreadablePingsDoNotOutweighALinkThatStaysDown(_ staysDown: Bool) {
+        let analysis = CaptureAnalysis(inputs: [])
+        var evidence = Evidence()
+        evidence.observations = [Sign.silent, .pingsLost].map { .init($0, [.node(1)], from: Moment(time: 0), "") }
+        evidence.observations[0].isOnlyLogged = true
+        evidence.observations[0].isOpen = staysDown
+        CrossCheck(analysis: analysis, roster: Roster(analysis), timeouts: .standard).apply(to: &evidence)
+        #expect((Episode.all(of: evidence.observations).map(\.candidates) == [[.packetLoss]]) != staysDown)
+    }
+
     @Test func theLinkToALostNodeWasItsLast() throws {
         let alarms = try OutcomeTests.alarms(ChainTests.loss.filter { !$0.hasSuffix("no active links") })
         #expect(alarms.map { $0.candidates.contains("host-down") } == [true])

@@ -11,6 +11,7 @@ struct ChainRule<Subject>: Sendable {
     /// The `kind` and the advice of the finding, if they are not those of the first cause.
     let kind: String?
     let advice: String?
+    let confidence: Confidence
     let holds: @Sendable (Subject) -> Bool
 
     init(
@@ -20,6 +21,7 @@ struct ChainRule<Subject>: Sendable {
         _ reason: String,
         kind: String? = nil,
         advice: String? = nil,
+        confidence: Confidence = .shown,
         when holds: @escaping @Sendable (Subject) -> Bool
     ) {
         self.name = name
@@ -28,6 +30,7 @@ struct ChainRule<Subject>: Sendable {
         self.reason = reason
         self.kind = kind
         self.advice = advice
+        self.confidence = confidence
         self.holds = holds
     }
 }
@@ -71,8 +74,11 @@ enum ChainRules {
         .init("fencedForAClient", .warning, [.fenceRequested], "{fate} at the request of {client}") {
             $0.reason == nil && $0.client != nil
         },
+        .init("watchdogMayHaveFired", .warning, [.selfFenced], "{node} fenced itself: {line}", confidence: .probable) {
+            if case .watchdogStarved = $0.watchdog?.kind { $0.isUnrequested && $0.boot == nil } else { false }
+        },
         .init("fencedItself", .warning, [.selfFenced], "{node} fenced itself: {line}") {
-            $0.reason == nil && $0.watchdog != nil && $0.request == nil
+            $0.watchdog != nil && $0.isUnrequested
         },
         .init(
             "fencedAsAMember",
@@ -94,10 +100,23 @@ enum ChainRules {
     ]
 
     static let failures: [ChainRule<ResourceHistory.Failure>] = [
+        oldFailure("oldStopFailed", .stopFailed) { $0.isOld && $0.operation.action == .stop },
+        oldFailure("oldStartFoundNoAgent", .agentMissing) { $0.isOld && $0.lacksAgent },
+        oldFailure("oldOperationFailed", .resourceFailed) { $0.isOld },
         .init("stopFailed", .warning, [.stopFailed], "{line}") { $0.operation.action == .stop },
         .init("startFoundNoAgent", .warning, [.agentMissing], "{line}") { $0.lacksAgent },
         .init("operationFailed", .warning, [.resourceFailed], "{line}") { _ in true },
     ]
+
+    private static func oldFailure(
+        _ name: String,
+        _ cause: Cause,
+        when holds: @escaping @Sendable (ResourceHistory.Failure) -> Bool
+    ) -> ChainRule<ResourceHistory.Failure> {
+        let reason = "the CIB still records an earlier failure: {line}"
+        let advice = "add the logs of that time, and then run `crm_resource --cleanup`"
+        return .init(name, .notice, [cause], reason, kind: "old-failure", advice: advice, when: holds)
+    }
 
     /// For an outage that follows from no fault. One that lasts and matches no row is left to `OutcomeFindings`.
     static let outages: [ChainRule<(outage: ResourceHistory.Outage, state: EndState)>] = [
@@ -136,5 +155,40 @@ extension Fence {
     var reason: PacemakerEvent.FenceReason? {
         let isUnstated = decision?.reason == .other || decision == nil && isByController
         return !wasMember && isUnstated ? .nodeLost : decision?.reason
+    }
+
+    fileprivate var isUnrequested: Bool { reason == nil && request == nil }
+
+    /// Why it belongs to its incident, which is an earlier one if it `hasOwner`.
+    func links(hasOwner: Bool, isOfRing: Bool) -> [Rule] {
+        let followsLoss = if case .resourceFailed = reason { false } else { hasOwner }
+        return [
+            .link(
+                .fenceEndsTheEvidence,
+                when: isOfRing && reset != nil && !isPresumed,
+                "the silence and the boot of a fenced node follow from the fencing, so only what came before it counts"
+            ),
+            .link(
+                .restartMayBeFencing,
+                when: isOfRing && isPresumed,
+                "the host was reset after the ring had dropped it, as fencing does, so only what came before counts"
+            ),
+            .link(.fenceFollowsTheLoss, when: followsLoss, "the node was lost before Pacemaker fenced it"),
+            .link(
+                .schedulerGaveTheReason,
+                when: decision != nil && !followsLoss,
+                "Pacemaker logged why it fenced the node"
+            ),
+            .link(
+                .clientAskedForTheFence,
+                when: !hasOwner && decision == nil && client != nil,
+                "the node was a member, and the request did not come from Pacemaker's controller"
+            ),
+            .link(
+                .requestsCrossed,
+                when: rival != nil,
+                "each node asked for the fencing of the other, and neither request failed"
+            ),
+        ]
     }
 }

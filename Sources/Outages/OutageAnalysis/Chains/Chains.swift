@@ -23,10 +23,20 @@ struct Chains {
     private static let longestOperation = 3600 * Span.second
     /// The number of recent incidents that are considered.
     private static let lookback = 32
+    private static let duringRecovery = Rule.link(
+        .failureDuringRecovery,
+        "the failure came while the cluster was recovering from this fault"
+    )
 
     init(_ faults: [Incident], _ events: [LogEvent], _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
-        incidents = faults.sorted { $0.time < $1.time }
-        ringFaults = faults.count
+        // A node that learns of its own fencing shuts down in good order, but nobody planned that.
+        let notified = events.filter { $0.kind == .pacemaker(.toldFenced) }
+        incidents = faults.sorted { $0.time < $1.time }.filter { fault in
+            let notice = notified.from(fault.time - Self.nextStep, by: \.time).first
+            guard let notice, notice.time <= fault.time + DaemonTime.stop else { return true }
+            return fault.candidates != [.plannedLeave] || fault.hosts != [roster[notice]] || fault.has(.quorumLost)
+        }
+        ringFaults = incidents.count
         self.events = events
         self.roster = roster
         self.timeouts = timeouts
@@ -98,9 +108,11 @@ struct Chains {
         return incidents.count - 1
     }
 
-    private mutating func add(_ steps: [Consequence], to index: Int, by rule: Rule? = nil) {
+    private mutating func add(_ steps: [Consequence], to index: Int, by rules: [Rule] = []) {
         incidents[index].add(steps)
-        if let rule, !incidents[index].rules.contains(rule) { incidents[index].rules.append(rule) }
+        for rule in rules where rule.holds && !incidents[index].rules.contains(rule) {
+            incidents[index].rules.append(rule)
+        }
     }
 
     // MARK: Triggers
@@ -154,7 +166,7 @@ struct Chains {
             return isCause && isOwn && death.time <= max(incident.lastStep, incident.until) + Self.nextStep
         }
         if let earlier {
-            add(death.consequences, to: earlier, by: .failureDuringRecovery)
+            add(death.consequences, to: earlier, by: [Self.duringRecovery])
         } else {
             begin(death)
         }
@@ -183,7 +195,7 @@ struct Chains {
         let index: Int
         if let earlier = own ?? ongoing {
             index = earlier
-            add(separate.consequences, to: index, by: .failureDuringRecovery)
+            add(separate.consequences, to: index, by: [Self.duringRecovery])
         } else {
             index = begin(separate)
         }
@@ -206,15 +218,8 @@ struct Chains {
         guard owner != nil || isIncident, let cause = ChainRules.fences.first(where: { $0.holds(fence) }) else {
             return
         }
-        let index = owner?.index ?? begin(writer.incident(of: fence, cause))
-        let rule =
-            fence.decision != nil
-            ? Rule.schedulerGaveTheReason : fence.client != nil ? .clientAskedForTheFence : nil
-        add(writer.steps(of: fence), to: index, by: owner?.rule ?? rule)
-        if fence.reset != nil, index < ringFaults {
-            add([], to: index, by: fence.isPresumed ? .restartMayBeFencing : .fenceEndsTheEvidence)
-        }
-        if fence.rival != nil { add([], to: index, by: .requestsCrossed) }
+        let index = owner ?? begin(writer.incident(of: fence, cause))
+        add(writer.steps(of: fence), to: index, by: fence.links(hasOwner: owner != nil, isOfRing: index < ringFaults))
         if case .resourceFailed = fence.decision?.reason, incidents[index].resource != nil,
             let culprit = failedStops[fence.target] ?? latestFailures[fence.target], culprit.index == index,
             let blamed = incident(of: culprit.failure, fence: fence)
@@ -225,18 +230,16 @@ struct Chains {
         fencesOfHost[fence.target, default: []].append((fence, index))
     }
 
-    private func owner(of fence: Fence) -> (index: Int, rule: Rule)? {
+    private func owner(of fence: Fence) -> Int? {
         let target = fence.target
         let time = fence.begin
         if let race = fence.rival.flatMap({ latestFence(of: $0, at: time) }), race.fence.rival == target {
-            return (race.index, .requestsCrossed)
+            return race.index
         }
         switch fence.decision?.reason {
         case .resourceFailed:
             let culprits = [failedStops[target], latestFailures[target]].compactMap { $0 }
-            return culprits.first { time - $0.failure.event.time <= Self.longestOperation }.map {
-                ($0.index, .schedulerGaveTheReason)
-            }
+            return culprits.first { time - $0.failure.event.time <= Self.longestOperation }?.index
         case .requested: return nil
         case nil where fence.client != nil && fence.wasMember: return nil
         default: break
@@ -263,7 +266,7 @@ struct Chains {
             isLoss($0) && (incidents[$0].dropped.contains(target) || incidents[$0].hosts.count != 1)
         }
         let any = fence.wasMember ? nil : candidates.first { $0 < ringFaults }
-        return (own ?? previous ?? other ?? any).map { ($0, .fenceFollowsTheLoss) }
+        return own ?? previous ?? other ?? any
     }
 
     private mutating func linkAftermath(_ consequence: Consequence) {
@@ -331,7 +334,8 @@ struct Chains {
         switch event.kind {
         case .trouble, .watchdogStarved, .cman(.quorumDiskFailed):
             if let index = following(within: timeouts.recovery, where: { $0.rank == 0 && $0.involved.contains(host) }) {
-                add([writer.quote(event, as: .hostTrouble)], to: index, by: .hostTroubleCameFirst)
+                let link = Rule.link(.hostTroubleCameFirst, "the host reported trouble shortly before")
+                add([writer.quote(event, as: .hostTrouble)], to: index, by: [link])
             } else if let incident = incident(ofLine: line, ChainRules.circumstances) {
                 begin(incident)
             }
@@ -365,47 +369,4 @@ extension ResourceHistory {
             $0.resource == resource && $0.end?.time ?? .max >= until
         }
     }
-}
-
-extension Rule {
-    fileprivate static let fenceEndsTheEvidence = Rule(
-        .fenceEndsTheEvidence,
-        .links,
-        "the silence and the boot of a fenced node follow from the fencing, so only what " + "came before it counts"
-    )
-    fileprivate static let restartMayBeFencing = Rule(
-        .restartMayBeFencing,
-        .links,
-        "the host was reset after the ring had dropped it, as fencing does, so only what " + "came before counts"
-    )
-    fileprivate static let fenceFollowsTheLoss = Rule(
-        .fenceFollowsTheLoss,
-        .links,
-        "the node was lost before Pacemaker fenced it"
-    )
-    fileprivate static let schedulerGaveTheReason = Rule(
-        .schedulerGaveTheReason,
-        .links,
-        "Pacemaker logged why it fenced the node"
-    )
-    fileprivate static let clientAskedForTheFence = Rule(
-        .clientAskedForTheFence,
-        .links,
-        "the node was a member, and the request did not come from Pacemaker's controller"
-    )
-    fileprivate static let requestsCrossed = Rule(
-        .requestsCrossed,
-        .links,
-        "each node asked for the fencing of the other, and neither request failed"
-    )
-    fileprivate static let failureDuringRecovery = Rule(
-        .failureDuringRecovery,
-        .links,
-        "the failure came while the cluster was recovering from this fault"
-    )
-    fileprivate static let hostTroubleCameFirst = Rule(
-        .hostTroubleCameFirst,
-        .links,
-        "the host reported trouble shortly before"
-    )
 }

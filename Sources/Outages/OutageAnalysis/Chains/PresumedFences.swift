@@ -15,7 +15,8 @@ struct PresumedFences {
             analysis.dialect?.generation != nil || analysis.recording.encrypted > 0
         else { return [] }
         let boots = evidence.observations.filter { $0.sign == .portClosedLater || $0.sign == .restarted }
-        let troubles = (evidence.breaks.filter { $0.link == nil }.map(\.onset.time) + stalls).sorted()
+        let losses = evidence.observations.filter { $0.sign == .pingsLost }.map(\.from)
+        let troubles = (evidence.breaks.filter { $0.link == nil }.map(\.onset.time) + stalls + losses).sorted()
         var fences: [Fence] = []
         for sender in analysis.traffic.senders where roster.link(of: sender.address) == 0 {
             let host = roster[sender.address]

@@ -8,6 +8,16 @@ struct ResourceHistory {
         var event: LogEvent
         /// Whether it is known only from the scheduler's failure record, and happened long before that line.
         var isOld = false
+        /// The first error that the agent logged before it.
+        var agentError: LogEvent?
+
+        /// Whether the result says more than that the action failed.
+        var hasReason: Bool {
+            guard case .failed(let text) = operation.outcome else { return true }
+            return !["error", "error)", "error (1)", "error occurred", "status 1"].contains(
+                where: text.lowercased().hasSuffix
+            )
+        }
 
         var lacksAgent: Bool {
             if case .failed(let reason) = operation.outcome {
@@ -90,6 +100,7 @@ struct ResourceHistory {
     private var hasRun: Set<Instance> = []
     private var latestFailures: [Instance: [PacemakerEvent.Action: Int]] = [:]
     private var latestPlans: [String: (step: PacemakerEvent.Plan.Step, event: LogEvent)] = [:]
+    private var agentErrors: [Instance: LogEvent] = [:]
     private var missingAgents: [String: LogEvent] = [:]
     private var fallenAttributes: [Host: LogEvent] = [:]
     /// When a resource was last disabled. Nil stands for one whose name is unknown.
@@ -141,6 +152,9 @@ struct ResourceHistory {
                 Failure(operation: operation, host: host, event: event, isOld: isOld ?? false),
                 isRecalled: true
             )
+        case .agentError(let resource):
+            let instance = Instance(resource: resource, host: roster[event])
+            if agentErrors[instance]?.time ?? .min < event.time - Self.sameFailure { agentErrors[instance] = event }
         case .planned(let plan): processPlan(plan, event)
         case .thresholdReached(let resource, _), .cannotRunAnywhere(let resource):
             guard let index = openOutages[Instance(resource: resource, host: nil)] else { return }
@@ -250,6 +264,9 @@ struct ResourceHistory {
         }
         latestFailures[instance, default: [:]][operation.action] = failures.count
         failures.append(failure)
+        if let error = agentErrors.removeValue(forKey: instance), failure.event.time - error.time <= Self.reaction {
+            failures[failures.count - 1].agentError = error
+        }
         guard !failure.isOld else { return }
         let isPromoted = promoted[operation.resource] == failure.host || [.promote, .demote].contains(operation.action)
         open(operation.resource, on: failure.host, .failed, failure.event, isPromoted: isPromoted)

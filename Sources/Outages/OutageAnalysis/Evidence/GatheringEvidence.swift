@@ -86,7 +86,7 @@ struct GatheringEvidence {
                 until: run[run.count - 1].last,
                 text
             )
-            evidence.observations.append(unrest.applying(.gatheringDespiteContact).with { $0.settings = [.nodelist] })
+            evidence.observations.append(unrest.applying(.gatheringDespiteContact(after: nil)))
         }
     }
 
@@ -112,7 +112,7 @@ struct GatheringEvidence {
                 until: until,
                 text
             )
-            evidence.observations.append(unrest.applying(.gatheringDespiteContact).with { $0.settings = [.nodelist] })
+            evidence.observations.append(unrest.applying(.gatheringDespiteContact(after: nil)))
         }
         return !runs.isEmpty
     }
@@ -198,10 +198,7 @@ struct GatheringEvidence {
             + "so other nodes may still hear \(wording.host(host))"
         return [
             Observation(.unsettled, [host], from: onset, until: end, text).with {
-                if before == nil {
-                    $0.apply(.gatheringDespiteContact)
-                    $0.settings = [.nodelist]
-                }
+                $0.apply(.gatheringDespiteContact(after: before))
                 // The first gathering is part of any silence.
                 $0.mayBeBystanders =
                     !isGathering || isDeserted || analysis.membership.changes.all.last?.moment.time ?? 0 > onset.time
@@ -315,9 +312,14 @@ private enum Threshold {
 }
 
 extension Rule {
-    fileprivate static let gatheringDespiteContact = Rule(
-        .gatheringDespiteContact,
-        .leaves([.pairBlocked, .configMismatch]),
-        "the ring keeps gathering for a node that some nodes hear, so two of them ignore each other"
-    )
+    /// `silence` is the last packet of a node that was seen to fall silent.
+    fileprivate static func gatheringDespiteContact(after silence: Moment?) -> Rule {
+        Rule(
+            .gatheringDespiteContact,
+            when: silence == nil,
+            .leaves([.pairBlocked, .configMismatch]),
+            "the ring keeps gathering for a node that some nodes hear, so two of them ignore each other",
+            also: [.settings([.nodelist])]
+        )
+    }
 }

@@ -31,7 +31,7 @@ struct IdentityEvidence {
         let text = "all hosts fell silent right after \(wording.host(newcomer)) had begun to send"
         evidence.observations.append(
             Observation(.sharedNodeID, [newcomer], from: last, until: evidence.end, text).inferred.with {
-                $0.apply(.multicastIsOpenToAll)
+                $0.apply(.multicastIsOpenToAll(analysis, isKnownMember: false))
             }
         )
         evidence.consequences.append(Consequence(kind: .ringStalled, moment: last, text: "the ring stopped for good"))
@@ -61,9 +61,7 @@ struct IdentityEvidence {
             evidence.observations.append(
                 Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text)
                     .with {
-                        guard analysis.usesMulticast, !hasSeenAll else { return }
-                        $0.apply(.multicastIsOpenToAll)
-                        $0.mayBeBystanders = true
+                        $0.apply(.multicastIsOpenToAll(analysis, isKnownMember: hasSeenAll, also: [.bystanders()]))
                     }
             )
         }

@@ -64,17 +64,28 @@ struct Observation {
         suggests = sign.meaning.suggests
         admits = sign.meaning.admits.union(suggests)
         for each in rules { each.apply(to: &suggests, &admits) }
+        for mark in rule.marks {
+            switch mark {
+            case .settings(let open): settings = open
+            case .blames(let culprits): hosts = culprits
+            case .links(let numbers): links = numbers
+            case .bystanders(let isPossible): mayBeBystanders = mayBeBystanders || isPossible
+            case .guess: isInferred = true
+            }
+        }
     }
 
-    mutating func apply(_ name: Rule.Name, when holds: Bool = true, _ effect: Rule.Effect, _ reason: String) {
-        apply(Rule(name, when: holds, effect, reason))
+    mutating func apply(
+        _ name: Rule.Name,
+        when holds: Bool,
+        _ effect: Rule.Effect,
+        _ reason: String,
+        also marks: Rule.Mark...
+    ) {
+        apply(Rule(name, when: holds, effect, reason, also: marks))
     }
 
     func applying(_ rule: Rule) -> Observation { with { $0.apply(rule) } }
-
-    func applying(_ name: Rule.Name, _ effect: Rule.Effect, _ reason: String) -> Observation {
-        applying(Rule(name, effect, reason))
-    }
 
     func has(_ names: Rule.Name...) -> Bool { rules.contains { names.contains($0.name) } }
 }
@@ -200,6 +211,16 @@ struct Evidence {
     var consequences: [Consequence] = []
     var start = Moment(time: 0)
     var end = Moment(time: 0)
+
+    /// Adds an observation that rests on a rule, if that holds.
+    mutating func add(_ observation: @autoclosure () -> Observation, by rule: Rule) {
+        if rule.holds { observations.append(observation().applying(rule)) }
+    }
+
+    /// Applies rules to each observation that has one of these signs.
+    mutating func refine(_ signs: Sign..., by rules: (_ seen: inout Observation) -> Void) {
+        for index in observations.indices where signs.contains(observations[index].sign) { rules(&observations[index]) }
+    }
 }
 
 /// Two hosts, in no order.

@@ -211,18 +211,17 @@ struct PresenceEvidence {
             let text = "\(sender.address) reported corosync's port as closed"
             if isLate {
                 note(.portClosedLater, refusal, "\(text), but only after a time without any answer")
-            } else if getsEveryToken(host), let before = gap.before, refusal.time - before.time >= HostTime.shortestBoot
-            {
+            } else {
                 // With a long token timeout, the token is resent so seldom that a boot fits in between.
-                let delay = Wording.duration(refusal.time - before.time)
+                let delay = refusal.time - (gap.before ?? refusal).time
                 let rule = Rule(
                     .portClosedAfterTimeToBoot,
+                    when: getsEveryToken(host) && delay >= HostTime.shortestBoot,
                     .admits([.hostDown]),
                     "the token drew no ICMP error, and the host had time to boot before its port was found closed"
                 )
-                note(.portClosed, refusal, "\(text), \(delay) after its last packet", by: rule)
-            } else {
-                note(.portClosed, refusal, "\(text), so the host was up")
+                let sequel = rule.holds ? "\(Wording.duration(delay)) after its last packet" : "so the host was up"
+                note(.portClosed, refusal, "\(text), \(sequel)", by: rule)
             }
         } else if (icmpErrors[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
             isAskedByUnicast(pings, missed) || ignored != nil || isSentTo(sender.address, in: gap)
@@ -266,11 +265,13 @@ struct PresenceEvidence {
         } else if sender.profile?.protection == .unreadable, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
             if wouldSeeGathering(for: host) {
                 note(.unmissed, nil, "the ring did not gather for long, as it does to wait for a node that has crashed")
-            } else if gap.after != nil || mayHaveSentLeave(host, at: from) {
+            } else {
                 let text = "without the key, a leave message of \(name) may have gone unnoticed"
-                evidence.observations.append(
-                    Observation(.portClosed, [host], from: onset, until: until, text).inferred.applying(
+                evidence.add(
+                    Observation(.portClosed, [host], from: onset, until: until, text).inferred,
+                    by: Rule(
                         .leaveMayBeUnreadable,
+                        when: gap.after != nil || mayHaveSentLeave(host, at: from),
                         .leaves([.plannedLeave]),
                         "without the key, a leave message can go unnoticed"
                     )
@@ -310,18 +311,18 @@ struct PresenceEvidence {
                 let joined = analysis.traffic.senders.compactMap({ $0.bursts.all.overlapping(started, last.time).first }
                 ).min(by: {
                     $0.first.frame < $1.first.frame
-                }), last.time - joined.first.time < Threshold.briefMembership
+                })
             else { continue }
             let text = "\(wording.host(host)) started, joined the ring by the sizes of its packets, and ended at once"
-            evidence.observations.append(
-                Observation(.saidGoodbye, [host], from: joined.first, until: last, text).inferred.with {
-                    $0.apply(
-                        .leftRightAfterJoining,
-                        .adds([.configMismatch]),
-                        "a node with an old config_version joins, learns that, and leaves"
-                    )
-                    $0.settings = [.configVersion]
-                }
+            evidence.add(
+                Observation(.saidGoodbye, [host], from: joined.first, until: last, text).inferred,
+                by: Rule(
+                    .leftRightAfterJoining,
+                    when: last.time - joined.first.time < Threshold.briefMembership,
+                    .adds([.configMismatch]),
+                    "a node with an old config_version joins, learns that, and leaves",
+                    also: [.settings([.configVersion])]
+                )
             )
         }
     }

@@ -333,7 +333,7 @@ struct QualityEvidence {
             }
             evidence.observations.append(
                 Observation(sign, lacking.count == 1 ? lacking : [], from: first, until: last, text).with {
-                    if !analysis.usesMulticast { $0.apply(.ringUsesNoMulticast) }
+                    $0.apply(.ringUsesNoMulticast(sign, mayUseMulticast: analysis.usesMulticast))
                 }
             )
         }

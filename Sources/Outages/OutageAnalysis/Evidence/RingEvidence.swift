@@ -107,15 +107,16 @@ struct RingEvidence {
             }
             // On a switch, packets are seen before they are dropped. Then both sides time out at once.
             let isolatedAccuser = round.first { $0.isOfAll && !$0.gathering.isEmpty }
-            if roster.recorders.isEmpty, roster.members.count > 2, first.notGathering.isEmpty, !isRetaliation(round) {
+            let onSwitch = Rule(
+                .accusationSeenOnSwitch,
+                when: roster.recorders.isEmpty && roster.members.count > 2 && first.notGathering.isEmpty
+                    && !isRetaliation(round),
+                .removes([.oneWay]),
+                "a switch shows packets before it drops them, so a node heard there may still be cut off"
+            )
+            if onSwitch.holds {
                 let side = isolatedAccuser.map { [Host.node($0.by)] } ?? heard
-                note(side.count > 1 ? .groupSilent : .hearsNobody, side) {
-                    $0.apply(
-                        .accusationSeenOnSwitch,
-                        .removes([.oneWay]),
-                        "a switch shows packets before it drops them, so a node heard there may still be cut off"
-                    )
-                }
+                note(side.count > 1 ? .groupSilent : .hearsNobody, side) { $0.apply(onSwitch) }
             } else if !first.notGathering.isEmpty, !first.isOfAll || first.failed.count == 1 {
                 note(.halfConnected, first.notGathering.map(Host.node))
             } else if first.isOfAll {
@@ -127,13 +128,13 @@ struct RingEvidence {
                     analysis.usesKnet
                     || isInTouch(first.by, with: heard[0], after: first.moment.time + Threshold.joinsUnderWay)
                 note(.pairApart, [heard[0], .node(first.unheard[0])].sorted()) {
-                    guard !answers else { return }
                     $0.apply(
                         .accuserNeverAnswers,
+                        when: !answers,
                         .adds([.oneWay]),
-                        "the accuser never answers the recorder again, so it may not hear the recorder either"
+                        "the accuser never answers the recorder again, so it may not hear the recorder either",
+                        also: .bystanders()
                     )
-                    $0.mayBeBystanders = true
                 }
             } else if heard.contains(where: roster.recorders.contains) {
                 note(.halfConnected, heard)
@@ -253,35 +254,27 @@ struct RingEvidence {
                         .removes([.configMismatch]),
                         "the node was a member and has not been restarted, so its configuration fits"
                     )
-                    // A node that receives nothing settles in a ring of its own. A node that keeps proposing peers may
-                    // hear all but one of them.
-                    if roster.members.count > 2, nodeStates[node]?.joins != nil,
-                        nodeStates[node]?.proposal.count ?? 0 > 1,
-                        !analysis.usesMulticast, !hasLead
-                    {
-                        $0.apply(
-                            .outsiderProposesOthers,
-                            .adds([.pairBlocked]),
-                            "a deaf node comes to rest alone, but this one keeps proposing other nodes"
-                        )
-                        $0.mayBeBystanders = true
-                    }
-                    // The recorder answers the packets of a node that it accepts with joins, and ignores those of an
-                    // unlisted one.
-                    guard main.members.count > 1, own.contains(main.id) else { return }
-                    if accused.contains(node) {
-                        $0.apply(
-                            .outsiderIsAccused,
-                            .removes([.configMismatch]),
-                            "the ring lists the node as failed, so it accepts its packets"
-                        )
-                    } else if lastJoin < packets.first.time, $0.suggests.contains(.configMismatch) {
-                        $0.apply(
-                            .outsiderIsIgnored,
-                            .removes([.oneWay]),
-                            "corosync answers a node that it accepts with joins, and the recorder sent none"
-                        )
-                    }
+                    let isProposing = nodeStates[node]?.joins != nil && nodeStates[node]?.proposal.count ?? 0 > 1
+                    $0.apply(
+                        .outsiderProposesOthers,
+                        when: isProposing && roster.members.count > 2 && !analysis.usesMulticast && !hasLead,
+                        .adds([.pairBlocked]),
+                        "a deaf node comes to rest alone, but this one keeps proposing other nodes",
+                        also: .bystanders()
+                    )
+                    let isOwnRing = main.members.count > 1 && own.contains(main.id)
+                    $0.apply(
+                        .outsiderIsAccused,
+                        when: isOwnRing && accused.contains(node),
+                        .removes([.configMismatch]),
+                        "the ring lists the node as failed, so it accepts its packets"
+                    )
+                    $0.apply(
+                        .outsiderIsIgnored,
+                        when: isOwnRing && lastJoin < packets.first.time && $0.suggests.contains(.configMismatch),
+                        .removes([.oneWay]),
+                        "corosync answers a node that it accepts with joins, and the recorder sent none"
+                    )
                 }
             )
         }
@@ -290,29 +283,27 @@ struct RingEvidence {
     /// Over multicast, corosync admits any host that has its key. Newcomers that expect fewer votes than the ring has
     /// belong to another cluster.
     private func addMergedNonMembers(to evidence: inout Evidence) {
-        guard analysis.usesMulticast, let first = analysis.membership.first,
-            let last = analysis.membership.changes.all.last
+        guard let first = analysis.membership.first, let last = analysis.membership.changes.all.last
         else { return }
         let states = Dictionary(analysis.quorum.changes.all.map { ($0.node, $0) }) { earlier, _ in earlier }
         let nonMembers = last.members.filter { !first.members.contains($0) }.compactMap { states[$0] }.filter {
             $0.state.votes > 0 && $0.state.expected > 0 && $0.state.expected < last.members.count
         }
-        guard nonMembers.count > 1, let since = nonMembers.map(\.moment).min(by: { $0.frame < $1.frame }) else {
-            return
-        }
+        guard let since = nonMembers.map(\.moment).min(by: { $0.frame < $1.frame }) else { return }
         let hosts = nonMembers.map { Host.node($0.node) }
         let text =
             "\(wording.hosts(hosts)) expected \(nonMembers[0].state.expected) votes, "
             + "but joined a ring of \(last.members.count) nodes"
-        evidence.observations.append(
-            Observation(.foreignRing, hosts, from: since, until: evidence.end, text).inferred.with {
-                $0.apply(
-                    .newcomersExpectFewerVotes,
-                    .leaves([.foreignCluster, .configMismatch]),
-                    "nodes that expect fewer votes than the ring has come with another nodelist"
-                )
-                $0.settings = [.nodelist]
-            }
+        let merged = Observation(.foreignRing, hosts, from: since, until: evidence.end, text).inferred
+        evidence.add(
+            merged,
+            by: Rule(
+                .newcomersExpectFewerVotes,
+                when: analysis.usesMulticast && nonMembers.count > 1,
+                .leaves([.foreignCluster, .configMismatch]),
+                "nodes that expect fewer votes than the ring has come with another nodelist",
+                also: [.settings([.nodelist])]
+            )
         )
     }
 

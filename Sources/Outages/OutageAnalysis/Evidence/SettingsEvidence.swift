@@ -158,14 +158,13 @@ struct SettingsEvidence {
                     until: profile.packets.last,
                     "\(wording.host(host)) \(text)"
                 )
-                let mayBeForeign =
-                    analysis.usesMulticast && settings == [.key] && host.node == nil && !tokenHolders.contains(address)
+                let isKnown = settings != [.key] || host.node != nil || tokenHolders.contains(address)
                 odd.append(
                     observation.with {
                         $0.settings = settings
                         $0.isOpen = true
                         $0.isInferred = profile.protection == .unreadable && usual.profile.protection == .unreadable
-                        if mayBeForeign { $0.apply(.multicastIsOpenToAll) }
+                        $0.apply(.multicastIsOpenToAll(analysis, isKnownMember: isKnown))
                     }
                 )
             }
@@ -255,16 +254,17 @@ struct SettingsEvidence {
         apart.settings = sizes.count == 1 ? [.key, .cipher, .nodelist] : areEncrypted ? [.hash] : [.cipher, .hash]
         apart.apply(
             .unreadableRingsStayApart,
+            when: !hasGathered && !roster.recorders.isEmpty,
             .leaves([.configMismatch]),
             "rings that hear each other merge, unless they reject the packets"
         )
         apart.apply(
             .ringsTriedToMerge,
             when: hasGathered || roster.recorders.isEmpty,
-            .adds([.oneWay]),
+            .leaves([.configMismatch, .oneWay]),
             "one of the rings may have heard the other and tried to merge"
         )
-        if analysis.usesMulticast, analysis.cluster == nil || !nonMembers.isEmpty { apart.apply(.multicastIsOpenToAll) }
+        apart.apply(.multicastIsOpenToAll(analysis, isKnownMember: analysis.cluster != nil && nonMembers.isEmpty))
         evidence.observations.append(apart)
     }
 
@@ -367,15 +367,14 @@ struct SettingsEvidence {
                     $0.settings = [.nodelist]
                     $0.isInferred = true
                     // Over multicast, any host with the key gets into the ring, whatever its nodelist.
-                    guard analysis.usesMulticast else { return }
-                    $0.apply(.multicastIsOpenToAll)
-                    guard host.node == nil else { return }
+                    $0.apply(.multicastIsOpenToAll(analysis, isKnownMember: false))
                     $0.apply(
                         .senderHasNoReadableID,
+                        when: analysis.usesMulticast && host.node == nil,
                         .adds([.duplicateNodeID]),
-                        "the node id of the unknown sender is encrypted, and may be that of a member"
+                        "the node id of the unknown sender is encrypted, and may be that of a member",
+                        also: .bystanders()
                     )
-                    $0.mayBeBystanders = true
                 }
             )
         }

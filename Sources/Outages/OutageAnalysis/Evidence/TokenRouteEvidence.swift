@@ -132,18 +132,6 @@ struct TokenRouteEvidence {
                     .leaves([.partition, .hostDown]),
                     "several daemons seldom fail at once, but a switch or a power supply takes several hosts"
                 )
-                // Only the representative keeps sending to a missing node, and so would learn of a closed port.
-                let isAsked = hosts.contains { host in
-                    analysis.traffic.routes.keys.contains {
-                        roster[$0.destination] == host && roster.recorders.contains(roster[$0.source])
-                    }
-                }
-                $0.apply(
-                    .absentWithoutClosedPort,
-                    when: isAsked,
-                    .removes([.daemonDied, .plannedLeave]),
-                    "packets to a running host without corosync would have drawn an ICMP error"
-                )
             }
         )
     }

@@ -5,7 +5,7 @@ import Reporting
 struct ChainWriter {
     /// What the reason of a rule can mention.
     enum Blank: Substring {
-        case node, resource, process, line, fate, client, fencer
+        case node, resource, process, line, fate, client, fencer, peer
     }
 
     let roster: Roster
@@ -38,7 +38,7 @@ struct ChainWriter {
 
     private var fencer: String { wording.isOfCman ? "fenced" : "Pacemaker" }
 
-    private func incident<Subject>(
+    func incident<Subject>(
         _ rule: ChainRule<Subject>,
         of hosts: [Host],
         at moment: Moment,
@@ -59,6 +59,7 @@ struct ChainWriter {
             frames: [moment.frame],
             advice: rule.advice ?? wording.advice(rule.causes[0])
         )
+        incident.confidence = rule.confidence
         incident.reasons = [AnalysisReport.Reason(rule: rule.name, reason: summary)]
         return incident
     }
@@ -117,14 +118,9 @@ struct ChainWriter {
         -> Incident
     {
         let step = self.failure(failure)
-        let lead = failure.isOld ? "the CIB still records an earlier failure: " : fence.map { "\(fate($0)) because " }
-        var incident = incident(rule, from: step, [.line: (lead ?? "") + step.text])
-        if failure.isOld {
-            incident.finding.severity = .notice
-            incident.finding.subject = "old-failure"
-            incident.finding.remedy = "add the logs of that time, and then run `crm_resource --cleanup`"
-        }
-        return incident
+        let lead = fence.map { "\(fate($0)) because " } ?? ""
+        let reason = failure.agentError.flatMap { failure.hasReason ? nil : " (\(Wording.line($0.text)))" } ?? ""
+        return incident(rule, from: step, [.line: lead + step.text + reason])
     }
 
     func incident(
@@ -278,8 +274,7 @@ struct ChainWriter {
 
     /// "node 2 was fenced", or less if the input does not show that.
     private func fate(_ fence: Fence) -> String {
-        "\(wording.host(fence.target)) "
-            + "\(fence.reset != nil ? "was" : fence.failure != nil ? "could not be" : "was to be") fenced"
+        "\(wording.host(fence.target)) \(fence.reset != nil ? "was" : "was to be") fenced"
     }
 
     func incident(of fence: Fence, _ rule: ChainRule<Fence>) -> Incident {
@@ -295,7 +290,10 @@ struct ChainWriter {
         incident.finding.subject = kind.rawValue
         incident.frames = Set(frames).filter { $0 > 0 }.sorted()
         incident.next = rule.advice
-        if case .watchdogStarved = fence.watchdog?.kind, fence.boot == nil { incident.confidence = .probable }
+        if kind == .fencingFailed {
+            let error = fence.agentError?.text ?? fence.failure?.text
+            incident.finding.summary += "; it could not be fenced" + (error.map { ": \(Wording.line($0))" } ?? "")
+        }
         return incident
     }
 

@@ -8,6 +8,7 @@ struct IncidentWriter {
     let roster: Roster
     let wording: Wording
 
+    private var settings: [Setting] { episode.settings }
     private var isProbable: Bool { confidence != .shown }
 
     var incident: Incident {
@@ -28,7 +29,7 @@ struct IncidentWriter {
         if all.count > shown.count { details.append("and \(all.count - shown.count) more of these kinds") }
         let frames: [Int] = episode.lead.frames + shown.flatMap { $0.frames }
         var incident = Incident(
-            severity,
+            episode.severity,
             kind(candidates),
             candidates,
             of: episode.culprits,
@@ -69,38 +70,6 @@ struct IncidentWriter {
 
     private var name: String { episode.hosts.isEmpty ? "a node" : wording.hosts(episode.hosts) }
 
-    private func has(_ kinds: Consequence.Kind...) -> Bool { episode.consequences.contains { kinds.contains($0.kind) } }
-
-    private var severity: Finding.Severity {
-        if has(.quorumLost, .splitBrain) { return .critical }
-        if episode.isPlanned || (episode.has(.unmissed) && episode.candidates == [.plannedLeave, .daemonDied]) {
-            return .notice
-        }
-        if isOnlyPingIntervals { return .notice }
-        // A node that may have been stopped on purpose is no emergency.
-        if episode.lead.sign == .absent || episode.candidates.contains(.plannedLeave) { return .warning }
-        let isGrave = !episode.candidates.isDisjoint(with: [
-            .duplicateNodeID, .duplicateAddress, .mtu, .multicastBlocked, .firewallReject,
-        ])
-        let keepsOut = episode.candidates == [.configMismatch] && episode.topic == .presence
-        let isSurelyGrave = isGrave && episode.candidates.count == 1
-        let isCritical = has(.membershipChanged) || isSurelyGrave || keepsOut
-        return isCritical ? .critical : .warning
-    }
-
-    /// After a reload, knet keeps its ping interval until corosync restarts. So only trouble shows that the timeouts
-    /// differ.
-    private var isOnlyPingIntervals: Bool {
-        episode.topic == .timers && episode.observations.allSatisfy(\.isFromPings) && !has(.ringStalled)
-    }
-
-    /// The settings that every observation leaves possible.
-    private var settings: [Setting] {
-        episode.observations.map(\.settings).filter { !$0.isEmpty }.reduce([]) { known, next in
-            known.isEmpty ? next : known.contains(where: next.contains) ? known.filter(next.contains) : known
-        }
-    }
-
     private var duration: Int64 {
         let own = episode.observations.filter {
             $0.sign == .resumed || $0.sign == .silent || $0.sign == .recorderSilent
@@ -115,7 +84,7 @@ struct IncidentWriter {
     private func summary(_ cause: Cause) -> String {
         let place = episode.hosts.isEmpty ? "" : " \(episode.hosts.count == 2 ? "between" : "to and from") \(name)"
         let links = episode.lead.links.map(\.description).joined(separator: ", ")
-        let isBack = !episode.isOpen && has(.nodeRejoined)
+        let isBack = !episode.isOpen && episode.led(to: .nodeRejoined)
         return switch cause {
         case .hostDown: "the host of \(name) went down" + (episode.isOpen ? "" : ", and was restarted")
         case .daemonDied: "corosync on \(name) ended without leaving the ring; the host stayed up"
@@ -141,7 +110,7 @@ struct IncidentWriter {
         case .packetLoss: "the network loses packets\(place)"
         case .mtu: "large packets do not pass\(place)"
         case .multicastBlocked: "multicast does not arrive" + (episode.hosts.isEmpty ? "" : " at \(name)")
-        case .configMismatch where isOnlyPingIntervals:
+        case .configMismatch where episode.isOnlyPingIntervals:
             "\(name) pings at another interval, because its token timeout differs or was changed by a reload"
         case .configMismatch:
             """
@@ -154,7 +123,7 @@ struct IncidentWriter {
         case .qdeviceLost: "\(name) lost the quorum device"
         case .plannedLeave:
             "\(name) was \(isBack ? "restarted" : "stopped") cleanly"
-                + (has(.quorumLost) ? ", which left too few votes for quorum" : "")
+                + (episode.led(to: .quorumLost) ? ", which left too few votes for quorum" : "")
         case .nodeJoined: "\(name) joined"
         case .duplicateNodeID: sharedID
         default: episode.lead.text
@@ -187,6 +156,7 @@ struct IncidentWriter {
             case .saidGoodbye: "\(name) left right after it had joined"
             case .rotationsErratic: "the token is often late"
             case .tooBig: "probes of the path MTU fail"
+            case .retransmissions: "messages are retransmitted again and again"
             case .messagesStuck: "some messages never arrive"
             case .linkSilent:
                 "link \(episode.lead.links.map(\.description).joined(separator: ", ")) to \(name) was down for a moment"
@@ -199,7 +169,7 @@ struct IncidentWriter {
 
     private func advice(_ candidates: [Cause]) -> String {
         guard candidates.count == 1 else { return "find the cause first: \(next)" }
-        if episode.isPlanned, has(.quorumLost) {
+        if episode.isPlanned, episode.led(to: .quorumLost) {
             return "start enough nodes again, unless the whole cluster is being shut down"
         }
         let advice =

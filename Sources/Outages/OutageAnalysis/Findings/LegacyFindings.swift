@@ -6,6 +6,7 @@ import WireFormat
 /// What happened to a cluster with kernel cman, whose messages state the reason for each change.
 struct LegacyFindings {
     let analysis: CaptureAnalysis
+    let roster: Roster
     let wording: Wording
 
     /// cman gives up a transition step after 15 s and starts over, so one that lasts for twice that long is stuck.
@@ -14,7 +15,7 @@ struct LegacyFindings {
     func findings() -> [Incident] {
         let split = analysis.legacy.split
         var changes =
-            analysis.legacy.departures.filter { !isAcross(split, $0) }.map { finding($0) }
+            analysis.legacy.departures.filter { !isAcross(split, $0) }.compactMap { finding($0) }
             + (split.map { [finding($0)] } ?? [])
         changes.sort { $0.time < $1.time }
         var quorate: Set<UInt32> = []
@@ -69,71 +70,22 @@ struct LegacyFindings {
         )
     }
 
-    private func finding(_ departure: LegacyWatch.Departure) -> Incident {
-        let name = wording.node(departure.node)
-        let reason = CmanLeave.name(ofReason: departure.reason)
-        let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(reason)"
-        func incident(
-            _ severity: Finding.Severity,
-            _ kind: String,
-            _ cause: Cause,
-            _ summary: String,
-            advice: String? = nil
-        ) -> Incident {
-            let moment = departure.moment
-            return Incident(
-                severity,
-                kind,
-                [cause],
-                of: [.node(departure.node)],
-                at: moment.time,
-                summary,
-                frames: [moment.frame],
-                advice: advice
-            )
-        }
-        if LegacyWatch.isOnPurpose(departure.reason) {
-            if departure.killer != nil || reason == "killed" {
-                return incident(
-                    .critical,
-                    "node-killed",
-                    .nodeKilled,
-                    "\(name) was killed\(departure.killer.map { " by \(wording.node($0))" } ?? "") (\(message))"
-                )
-            }
-            guard reason.hasPrefix("down") || reason.hasPrefix("removed") else {
-                let advice = "read the reason in its kernel log, and restart cman there"
-                return incident(
-                    .critical,
-                    "node-killed",
-                    .daemonDied,
-                    "cman on \(name) gave up its membership (\(message))",
-                    advice: advice
-                )
-            }
-            var stop = incident(.notice, "node-left", .plannedLeave, "\(name) was stopped cleanly")
-            stop.finding.details = ["\(wording.node(departure.by)) announced it (\(message))"]
-            return stop
-        }
-        let last = departure.lastPacket
-        let silence = last.map { departure.moment.time - $0.time }
-        var details = silence.map { ["its last packet had been recorded \(Wording.duration($0)) earlier"] } ?? []
-        if let comeback = departure.comeback { details.append("it sent again from frame \(comeback.frame) on") }
-        let wasHeard = silence.map { $0 < Threshold.helloInterval } ?? false
-        var lost = Incident(
-            .critical,
-            "node-lost",
-            wasHeard ? [.nodeIsolated, .oneWay, .packetLoss] : [.hostDown, .nodeIsolated, .nodePaused, .oneWay],
-            of: [.node(departure.node)],
-            at: (last ?? departure.moment).time,
-            "\(wording.node(departure.by)) declared \(name) dead (\(message))"
-                + (wasHeard ? ", though it was sending" : ""),
-            details: details,
-            frames: [last?.frame, departure.moment.frame, departure.comeback?.frame],
-            advice: wasHeard ? "check the network between them" : "check whether the host runs and is reachable"
-        )
-        lost.next = "read the kernel log of \(name), or capture there too"
-        return lost
+    private func finding(_ departure: LegacyWatch.Departure) -> Incident? {
+        guard let rule = ChainRules.departures.first(where: { $0.holds(departure) }) else { return nil }
+        let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(departure.reasonName)"
+        let peer = wording.node(departure.isLoss ? departure.by : departure.killer ?? departure.by)
+        let since = (departure.isLoss ? departure.lastPacket : nil) ?? departure.moment
+        var incident = ChainWriter(roster: roster, wording: wording)
+            .incident(rule, of: [.node(departure.node)], at: since, [.peer: peer, .line: message])
+        if rule.severity == .notice { incident.finding.details = ["\(peer) announced it (\(message))"] }
+        guard departure.isLoss else { return incident }
+        incident.finding.details = [
+            departure.silence.map { "its last packet had been recorded \(Wording.duration($0)) earlier" },
+            departure.comeback.map { "it sent again from frame \($0.frame) on" },
+        ].compactMap { $0 }
+        incident.frames = Set([since, departure.moment, departure.comeback].compactMap { $0?.frame }).sorted()
+        incident.next = "read the kernel log of \(wording.node(departure.node)), or capture there too"
+        return incident
     }
 
     private func refusals() -> [Incident] {
@@ -239,9 +191,4 @@ struct LegacyFindings {
             advice: "nothing: this is how cman goes on when a master dies or gives up"
         )
     }
-}
-
-private enum Threshold {
-    /// A member of a cman cluster sends HELLO at this interval.
-    static let helloInterval = 5 * Span.second
 }

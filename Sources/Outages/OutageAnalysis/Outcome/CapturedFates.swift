@@ -18,7 +18,10 @@ struct CapturedFates {
         }
         func leave(_ hosts: [Host], _ text: String, _ moment: Moment) {
             for host in hosts {
-                let isClean = goodbyes[host].map { $0 >= moment.time - outline.timeouts.onset } ?? false
+                // A node that sends again after its leave was started again.
+                let lastPacket = outline.roster.addresses[host]?.compactMap { analysis.traffic[$0]?.last?.time }.max()
+                let since = max(moment.time - outline.timeouts.onset, (lastPacket ?? 0) - DaemonTime.stop)
+                let isClean = goodbyes[host].map { $0 >= since } ?? false
                 note([host], isClean ? .stopped : .down, isClean ? "left cleanly" : text, moment)
             }
         }
@@ -39,6 +42,15 @@ struct CapturedFates {
             else { continue }
             leave(fact.hosts, "out of touch", Moment(time: fact.from, frame: fact.frames.first ?? 0))
         }
+        if let stall = finalStall(observations, end: end.time), !fates.values.contains(where: \.isMissing) {
+            let since = Sighting(Moment(time: stall.from, frame: stall.frames.first ?? 0))
+            let fate = Fate(.unknown, "its ring has stalled", since, isMissing: true)
+            fates = fates.mapValues { $0.state == .running ? fate : $0 }
+        }
+        for (host, isQuorate) in outline.whole.quorumVerdicts where !isQuorate && fates[host]?.state == .running {
+            guard let loss = evidence.views.last, !loss.left.isEmpty else { continue }
+            fates[host] = Fate(.running, "has lost quorum", Sighting(loss.moment), isMissing: true)
+        }
         for view in analysis.legacy.views { note(view.members.map(Host.node), .running, "a member", view.moment) }
         for departure in analysis.legacy.departures
         where departure.moment.time >= fates[.node(departure.node)]?.time ?? 0 {
@@ -52,5 +64,17 @@ struct CapturedFates {
             )
         }
         return fates
+    }
+
+    /// A stall that lasts to the end, or since which no other node has been heard.
+    private func finalStall(_ observations: [Observation], end: Int64) -> Observation? {
+        let roster = outline.roster
+        let peers = analysis.traffic.senders.filter { !roster.recorders.contains(roster[$0.address]) }
+        let heard = peers.compactMap(\.last?.time).max() ?? end
+        let changed = outline.whole.evidence.views.last?.moment.time ?? 0
+        return observations.last {
+            [.stalled, .gathered].contains($0.sign) && $0.from > changed && end - $0.from >= DaemonTime.steadyTraffic
+                && ($0.until >= end - DaemonTime.reaction || heard <= $0.from)
+        }
     }
 }

@@ -112,7 +112,12 @@ struct NodeFates {
         guard fence.rejoin == nil else { return }
         guard fence.reset != nil || fence.failure != nil && !fence.wasMember else {
             if fence.wasMember {
-                nodes[fence.target, default: Node()].report = Fate(.unknown, "was to be fenced", sighting)
+                nodes[fence.target, default: Node()].report = Fate(
+                    .unknown,
+                    "was to be fenced",
+                    sighting,
+                    isMissing: true
+                )
             }
             return
         }
@@ -186,7 +191,8 @@ struct NodeFates {
             node.report = Fate(.running, "joined", sighting)
             // Its own log may have ended before its return.
             if let end = node.end, host != writer, event.time - end.time > Self.joining {
-                node = Node(report: node.report)
+                let manager = node.manager.flatMap { event.time - $0.time <= Self.joining ? $0 : nil }
+                node = Node(manager: manager, report: node.report)
             }
             nodes[host] = node
         }

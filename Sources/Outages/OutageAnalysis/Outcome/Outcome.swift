@@ -13,8 +13,11 @@ struct Fate {
     var state: EndState
     var text: String
     var sighting: Sighting?
+    /// Whether it went away, and the input shows neither its return nor an intent.
+    let isMissing: Bool
 
-    init(_ state: EndState, _ text: String, _ sighting: Sighting?) {
+    init(_ state: EndState, _ text: String, _ sighting: Sighting?, isMissing: Bool = false) {
+        self.isMissing = isMissing || state == .down
         self.state = state
         self.text = text
         self.sighting = sighting
@@ -27,7 +30,7 @@ struct Fate {
 struct Outcome {
     let nodes: [Host: Fate]
     private(set) var services: [String: Fate] = [:]
-    /// The outages that left a service down.
+    /// The outages that left a service missing.
     private(set) var lasting: [ResourceHistory.Outage] = []
 
     private let hasAllLogs: Bool
@@ -62,9 +65,23 @@ struct Outcome {
                 case .running, .unknown: "and the input shows no recovery"
                 }
             let text = "\(loss) on \(outline.wording.host(outage.host)), \(sequel)"
-            services[outage.resource] = Fate(state, text, Sighting(outage.from, outline.roster))
-            if state == .down { lasting.append(outage) }
+            let hasFailed = outage.beginning != .stopped || outage.lastFailure != nil
+            let isMissing = state == .unknown && (hasFailed || wouldShowStart(after: outage, analysis, outline))
+            let fate = Fate(state, text, Sighting(outage.from, outline.roster), isMissing: isMissing)
+            services[outage.resource] = fate
+            if fate.isMissing { lasting.append(outage) }
         }
+    }
+
+    /// A node that has left sees no messages, and one that is alone sends none.
+    private func wouldShowStart(after outage: ResourceHistory.Outage, _ analysis: CaptureAnalysis, _ outline: Outline)
+        -> Bool
+    {
+        let time = outage.latest.time
+        let view = outline.whole.evidence.views.from(time, by: \.moment.time).first { $0.members.count == 1 }
+        let hasLeave = analysis.membership.leaves.all.last?.moment.time ?? 0 > time
+        let end = view?.moment.time ?? analysis.recording.last?.time ?? 0
+        return outage.from.frame != nil && !hasLeave && end - time >= Self.nextAction
     }
 
     private func fate(of runs: [ResourceHistory.Run], _ outline: Outline) -> Fate {
@@ -84,12 +101,12 @@ struct Outcome {
     func state(after outage: ResourceHistory.Outage) -> EndState {
         guard outage.end == nil else { return .running }
         guard outage.hasStopped, !outage.isOfInstance else { return .unknown }
+        if outage.isDisabled { return .stopped }
         if outage.from.frame != nil {
-            // Packets show neither the scheduler's decisions nor, as a rule, those of an administrator.
+            // Packets do not show the scheduler's decisions.
             let hasFault = outage.lastFailure != nil || outage.missingAgent != nil
             return hasFault && capturedUntil - outage.latest.time >= Self.nextAction ? .down : .unknown
         }
-        if outage.isDisabled { return .stopped }
         if isShutDown, outage.beginning == .stopped, outage.lastFailure == nil {
             return hasAllLogs ? .stopped : .unknown
         }

@@ -28,7 +28,7 @@ struct OutcomeFindings {
             incidents.append(unexplained(kind, of: hosts, name, fate))
             return incidents.count - 1
         }
-        for (host, fate) in outcome.nodes.sorted(by: { $0.key < $1.key }) where fate.state == .down {
+        for (host, fate) in outcome.nodes.sorted(by: { $0.key < $1.key }) where fate.isMissing {
             guard let sighting = fate.sighting else { continue }
             let text = "\(wording.host(host)) was down at the end of the input"
             let step = Consequence(
@@ -38,41 +38,46 @@ struct OutcomeFindings {
                 text: text,
                 line: sighting.line
             )
-            if let index = owner(
-                at: fate.time,
-                where: { $0.involved.contains(host) && !$0.reasons.isEmpty && $0.resource == nil }
-            ) {
-                if !incidents[index].has(.nodeFenced) { incidents[index].add([step]) }
+            // A fault of the ring may have cost another node than the one that it blames.
+            let own = owner(at: fate.time) {
+                $0.involved.contains(host) && $0.resource == nil && (!$0.reasons.isEmpty || $0.signs.contains(.crashed))
+            }
+            let steps = fate.state == .down ? [step] : []
+            if let own {
+                if !incidents[own].has(.nodeFenced) { incidents[own].add(steps) }
             } else if owner(at: fate.time, where: { $0.explainsLoss(of: host) }) == nil {
                 let index = begin(.nodeDown, of: [host], wording.host(host), fate)
                 // Only its own log can show that nobody stopped the node.
-                if sighting.host == host { incidents[index].add([step]) }
+                if sighting.host == host { incidents[index].add(steps) }
             }
         }
-        let reported = Set(
-            faults.flatMap { incidents[$0].consequences }.filter { $0.kind == .resourceDown }.map(\.resource)
-        )
+        let steps = faults.flatMap { incidents[$0].consequences }.filter { step in
+            step.kind == (outcome.services[step.resource ?? ""]?.state == .down ? .resourceDown : .resourceNotRecovered)
+        }
+        let reported = Set(steps.map(\.resource))
         let writer = ChainWriter(roster: roster, wording: wording)
         for outage in outcome.lasting where !reported.contains(outage.resource) {
             guard let fate = outcome.services[outage.resource] else { continue }
             let known = owner(at: fate.time) {
-                $0.has(.resourceDown) || $0.has(.quorumLost) && $0.time <= fate.time + Episode.slack
+                $0.has(fate.state == .down ? .resourceDown : .resourceNotRecovered)
+                    || $0.has(.quorumLost) && $0.time <= fate.time + Episode.slack
             }
             let index = known ?? begin(.resourceDown, of: [], outage.resource.visible, fate)
             if known == nil { incidents[index].resource = outage.resource }
-            incidents[index].add(writer.steps(of: outage, since: fate.time, state: .down))
+            incidents[index].add(writer.steps(of: outage, since: fate.time, state: fate.state))
         }
     }
 
     private func unexplained(_ kind: Consequence.Kind, of hosts: [Host], _ name: String, _ fate: Fate) -> Incident {
         let near = events.from(fate.time - Self.margin, by: \.time).prefix { $0.time <= fate.time + Self.margin }
+        let state = fate.state == .down ? "is down" : fate.state == .running ? "is out of service" : "may be down"
         return Incident(
             .warning,
             kind.rawValue,
             [.unknown],
             of: hosts,
             at: fate.time,
-            "\(name) is down for no known reason: \(fate.text)",
+            "\(name) \(state) for no known reason: \(fate.text)",
             details: ErrorDigest(near, roster, around: fate.time).lines,
             frames: [fate.sighting?.moment.frame],
             advice: wording.advice(.unknown)
@@ -83,6 +88,8 @@ struct OutcomeFindings {
 extension Incident {
     /// A fault of the ring can cost any node, and may know this one by another identity.
     fileprivate func explainsLoss(of host: Host) -> Bool {
-        candidates != [.unknown] && (resource == nil || involved.contains(host) && has(.nodeFenced, .fencingFailed))
+        candidates != [.unknown]
+            && (resource == nil
+                || involved.contains(host) && has(.nodeFenced, .fencingFailed, .fenceDecided, .fenceRequested))
     }
 }

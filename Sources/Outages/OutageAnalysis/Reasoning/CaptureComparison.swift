@@ -109,7 +109,13 @@ struct CaptureComparison {
         }
         let working = (there: worked(from: one, there), back: worked(from: other, back))
         guard !working.there || !working.back else { return nil }
-        if working.there || working.back {
+        let oneWay = Rule(
+            .oneDirectionArrived,
+            when: working.there != working.back,
+            .leaves([.oneWay]),
+            "the captures show packets that arrive in one direction only"
+        )
+        if oneWay.holds {
             let (sender, receiver) = working.there ? (other, one) : (one, other)
             guard isSent(sender, receiver) else { return nil }
             let isDeaf = reachedHosts(of: receiver, since: since).count == 1
@@ -117,9 +123,7 @@ struct CaptureComparison {
                 "packets of \(wording.host(sender.host)) stopped arriving at \(wording.host(receiver.host)), "
                 + "but not the reverse"
             return Observation(.lostOnTheWay, [isDeaf ? receiver.host : sender.host], from: since, text).applying(
-                .oneDirectionArrived,
-                .leaves([.oneWay]),
-                "the captures show packets that arrive in one direction only"
+                oneWay
             )
         }
         guard isSent(one, other) || isSent(other, one) else { return nil }
@@ -128,24 +132,25 @@ struct CaptureComparison {
         let text =
             "\(wording.hosts([one.host, other.host].sorted())) both ran, "
             + "and neither capture has later packets of the other"
-        guard ours.isDisjoint(with: theirs) else {
-            return Observation(.lostOnTheWay, [one.host, other.host].sorted(), from: since, text).applying(
-                .sidesShareANode,
-                .leaves([.pairBlocked]),
-                "neither recorder hears the other, and both hear a third node"
-            )
-        }
+        let areApart = ours.isDisjoint(with: theirs)
         let smaller = ours.count < theirs.count ? ours : theirs
         return Observation(.lostOnTheWay, smaller.sorted(), from: since, text).with {
             $0.apply(
+                .sidesShareANode,
+                when: !areApart,
+                .leaves([.pairBlocked]),
+                "neither recorder hears the other, and both hear a third node",
+                also: .blames([one.host, other.host].sorted())
+            )
+            $0.apply(
                 .oneSideIsOneNode,
-                when: smaller.count == 1,
+                when: areApart && smaller.count == 1,
                 .leaves([.nodeIsolated]),
                 "neither recorder hears the other, and one hears nobody"
             )
             $0.apply(
                 .bothSidesAreGroups,
-                when: smaller.count > 1,
+                when: areApart && smaller.count > 1,
                 .leaves([.partition]),
                 "neither recorder hears the other, and each hears nodes of its own"
             )
@@ -167,16 +172,15 @@ struct CaptureComparison {
         }
         let reunion =
             evidence.views.last { !$0.joined.isEmpty && roster.recorders.isSubset(of: $0.members) }?.moment.time ?? 0
-        for (index, observation) in evidence.observations.enumerated()
-        where observation.sign == .halfConnected && observation.from < reunion {
-            evidence.observations[index] = observation.inferred.with {
-                $0.apply(
-                    .breakHasEnded,
-                    .adds([.nodeIsolated, .partition, .pairBlocked]),
-                    "only the last packets of the captures are compared, so an earlier break may have been mutual"
-                )
-                $0.mayBeBystanders = true
-            }
+        evidence.refine(.halfConnected) { seen in
+            seen.apply(
+                .breakHasEnded,
+                when: seen.from < reunion,
+                .adds([.nodeIsolated, .partition, .pairBlocked]),
+                "only the last packets of the captures are compared, so an earlier break may have been mutual",
+                also: .guess,
+                .bystanders()
+            )
         }
     }
 }

@@ -224,26 +224,21 @@ struct Connectivity {
                 }
             ]
         }
-        let cut = observation(of: outside, round, isExplained: false).with {
-            guard $0.sign == .groupSilent,
-                broken.contains(where: { outside.contains($0.low) && outside.contains($0.high) })
-            else { return }
-            $0.apply(
-                .droppedNodesAreApart,
-                .adds([.pairBlocked]),
-                "the nodes on one side of a split reach each other, and these do not"
-            )
-            $0.mayBeBystanders = outside.count > 2
-            // Where every node ends up alone, each is as suspect as the others.
-            if main.count == 1, $0.isOnlyLogged {
-                $0.apply(
-                    .everyNodeEndsUpAlone,
-                    .adds(Cause.deafness),
-                    "one node that hears nobody can break up a whole ring"
-                )
-                $0.mayBeBystanders = true
-            }
-        }
+        var cut = observation(of: outside, round, isExplained: false)
+        cut.apply(
+            .droppedNodesAreApart,
+            when: cut.sign == .groupSilent && broken.contains { outside.contains($0.low) && outside.contains($0.high) },
+            .adds([.pairBlocked]),
+            "the nodes on one side of a split reach each other, and these do not",
+            also: .bystanders(outside.count > 2)
+        )
+        cut.apply(
+            .everyNodeEndsUpAlone,
+            when: cut.has(.droppedNodesAreApart) && main.count == 1 && cut.isOnlyLogged,
+            .adds(Cause.deafness),
+            "one node that hears nobody can break up a whole ring",
+            also: .bystanders()
+        )
         return [cut] + history(of: outside, round)
     }
 
@@ -310,7 +305,6 @@ struct Connectivity {
             result = Self.observation(.silent, hosts, breaks) { "nothing came from \(name) for \($0)" }
         }
         for rule in rules(for: result, breaks, isExplained: isExplained) { result.apply(rule) }
-        if result.has(.neverHeardAnybody) { result.settings = [.nodelist] }
         return result
     }
 
@@ -339,7 +333,8 @@ struct Connectivity {
                 .neverHeardAnybody,
                 when: sign == .hearsNobody && isFromStart && roster.members.count > 2,
                 .adds([.configMismatch]),
-                "nodes ignore a host that their nodelist lacks"
+                "nodes ignore a host that their nodelist lacks",
+                also: [.settings([.nodelist])]
             ),
             Rule(
                 .hostsMayShareTheirPower,

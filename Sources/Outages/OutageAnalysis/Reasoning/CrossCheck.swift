@@ -19,7 +19,6 @@ struct CrossCheck {
         blameRestartedRecorder(&evidence)
         allowForUnseenMembers(&evidence)
         preferOneWay(&evidence)
-        doubtAccusations(&evidence)
         allowForDeadRing(&evidence)
         suspectLoneRecorder(&evidence)
         allowForUnseenRejections(&evidence)
@@ -28,15 +27,15 @@ struct CrossCheck {
 
     /// Logs cannot show a firewall's ICMP errors or a second host's ARP replies, but a capture of that time would.
     private func consultCapture(_ evidence: inout Evidence) {
-        guard let first = analysis.recording.first, let last = analysis.recording.last, !analysis.usesMulticast,
-            !roster.recorders.isEmpty,
-            !evidence.observations.contains(where: { $0.sign == .rejectedByFirewall || $0.sign == .sharedAddress })
-        else { return }
-        for (index, observation) in evidence.observations.enumerated()
-        where observation.isOnlyLogged && observation.suggests.isSuperset(of: Cause.deafness) {
-            guard first.time <= observation.from, observation.from + timeouts.token <= last.time else { continue }
-            evidence.observations[index].apply(
+        guard let first = analysis.recording.first, let last = analysis.recording.last else { return }
+        let hasRejection = evidence.observations.contains { [.rejectedByFirewall, .sharedAddress].contains($0.sign) }
+        let wouldShow = !analysis.usesMulticast && !roster.recorders.isEmpty
+        evidence.refine(.silent, .hearsNobody, .groupSilent) { seen in
+            let isCovered = first.time <= seen.from && seen.from + timeouts.token <= last.time
+            seen.apply(
                 .captureShowsNoRejection,
+                when: seen.isOnlyLogged && seen.suggests.isSuperset(of: Cause.deafness) && isCovered && wouldShow
+                    && !hasRejection,
                 .removes([.firewallReject, .duplicateAddress]),
                 "the capture of that time has no ICMP error of a firewall, and no second host with that address"
             )
@@ -46,17 +45,17 @@ struct CrossCheck {
     /// Over multicast, most members of an idle ring send nothing that the recorder sees. If there are more members than
     /// hosts were seen, one that falls silent may be one of several.
     private func allowForUnseenMembers(_ evidence: inout Evidence) {
-        guard analysis.usesMulticast, analysis.tokens.count == 0 else { return }
-        let seen = Set(analysis.traffic.senders.map { roster[$0.address] }).count
-        guard let count = analysis.cluster?.nodes.count ?? joinedMembers, count > seen else { return }
-        for (index, observation) in evidence.observations.enumerated()
-        where [.silent, .groupSilent].contains(observation.sign) {
-            guard !observation.isOnlyLogged else { continue }
-            evidence.observations[index] = observation.applying(
+        let isUnreadableMulticast = analysis.usesMulticast && analysis.tokens.count == 0
+        let senders = Set(analysis.traffic.senders.map { roster[$0.address] }).count
+        let members = analysis.cluster?.nodes.count ?? joinedMembers ?? 0
+        evidence.refine(.silent, .groupSilent) { seen in
+            seen.apply(
                 .unseenMembers,
+                when: isUnreadableMulticast && members > senders && !seen.isOnlyLogged,
                 .adds([.partition]),
-                "over multicast, the silent node may be one of several members that the recorder never saw"
-            ).with { $0.mayBeBystanders = true }
+                "over multicast, the silent node may be one of several members that the recorder never saw",
+                also: .bystanders()
+            )
         }
     }
 
@@ -86,10 +85,9 @@ struct CrossCheck {
         }
     }
 
-    /// Over knet, a broken path stays broken. Where links fail and recover, lost packets may be behind any break or
-    /// failed list.
-    private func doubtAccusations(_ evidence: inout Evidence) {
-        guard analysis.usesKnet, roster.members.count > 2 else { return }
+    /// When links of knet failed and recovered, in order of time. A broken path would have stayed broken.
+    private func passingLosses(_ evidence: Evidence) -> [(time: Int64, pair: Pair)] {
+        guard analysis.usesKnet, roster.members.count > 2 else { return [] }
         var losses = evidence.breaks.filter {
             $0.manner != .silent && !$0.isOpen && $0.until.time - $0.onset.time <= Threshold.passingLoss
         }
@@ -102,59 +100,38 @@ struct CrossCheck {
                 ($0.pings.last.time, Pair(roster[route.source], roster[route.destination]))
             }
         }
-        losses.sort { $0.time < $1.time }
-        for (index, observation) in evidence.observations.enumerated()
-        where [.pairApart, .halfConnected].contains(observation.sign) && observation.isInferred {
-            let near = losses.from(observation.from - timeouts.pause, by: \.time).prefix(64).filter {
-                $0.time < observation.from + timeouts.pause
-            }
-            guard !near.isEmpty else { continue }
-            evidence.observations[index] = observation.with {
-                $0.apply(.breakAmidLosses)
-                if $0.hosts != roster.common(to: near.map(\.pair)) { $0.mayBeBystanders = true }
-            }
-        }
+        return losses.sorted { $0.time < $1.time }
     }
 
     /// A recorder that reaches neither its only peer nor the quorum server may have lost its own network.
     private func suspectLoneRecorder(_ evidence: inout Evidence) {
-        guard !roster.onlyPeer.isEmpty, let absence = evidence.observations.firstIndex(where: { $0.sign == .absent }),
-            !evidence.observations.contains(where: { [.portClosed, .hostAnswers].contains($0.sign) }),
-            let server = evidence.observations.first(where: {
-                $0.sign == .quorumServerSilent && $0.from < evidence.start.time + Threshold.serverNoticed
-            })
-        else { return }
-        let peer = evidence.observations[absence]
-        evidence.observations[absence] = Observation(
-            .hearsNobody,
-            server.hosts,
-            from: evidence.start,
-            until: evidence.end,
-            peer.text
-        ).with {
-            $0.isOpen = peer.isOpen
-            $0.apply(
-                .quorumServerIsSilentToo,
-                .adds([.qdeviceLost]),
-                "the recorder reaches neither its peer nor the quorum server"
-            )
+        guard let server = evidence.observations.first(where: { $0.sign == .quorumServerSilent }) else { return }
+        let isPeerUp = evidence.observations.contains { [.portClosed, .hostAnswers].contains($0.sign) }
+        let rule = Rule(
+            .quorumServerIsSilentToo,
+            when: !roster.onlyPeer.isEmpty && !isPeerUp && server.from < evidence.start.time + Threshold.serverNoticed,
+            .adds([.qdeviceLost]),
+            "the recorder reaches neither its peer nor the quorum server",
+            also: [.blames(server.hosts)]
+        )
+        evidence.refine(.absent) { seen in
+            if rule.holds { seen.sign = .hearsNobody }
+            seen.apply(rule)
         }
     }
 
     /// corosync 2 can mark the wrong one of two rings as faulty. It then loses the node whose other ring is dead.
     private func allowForDeadRing(_ evidence: inout Evidence) {
-        guard !analysis.usesKnet else { return }
+        let usesKnet = analysis.usesKnet
         let faults: [Int64] = analysis.log.events.compactMap { event in
             guard case .ringFaulty(_, true) = event.kind else { return nil }
             return event.time
         }
-        for (index, observation) in evidence.observations.enumerated()
-        where observation.sign == .silent && observation.isOnlyLogged {
-            let from = observation.from - Threshold.nearby
-            let until = observation.from + Threshold.faultyMark
-            guard let fault = faults.from(from, by: \.self).first, fault < until else { continue }
-            evidence.observations[index] = observation.applying(
+        evidence.refine(.silent) { seen in
+            let fault = faults.from(seen.from - Threshold.nearby, by: \.self).first ?? .max
+            seen.apply(
                 .ringWasMarkedFaulty,
+                when: !usesKnet && seen.isOnlyLogged && fault < seen.from + Threshold.faultyMark,
                 .adds([.linkDown]),
                 "corosync 2 can mark the wrong ring as faulty, and then loses the node whose other ring is dead"
             )
@@ -164,25 +141,24 @@ struct CrossCheck {
     /// A firewall sends its ICMP errors only in answer to unicast. With multicast, most nodes send none to the host
     /// behind it.
     private func allowForUnseenRejections(_ evidence: inout Evidence) {
-        guard analysis.usesMulticast, !roster.recorders.isEmpty else { return }
+        let isMulticastOnANode = analysis.usesMulticast && !roster.recorders.isEmpty
         let deaf = analysis.unheardReplies(roster)
-        for (index, observation) in evidence.observations.enumerated()
-        where observation.suggests.contains(.oneWay) && [.halfConnected, .staysApart].contains(observation.sign) {
-            let wouldShow = observation.hosts.contains { host in
+        let start = evidence.start.time
+        evidence.refine(.halfConnected, .staysApart) { seen in
+            let since = max(start, seen.from - Threshold.rejectionLead)
+            let wouldShow = seen.hosts.contains { host in
                 roster.recorders.contains(host) || deaf[host]?.isEmpty == false
                     || analysis.traffic.routes.contains {
                         roster[$0.key.destination] == host && roster.recorders.contains(roster[$0.key.source])
-                            && analysis.traffic.flows[$0.value].packets.last.time
-                                > max(evidence.start.time, observation.from - Threshold.rejectionLead)
+                            && analysis.traffic.flows[$0.value].packets.last.time > since
                     }
             }
-            if !wouldShow {
-                evidence.observations[index] = observation.applying(
-                    .rejectionsWouldBeUnseen,
-                    .adds([.firewallReject]),
-                    "a firewall answers only unicast with ICMP errors, and the recorder sent the node none"
-                )
-            }
+            seen.apply(
+                .rejectionsWouldBeUnseen,
+                when: isMulticastOnANode && seen.suggests.contains(.oneWay) && !wouldShow,
+                .adds([.firewallReject]),
+                "a firewall answers only unicast with ICMP errors, and the recorder sent the node none"
+            )
         }
     }
 
@@ -193,33 +169,28 @@ struct CrossCheck {
             ($0.sign == .recorderSilent || $0.sign == .appeared && roster.recorders.isSuperset(of: $0.hosts))
                 && !$0.isOpen
         }.sorted { $0.until < $1.until }
-        for (index, observation) in evidence.observations.enumerated() where observation.sign == .ignored {
-            guard let restart = returns.from(observation.from - Threshold.nearby, by: \.until).first,
-                restart.until <= observation.from
-            else { continue }
-            evidence.observations[index] = observation.with {
-                $0.hosts = restart.hosts
-                $0.from = restart.until
-            }
+        evidence.refine(.ignored) { seen in
+            let restart = returns.from(seen.from - Threshold.nearby, by: \.until).first
+            guard let restart, restart.until <= seen.from else { return }
+            seen.hosts = restart.hosts
+            seen.from = restart.until
         }
     }
 
     /// A configuration changes at a start. Nodes that had been working together until they fell apart have no mismatch.
     private func clearNodelists(_ starts: [Int64], _ evidence: inout Evidence) {
-        guard analysis.recording.encrypted == 0, analysis.rotations.firstRingSize ?? .max >= roster.members.count else {
-            return
-        }
+        let wasWhole =
+            analysis.recording.encrypted == 0 && analysis.rotations.firstRingSize ?? .max >= roster.members.count
         let firstApart = evidence.observations.filter { $0.sign == .pairApart }.map(\.from).min() ?? 0
         let firstTrouble =
             evidence.observations.filter { ![.appeared, .pairApart, .halfConnected].contains($0.sign) }.map(\.from)
             .min() ?? firstApart
-        let start = starts.from(firstApart - Threshold.nearby) { $0 }.first
-        guard firstTrouble > evidence.start.time + ClockTime.captureStart,
-            start.map({ $0 > firstApart + Threshold.nearby }) ?? true
-        else { return }
-        for index in evidence.observations.indices where evidence.observations[index].sign == .pairApart {
-            evidence.observations[index].apply(
+        let start = starts.from(firstApart - Threshold.nearby) { $0 }.first ?? .max
+        let beganCalmly = firstTrouble > evidence.start.time + ClockTime.captureStart
+        evidence.refine(.pairApart) { seen in
+            seen.apply(
                 .pairHadWorkedTogether,
+                when: wasWhole && beganCalmly && start > firstApart + Threshold.nearby,
                 .removes([.configMismatch]),
                 "a configuration changes at a start, and these nodes had worked together since theirs"
             )
@@ -229,79 +200,81 @@ struct CrossCheck {
     /// A node that joins with a short nodelist drops the messages of the node that it lacks, whatever their size. So
     /// stuck messages show an MTU only in a ring whose messages had passed before.
     private func doubtStuckMessages(_ starts: [Int64], _ evidence: inout Evidence) {
-        guard roster.members.count > 2, !analysis.usesMulticast, !roster.vantages.isEmpty else { return }
+        let mayLackANode = roster.members.count > 2 && !analysis.usesMulticast && !roster.vantages.isEmpty
         let closed = analysis.network.icmpErrors.filter { $0.key.failure == .portUnreachable }.flatMap {
             $0.value.all.map(\.last.time)
         }
         let times = (starts + closed).sorted()
-        for (index, observation) in evidence.observations.enumerated()
-        where [.largeMessagesStuck, .messagesStuck].contains(observation.sign) {
-            let start = times.from(observation.from - Threshold.nearby) { $0 }.first ?? .max
-            guard
-                start <= observation.from + Episode.slack
-                    || observation.from < evidence.start.time + ClockTime.captureStart
-            else { continue }
-            evidence.observations[index] = observation.with {
-                $0.apply(
-                    .stuckSinceAStart,
-                    .adds([.configMismatch]),
-                    "a node with a short nodelist drops the messages of the node that it lacks, whatever their size"
-                )
-                $0.settings = [.nodelist]
-            }
+        let firstSeen = evidence.start.time + ClockTime.captureStart
+        evidence.refine(.largeMessagesStuck, .messagesStuck) { seen in
+            let start = times.from(seen.from - Threshold.nearby) { $0 }.first ?? .max
+            seen.apply(
+                .stuckSinceAStart,
+                when: mayLackANode && (start <= seen.from + Episode.slack || seen.from < firstSeen),
+                .adds([.configMismatch]),
+                "a node with a short nodelist drops the messages of the node that it lacks, whatever their size",
+                also: .settings([.nodelist])
+            )
         }
     }
 
     /// knet goes on using a link until it has marked it down, and its probes of the path MTU fail there.
     private func allowForFailingLinks(_ evidence: inout Evidence) {
         let failures = evidence.observations.filter { $0.sign == .linkSilent }.sorted { $0.from < $1.from }
-        for (index, observation) in evidence.observations.enumerated()
-        where analysis.usesKnet || observation.frames.isEmpty {
-            guard [.tooBig, .largeMessagesStuck, .messagesStuck].contains(observation.sign),
-                let link = failures.from(observation.from - timeouts.onset, by: \.from).first,
-                link.from <= observation.from + timeouts.onset
-            else { continue }
-            evidence.observations[index] = observation.applying(
+        evidence.refine(.tooBig, .largeMessagesStuck, .messagesStuck) { seen in
+            guard let link = failures.from(seen.from - timeouts.onset, by: \.from).first else { return }
+            seen.apply(
                 .stuckAsALinkFails,
+                when: (analysis.usesKnet || seen.frames.isEmpty) && link.from <= seen.from + timeouts.onset,
                 .leaves([.linkDown]),
-                "messages of any size are lost on a failing link until knet gives it up"
-            ).with {
-                $0.hosts = link.hosts
-                $0.links = link.links
-            }
+                "messages of any size are lost on a failing link until knet gives it up",
+                also: .blames(link.hosts),
+                .links(link.links)
+            )
         }
     }
 
     /// Heavy loss imitates every break. A lasting break does not let packets through now and then.
     private func allowForLosses(_ evidence: inout Evidence) {
+        // Without the key, pings that cross look like answers. If the link was given up for good, none was one.
+        let lasting = evidence.observations.filter { $0.isOpen && $0.isOnlyLogged && $0.sign == .silent }
+        evidence.observations.removeAll { seen in
+            seen.sign == .pingsLost && analysis.tokens.count == 0
+                && lasting.contains { abs($0.from - seen.from) <= Episode.slack && !$0.suggests.contains(.packetLoss) }
+        }
         let losses = evidence.observations.filter { $0.sign == .pingsLost || $0.sign == .tokensLost }.sorted {
             $0.until < $1.until
         }
-        let breaks: Set<Sign> = [
-            .pairApart, .halfConnected, .hearsNobody, .groupSilent, .silent, .unsettled, .staysApart,
-        ]
-        for (index, observation) in evidence.observations.enumerated() where breaks.contains(observation.sign) {
-            let near = losses.from(observation.from - Threshold.nearby, by: \.until).prefix(16).filter { loss in
-                loss.from <= observation.until
-                    && (loss.hosts.isEmpty || loss.hosts.contains(where: observation.hosts.contains))
+        let passing = passingLosses(evidence)
+        evidence.refine(.pairApart, .halfConnected, .hearsNobody, .groupSilent, .silent, .unsettled, .staysApart) {
+            seen in
+            let near = losses.from(seen.from - Threshold.nearby, by: \.until).prefix(16).filter { [seen] loss in
+                loss.from <= seen.until && (loss.hosts.isEmpty || loss.hosts.contains(where: seen.hosts.contains))
             }
-            guard let loss = near.first(where: { $0.sign == .pingsLost }) ?? near.first else { continue }
-            let endsWithLoss = observation.until - loss.until <= Threshold.nearby
-            let endsWithLostPings = loss.sign == .pingsLost && endsWithLoss
-            let wasHalfConnected = !observation.isOpen && observation.sign == .halfConnected
-            evidence.observations[index] = observation.with {
-                if endsWithLostPings || wasHalfConnected {
-                    $0.apply(
-                        .breakEndsWithTheLosses,
-                        .leaves([.packetLoss]),
-                        "a lasting break does not let packets through now and then"
-                    )
-                    if loss.hosts.count == 1 { $0.hosts = loss.hosts }
-                } else {
-                    $0.apply(.breakAmidLosses)
-                    if observation.hosts.count > 1, roster.members.count > 2 { $0.mayBeBystanders = true }
-                }
+            let loss = near.first { $0.sign == .pingsLost } ?? near.first
+            let endsWithLostPings =
+                loss?.sign == .pingsLost && seen.until - (loss?.until ?? 0) <= Threshold.nearby
+
+            seen.apply(
+                .breakEndsWithTheLosses,
+                when: endsWithLostPings || loss != nil && !seen.isOpen && seen.sign == .halfConnected,
+                .leaves([.packetLoss]),
+                "a lasting break does not let packets through now and then",
+                also: .blames(loss.flatMap { $0.hosts.count == 1 ? $0.hosts : nil } ?? seen.hosts)
+            )
+            let isAmidLosses = loss != nil && !seen.has(.breakEndsWithTheLosses)
+            let links = passing.from(seen.from - timeouts.pause, by: \.time).prefix(64).filter { [seen] in
+                [.pairApart, .halfConnected].contains(seen.sign) && seen.isInferred
+                    && $0.time < seen.from + timeouts.pause
             }
+            let isElsewhere = !links.isEmpty && seen.hosts != roster.common(to: links.map(\.pair))
+            seen.apply(
+                .breakAmidLosses,
+                when: isAmidLosses || !links.isEmpty,
+                .adds([.packetLoss]),
+                "heavy loss imitates every break",
+                also: .bystanders(isElsewhere || isAmidLosses && seen.hosts.count > 1 && roster.members.count > 2)
+            )
         }
     }
 }
@@ -317,12 +290,4 @@ private enum Threshold {
     static let faultyMark = 4 * Span.second
     /// A packet that was sent this long before a break was noticed would have drawn an ICMP error.
     static let rejectionLead = 4 * Span.second
-}
-
-extension Rule {
-    fileprivate static let breakAmidLosses = Rule(
-        .breakAmidLosses,
-        .adds([.packetLoss]),
-        "heavy loss imitates every break"
-    )
 }

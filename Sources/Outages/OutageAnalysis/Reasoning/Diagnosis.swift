@@ -72,6 +72,6 @@ struct Diagnosis {
         if analysis.recording.hidesRing, analysis.log.events.isEmpty { faults = [] }
         var chains = Chains(faults, events, roster, wording, timeouts)
         chains.link(fences, resources, outcome, aftermath: aftermath)
-        return chains.incidents + LegacyFindings(analysis: analysis, wording: wording).findings()
+        return chains.incidents + LegacyFindings(analysis: analysis, roster: roster, wording: wording).findings()
     }
 }

@@ -149,9 +149,8 @@ struct Episode {
                 better.isDisputed = better.isDisputed || better.hosts != worse.hosts
             }
             better.apply(
-                Rule(
+                .link(
                     .oneFaultBeforeTwo,
-                    .links,
                     "one fault that was misread is more common than two at once, so a guess yields "
                         + "to another loss of its time"
                 )
@@ -282,18 +281,16 @@ struct Episode {
     private mutating func absorb(_ other: Episode) {
         guard !isAftermath else { return }
         candidates = other.admitted(of: candidates)
-        if candidates == [.nodePaused], other.candidates == [.nodeOverloaded],
-            other.until - other.from >= Threshold.lastingOverload,
-            observations.allSatisfy({ $0.sign != .resumed || $0.until - $0.from < Self.slack })
-        {
-            apply(
-                Rule(
-                    .shortPausesAreOverload,
-                    .leaves([.nodeOverloaded]),
-                    "pauses that are short and keep coming are an overload"
-                )
+        apply(
+            Rule(
+                .shortPausesAreOverload,
+                when: candidates == [.nodePaused] && other.candidates == [.nodeOverloaded]
+                    && other.until - other.from >= Threshold.lastingOverload
+                    && observations.allSatisfy { $0.sign != .resumed || $0.until - $0.from < Self.slack },
+                .leaves([.nodeOverloaded]),
+                "pauses that are short and keep coming are an overload"
             )
-        }
+        )
         explained += other.observations + other.explained
         if other.topic == .symptom { from = min(from, max(other.from, from - Threshold.symptomLead)) }
         until = max(until, other.until)

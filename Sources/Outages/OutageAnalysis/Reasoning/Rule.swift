@@ -17,6 +17,16 @@ struct Rule: Sendable, Hashable {
         case links
     }
 
+    /// What else a rule concludes about the observation.
+    enum Mark: Sendable, Hashable {
+        case settings([Setting])
+        case blames([Host])
+        case links([Int])
+        /// The fault may as well be on another host.
+        case bystanders(Bool = true)
+        case guess
+    }
+
     /// The rules' names, in the order in which they take effect.
     enum Name: Int, CaseIterable, Comparable, Sendable {
         // Readable rings
@@ -24,13 +34,14 @@ struct Rule: Sendable, Hashable {
         case outsiderIsAccused, outsiderIsIgnored, newcomersExpectFewerVotes
         // Silences and gatherings
         case leaveMayBeUnreadable, leftRightAfterJoining, gatheringDespiteContact, severalAreAbsent
-        case absentWithoutClosedPort, portClosedAfterTimeToBoot
+        case portClosedAfterTimeToBoot
         // Settings and identities in packets
         case unreadableRingsStayApart, ringsTriedToMerge, joinsAreIgnored, multicastIsOpenToAll
         case senderHasNoReadableID
         // Single log lines
-        case lateTokenHasNoReason, strangersDisturbMulticast, ownIDLeftTheRing, ringUsesNoMulticast
-        case probesFailOnPoorPaths, corosync2WaitsSilently, startedAlone, startedWithOthers, portOrNodelistUnknown
+        case lateTokenHasNoReason, strangersDisturbMulticast, ownIDLeftTheRing, retransmitListOnlyGrows
+        case ringUsesNoMulticast, probesFailOnPoorPaths, corosync2WaitsSilently
+        case startedAlone, startedWithOthers, portOrNodelistUnknown
         case packetsWereRejected, rejectedSenderIsNoMember, systemdWouldLogACrash, hostLoggedNoCrash
         // Breaks between hosts
         case linkWasDownBriefly, linkStaysDown, pingsArriveUnanswered, groupIsIgnored, neverHeardAnybody
@@ -60,12 +71,19 @@ struct Rule: Sendable, Hashable {
     let holds: Bool
     let effect: Effect
     let reason: String
+    let marks: [Mark]
 
-    init(_ name: Name, when holds: Bool = true, _ effect: Effect, _ reason: String) {
+    init(_ name: Name, when holds: Bool, _ effect: Effect, _ reason: String, also marks: [Mark] = []) {
         self.name = name
         self.holds = holds
         self.effect = effect
         self.reason = reason
+        self.marks = marks
+    }
+
+    /// Why an event was attached to an incident. It changes no cause.
+    static func link(_ name: Name, when holds: Bool = true, _ reason: String) -> Rule {
+        Rule(name, when: holds, .links, reason)
     }
 
     /// Changes the causes that an observation suggests, and those that it does not contradict.
@@ -87,14 +105,23 @@ struct Rule: Sendable, Hashable {
 
 // The rules that hold for more than one kind of evidence.
 extension Rule {
-    static let multicastIsOpenToAll = Rule(
-        .multicastIsOpenToAll,
-        .adds([.foreignCluster]),
-        "any host can send to a multicast address, so the sender may belong to another cluster"
-    )
-    static let ringUsesNoMulticast = Rule(
-        .ringUsesNoMulticast,
-        .removes([.multicastBlocked]),
-        "the ring does not use multicast"
-    )
+    static func multicastIsOpenToAll(_ analysis: CaptureAnalysis, isKnownMember: Bool, also marks: [Mark] = []) -> Rule
+    {
+        Rule(
+            .multicastIsOpenToAll,
+            when: analysis.usesMulticast && !isKnownMember,
+            .adds([.foreignCluster]),
+            "any host can send to a multicast address, so the sender may belong to another cluster",
+            also: marks
+        )
+    }
+
+    static func ringUsesNoMulticast(_ sign: Sign, mayUseMulticast: Bool) -> Rule {
+        Rule(
+            .ringUsesNoMulticast,
+            when: [.messagesStuck, .retransmissions].contains(sign) && !mayUseMulticast,
+            .removes([.multicastBlocked]),
+            "the ring does not use multicast"
+        )
+    }
 }

@@ -20,6 +20,8 @@ struct ControllerWatch {
     private var lockouts: [UInt32: LogEvent] = [:]
     private var reader = PacemakerReader()
 
+    /// Not `cib_replace`, with which the DC also distributes settings that have not changed.
+    private static let edits = ["cib_modify", "cib_create", "cib_apply_diff"]
     private static let nodeLimit = 384
     private static let electionPeriod = 60 * Span.second
     private static let notInstalled = 5
@@ -35,6 +37,9 @@ struct ControllerWatch {
         guard let message = reader.read(xml) else { return }
         func value(_ attribute: StaticString) -> [UInt8]? {
             PacemakerMessage.value(of: attribute, in: xml).map { Array($0) }
+        }
+        if Self.edits.contains(message.operation), value(" name=\"target-role\" value=\"") == Array("Stopped".utf8) {
+            found.append(Self.event(.disabled(resource: nil), "target-role is Stopped", of: sender, at: moment))
         }
         if message.operation == "cib_modify", let action = message.actions.first {
             // After a join, the DC writes each node's whole history again.

@@ -65,13 +65,14 @@ struct LogEvidence {
 
     /// Refines an observation about a break with evidence from the logs.
     func refined(_ observation: Observation) -> Observation {
-        if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
-            return observation.applying(
-                .settingsAgree,
-                .removes([.configMismatch]),
-                "all nodes have the same values for the settings in question"
-            )
-        }
+        let agreement = Rule(
+            .settingsAgree,
+            when: observation.suggests.count > 1 && !observation.settings.isEmpty
+                && agreed.isSuperset(of: observation.settings),
+            .removes([.configMismatch]),
+            "all nodes have the same values for the settings in question"
+        )
+        if agreement.holds { return observation.applying(agreement) }
         let logged = LoggedBreaks(roster: roster, states: states, timeouts: timeouts).refined(observation)
         guard !observation.isOnlyLogged else { return logged }
         // Packets show more of a break, except whether the silent side still heard anything.

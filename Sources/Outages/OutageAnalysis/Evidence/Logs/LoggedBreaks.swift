@@ -8,142 +8,123 @@ struct LoggedBreaks {
     let timeouts: Timeouts
 
     func refined(_ observation: Observation) -> Observation {
-        if observation.sign == .groupSilent, keepsReforming(since: observation.from) {
-            return observation.inferred.with {
-                $0.apply(
-                    .sidesKeepReforming,
-                    .leaves([.pairBlocked]),
-                    "the sides of a split network leave each other in peace, and these keep forming rings"
-                )
-                if $0.hosts.count > 2 { $0.hosts = [] }
-            }
-        }
-        guard observation.sign == .silent || observation.sign == .hearsNobody, let host = observation.hosts.first
-        else { return observation }
-        let pause = states[host]?.pauses.from(observation.from, by: \.time).first
-        let isHarmless = !states.values.contains { state in
-            state.views.from(observation.from, by: \.moment.time).first?.moment.time ?? .max <= observation.until
-                || state.removals.from(observation.from, by: \.time).first?.time ?? .max <= observation.until
-        }
-        let isBrief =
-            (!observation.isOpen || isHarmless) && observation.until - observation.from < Threshold.briefLoss
-            && pause?.time ?? .max > observation.until + Episode.slack
-        let observation = observation.with {
-            $0.apply(
-                .loggedLossWasBrief,
-                when: isBrief,
-                .adds(Cause.poorService),
-                "knet gives up a link after two or three pongs that are lost or late, and takes it back soon"
-            )
-        }
-        if observation.sign == .hearsNobody {
-            return observation.applying(
-                .logsShowNoICMPOrARP,
-                .adds(Cause.deafness),
-                "corosync logs neither ICMP errors nor ARP"
-            )
-        }
-        guard let state = states[host] else { return observation }
-        func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
-            guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
-            return observation.isOpen || moment.time < observation.until - ClockTime.resolution
-        }
-        guard has(state.activity, before: ClockTime.resolution),
-            pause?.time ?? .max > observation.until + Episode.slack
-        else {
-            return observation
-        }
-        var result = observation
-        if state.usesKnet {
-            result.apply(
-                .knetGivesUpBothEnds,
-                .leaves(Cause.deafness.union([.nodeIsolated])),
-                "the node kept running, and knet takes a link down at both ends if either direction fails"
-            )
-            result.apply(
-                .pingsOutlastedTheToken,
-                when: has(state.lateLinkLosses),
-                .adds([.packetLoss]),
-                "pings were still answered after the token had been lost, which a broken path does not allow"
-            )
-            // The logs of two nodes mirror each other, whichever is at fault.
-            if roster.members.count == 2, states.count == 2 { result.hosts = roster.members.sorted() }
-        } else {
-            // A ring that hears an outsider tries to merge with it, and forms again without it. It skips a number if
-            // all had agreed.
-            let others = states.values.filter { $0.host != host && $0.isRunning != false }
-            let isHeard =
-                !others.isEmpty && others.allSatisfy { has($0.reformations) }
-                || others.contains { has($0.skippedRings) }
-            let hearsAll = has(state.reformations) || has(state.skippedRings)
-            let hearsSome = hearsAll || has(state.promptedRings)
-            let isGathering = state.tokenLost != nil && !others.isEmpty
-            let rules = rules(isHeard: isHeard, hearsSome: hearsSome, hearsAll: hearsAll, isGathering: isGathering)
-            if let rule = rules.first(where: \.holds) { result.apply(rule) }
-            result.isInferred = !result.has(.neitherSideHears)
-            if result.has(.twoNodesHearEachOther, .hearingSomeNodes, .stillGathering) { result.mayBeBystanders = true }
-            if result.has(.heardAndHearing) { result.hosts = brokenHop(of: host, since: observation.from) }
-            if result.has(.heardButNotHearing), !isHeard { result.hosts = others.map(\.host) }
-        }
-        let cameBack = states.values.contains {
-            $0.recoveries.from(observation.from - timeouts.pause, by: \.time).first?.time ?? .max <= observation.until
-        }
-        result.apply(
-            .linkCameBack,
-            when: !observation.isOpen || cameBack,
-            .adds([.packetLoss]),
-            "a link came back by itself"
+        var seen = observation
+        seen.apply(
+            .sidesKeepReforming,
+            when: seen.sign == .groupSilent && keepsReforming(since: seen.from),
+            .leaves([.pairBlocked]),
+            "the sides of a split network leave each other in peace, and these keep forming rings",
+            also: .guess,
+            .blames(seen.hosts.count > 2 ? [] : seen.hosts)
         )
-        result.apply(
+        guard seen.sign == .silent || seen.sign == .hearsNobody, let host = seen.hosts.first else { return seen }
+        let hasPaused =
+            states[host]?.pauses.from(seen.from, by: \.time).first?.time ?? .max <= seen.until + Episode.slack
+        let isHarmless = !states.values.contains { state in
+            state.views.from(seen.from, by: \.moment.time).first?.moment.time ?? .max <= seen.until
+                || state.removals.from(seen.from, by: \.time).first?.time ?? .max <= seen.until
+        }
+        let isBrief = (!seen.isOpen || isHarmless) && seen.until - seen.from < Threshold.briefLoss && !hasPaused
+        seen.apply(
+            .loggedLossWasBrief,
+            when: isBrief,
+            .adds(Cause.poorService),
+            "knet gives up a link after two or three pongs that are lost or late, and takes it back soon"
+        )
+        seen.apply(
+            .logsShowNoICMPOrARP,
+            when: seen.sign == .hearsNobody,
+            .adds(Cause.deafness),
+            "corosync logs neither ICMP errors nor ARP"
+        )
+        guard seen.sign == .silent, !hasPaused, let state = states[host],
+            seen.covers(state.activity, before: ClockTime.resolution)
+        else { return seen }
+        if let rule = directions(of: seen, state).first(where: \.holds) { seen.apply(rule) }
+        let cameBack = states.values.contains {
+            $0.recoveries.from(seen.from - timeouts.pause, by: \.time).first?.time ?? .max <= seen.until
+        }
+        let lateLosses = seen.hosts.compactMap { states[$0]?.lateLinkLosses }
+        seen.apply(
+            .pingsOutlastedTheToken,
+            when: lateLosses.contains { observation.covers($0) },
+            .adds([.packetLoss]),
+            "pings were still answered after the token had been lost, which a broken path does not allow"
+        )
+        seen.apply(.linkCameBack, when: !seen.isOpen || cameBack, .adds([.packetLoss]), "a link came back by itself")
+        seen.apply(
             .briefLossOfRunningNode,
             when: isBrief,
             .adds([.nodePaused]),
             "corosync does not log a pause that is shorter than its threshold"
         )
-        return result
+        return seen
     }
 
-    /// Without knet. The first that holds decides.
-    private func rules(isHeard: Bool, hearsSome: Bool, hearsAll: Bool, isGathering: Bool) -> [Rule] {
-        [
+    /// For a node that kept running while it was missed. The first row that holds decides.
+    private func directions(of seen: Observation, _ state: NodeLogState) -> [Rule] {
+        // A ring that hears an outsider tries to merge with it, and forms again without it. It skips a number if all
+        // had agreed.
+        let others = states.values.filter { $0.host != state.host && $0.isRunning != false }
+        let isHeard =
+            !others.isEmpty && others.allSatisfy { seen.covers($0.reformations) }
+            || others.contains { seen.covers($0.skippedRings) }
+        let hearsAll = seen.covers(state.reformations) || seen.covers(state.skippedRings)
+        let hearsSome = hearsAll || seen.covers(state.promptedRings)
+        let areMirrored = roster.members.count == 2 && states.count == 2
+        return [
+            Rule(
+                .knetGivesUpBothEnds,
+                when: state.usesKnet,
+                .leaves(Cause.deafness.union([.nodeIsolated])),
+                "the node kept running, and knet takes a link down at both ends if either direction fails",
+                also: [.blames(areMirrored ? roster.members.sorted() : seen.hosts)]
+            ),
             Rule(
                 .heardAndHearing,
                 when: isHeard && hearsSome && roster.members.count > 2,
                 .leaves([.pairBlocked]),
-                "the node hears the ring and is heard by it, so only one hop is broken"
+                "the node hears the ring and is heard by it, so only one hop is broken",
+                also: [.guess, .blames(brokenHop(of: state.host, since: seen.from))]
             ),
             Rule(
                 .twoNodesHearEachOther,
                 when: isHeard && hearsSome,
                 .leaves(Cause.deafness.union([.packetLoss])),
-                "each of the two nodes heard something of the other"
+                "each of the two nodes heard something of the other",
+                also: [.guess, .bystanders()]
             ),
             Rule(
                 .heardButNotHearing,
                 when: isHeard || hearsSome && roster.members.count == 2,
                 .leaves(Cause.deafness),
-                "the other nodes tried to merge with the node, and it did not react"
+                "the other nodes tried to merge with the node, and it did not react",
+                also: [.guess, .blames(isHeard ? seen.hosts : others.map(\.host))]
             ),
             Rule(
                 .hearingButNotHeard,
                 when: hearsAll,
                 .leaves([.oneWay]),
-                "the node tried to merge with the other nodes, and they did not react"
+                "the node tried to merge with the other nodes, and they did not react",
+                also: [.guess]
             ),
             Rule(
                 .hearingSomeNodes,
                 when: hearsSome,
                 .leaves([.oneWay, .pairBlocked]),
-                "the node heard joins, and the other nodes may not have tried to merge with it yet"
+                "the node heard joins, and the other nodes may not have tried to merge with it yet",
+                also: [.guess, .bystanders()]
             ),
             Rule(
                 .stillGathering,
-                when: isGathering,
+                when: state.tokenLost != nil && !others.isEmpty,
                 .leaves(Cause.deafness.union([.nodeIsolated, .pairBlocked])),
-                "the node was still gathering at the end, so it may hear the other nodes"
+                "the node was still gathering at the end, so it may hear the other nodes",
+                also: [.guess, .bystanders()]
             ),
             Rule(
                 .neitherSideHears,
+                when: !isHeard && !hearsSome,
                 .leaves(Cause.deafness.union([.nodeIsolated])),
                 "a break in one direction ends the other direction too, as soon as ARP fails"
             ),
@@ -169,6 +150,14 @@ struct LoggedBreaks {
         guard waiting.count == 1, let place = order.firstIndex(of: waiting[0].host) else { return [] }
         let hop = [order[place], order[(place + order.count - 1) % order.count]]
         return hop.contains(host) ? hop.sorted() : []
+    }
+}
+
+extension Observation {
+    /// Whether one of these moments, which are in order, falls into its time.
+    fileprivate func covers(_ moments: [Moment], before: Int64 = 0) -> Bool {
+        guard let moment = moments.from(from - before, by: \.time).first else { return false }
+        return isOpen || moment.time < until - ClockTime.resolution
     }
 }
 

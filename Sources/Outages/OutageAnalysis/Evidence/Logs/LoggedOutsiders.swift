@@ -21,7 +21,13 @@ struct LoggedOutsiders {
             $0.host != main.host && $0.started != nil && $0.members != [] && !$0.met.contains(main.host)
         }
         let (settings, sender) = Self.reason(for: rejecting.flatMap(\.rejections))
-        let open = settings.filter { !agreed.contains($0) }
+        // A node without encryption checks no digest.
+        let allCheckDigests =
+            !outsiders.isEmpty
+            && (outsiders + [main]).allSatisfy { state in
+                state.rejections.contains { $0.kind == .rejectedPacket(.authentication, address: nil) }
+            }
+        let open = settings.filter { !agreed.contains($0) && !($0 == .crypto && allCheckDigests) }
         for state in outsiders {
             let line = state.started.map { " (\(Citation($0).text))" } ?? ""
             let text =
@@ -34,37 +40,34 @@ struct LoggedOutsiders {
                 text
             )
             apart.isOpen = true
-            if rejecting.isEmpty {
-                // A wrong key or cipher would have been logged.
-                // Over multicast, any host with the key gets into the ring, whatever its nodelist.
-                let possible: [Setting] = state.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
-                apart.settings = possible.filter { !agreed.contains($0) }
-                apart.apply(
-                    .startedWithOthers,
-                    when: state.met.count > 1,
-                    .leaves([.partition]),
-                    "the node met some of the nodes, but never the largest ring"
-                )
-                apart.apply(
-                    .startedAlone,
-                    when: state.met.count <= 1,
-                    .leaves([.nodeIsolated, .oneWay, .firewallReject]),
-                    "the node met no other node, and none logged rejected packets"
-                )
-                apart.apply(
-                    .portOrNodelistUnknown,
-                    when: !apart.settings.isEmpty,
-                    .adds([.configMismatch]),
-                    "another port or nodelist leaves no log line, and these settings could not be compared"
-                )
-            } else {
-                apart.settings = open
-                apart.apply(
-                    .packetsWereRejected,
-                    .leaves([.configMismatch]),
-                    "packets arrive, and corosync rejects them"
-                )
-            }
+            // Over multicast, any host with the key gets into the ring, whatever its nodelist.
+            let traceless: [Setting] = state.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
+            apart.apply(
+                .startedWithOthers,
+                when: rejecting.isEmpty && state.met.count > 1,
+                .leaves([.partition]),
+                "the node met some of the nodes, but never the largest ring"
+            )
+            apart.apply(
+                .startedAlone,
+                when: rejecting.isEmpty && state.met.count <= 1,
+                .leaves([.nodeIsolated, .oneWay, .firewallReject]),
+                "the node met no other node, and none logged rejected packets"
+            )
+            apart.apply(
+                .portOrNodelistUnknown,
+                when: rejecting.isEmpty && !agreed.isSuperset(of: traceless),
+                .adds([.configMismatch]),
+                "another port or nodelist leaves no log line, and these settings could not be compared",
+                also: .settings(traceless.filter { !agreed.contains($0) })
+            )
+            apart.apply(
+                .packetsWereRejected,
+                when: !rejecting.isEmpty,
+                .leaves([.configMismatch]),
+                "packets arrive, and corosync rejects them",
+                also: .settings(open)
+            )
             evidence.observations.append(apart)
         }
         for state in rejecting {

@@ -41,12 +41,16 @@ struct NodeLogReader {
         let transport = events.lazy.compactMap { if case .transport(let name) = $0.kind { name } else { nil } }.last
         let usesKnet = events.contains(where: Self.isAboutLink) || (hasLinks && transport ?? "knet" == "knet")
         var state = NodeLogState(host: host, usesKnet: usesKnet)
+        let known = evidence.observations.count
         for index in events.indices { process(events[index], following: events[(index + 1)...], &state, &evidence) }
-        finish(&state, &evidence)
+        stop(&state, at: evidence.end, isEnd: true, &evidence)
+        let symptoms = LoggedSymptoms(state: state, quotes: quotes, timeouts: timeouts)
+        evidence.observations += symptoms.repeated
+        for index in known..<evidence.observations.count { symptoms.refine(&evidence.observations[index]) }
         return state
     }
 
-    private static func span(milliseconds: Int) -> Int64 {
+    static func span(milliseconds: Int) -> Int64 {
         Int64(min(max(milliseconds, 0), 1 << 30)) * Span.millisecond
     }
 
@@ -76,16 +80,7 @@ struct NodeLogReader {
                 Consequence(kind: kind, moment: now, hosts: hosts, text: text, line: Citation(event))
             )
         }
-        func stall(before: Int64) -> Observation {
-            var stall = quotes.observation(.stalled, event, about: [], before: before)
-            stall.apply(
-                .lateTokenHasNoReason,
-                .leaves(Cause.poorService.union([.nodePaused, .configMismatch])),
-                "corosync logs that the token is late, but not why"
-            )
-            stall.settings = [.timeouts]
-            return stall
-        }
+        func stall(before: Int64) -> Observation { quotes.observation(.stalled, event, about: [], before: before) }
         if event.kind == .lastLine { return state.lastLines.append(event) }
         if case .pacemaker(.peer(let name, let isMember)) = event.kind {
             // Without lists of members, a lost token and then a name are all that shows a loss.
@@ -186,15 +181,7 @@ struct NodeLogReader {
             if state.warnings > 1 { state.reformations.append(now) }
             if state.warnings == 2, state.settings[.transport] == "udp" {
                 // The token was not lost: joins of hosts that never agree keep the ring from forming.
-                let stuck = quotes.observation(
-                    .reformed,
-                    event,
-                    about: [],
-                    before: Self.span(milliseconds: milliseconds)
-                )
-                evidence.observations.append(
-                    stuck.applying(.strangersDisturbMulticast).with { $0.settings = [.nodelist] }
-                )
+                note(.reformed, about: [], before: Self.span(milliseconds: milliseconds), settings: [.nodelist])
             }
             state.tokenLost =
                 state.tokenLost.flatMap { now.time - $0.time < timeouts.detection + timeouts.onset ? $0 : nil }
@@ -328,20 +315,17 @@ struct NodeLogReader {
             }
             if isLate ?? true { state.promptedRings.append(now) }
         }
-        // A node never leaves its own ring. So another host has its node id.
-        if left.contains(host), !joined.isEmpty, state.isRunning != false, state.settings[.transport] == "udp" {
-            evidence.observations.append(
-                quotes.observation(.foreignRing, event, about: [], before: Threshold.unrest, after: Threshold.unrest)
-                    .inferred.with {
-                        $0.apply(
-                            .ownIDLeftTheRing,
-                            .adds([.duplicateNodeID]),
-                            "a node never leaves its own ring, so another host has its id"
-                        )
-                        $0.mayBeBystanders = true
-                    }
+        evidence.add(
+            quotes.observation(.foreignRing, event, about: [], before: Threshold.unrest, after: Threshold.unrest),
+            by: Rule(
+                .ownIDLeftTheRing,
+                when: left.contains(host) && !joined.isEmpty && state.isRunning != false
+                    && state.settings[.transport] == "udp",
+                .adds([.duplicateNodeID]),
+                "a node never leaves its own ring, so another host has its id",
+                also: [.guess, .bystanders()]
             )
-        }
+        )
         state.wasLeftCleanly = !gone.isEmpty && failed.isEmpty
         if joined.isEmpty, left.isEmpty {
             state.reformations.append(now)
@@ -369,9 +353,6 @@ struct NodeLogReader {
         if !failed.isEmpty {
             evidence.observations.append(
                 quotes.observation(.excluded, event, about: failed, before: now.time - (state.tokenLost ?? now).time)
-                    .with {
-                        if state.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
-                    }
             )
         }
         // An excerpt can lack the line that no link is left. The loss of the node then shows it.
@@ -496,62 +477,6 @@ struct NodeLogReader {
         }
     }
 
-    private func finish(_ state: inout NodeLogState, _ evidence: inout Evidence) {
-        stop(&state, at: evidence.end, isEnd: true, &evidence)
-        func periods(_ events: [LogEvent]) -> [[LogEvent]] {
-            events.runs { $1.time &- $0[$0.count - 1].time < timeouts.pause }
-        }
-        func over(_ period: [LogEvent], _ sign: Sign, about hosts: [Host]? = nil) -> Observation {
-            let length = Moment(time: period[period.count - 1].time).time - Moment(time: period[0].time).time
-            return quotes.observation(sign, period[0], about: hosts, after: length).with {
-                if period.count > 1 { $0.text += ", \(period.reduce(0) { $0 + $1.count }) times" }
-            }
-        }
-        for period in periods(state.pauses) {
-            if period.count >= 3 { evidence.observations.append(over(period, .starved)) }
-            for event in period {
-                guard case .notScheduled(let milliseconds) = event.kind else { continue }
-                evidence.observations.append(
-                    quotes.observation(
-                        .resumed,
-                        event,
-                        before: Self.span(milliseconds: milliseconds),
-                        after: Self.pauseMargin
-                    )
-                )
-            }
-        }
-        for period in periods(state.needlessRings) where period.count >= 3 {
-            evidence.observations.append(
-                over(period, .reformed, about: []).with {
-                    $0.settings = [.nodelist]
-                    if state.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
-                }
-            )
-        }
-        for period in periods(state.retransmits) where period.count >= 3 {
-            // A message that random loss has hit gets through after a few attempts.
-            var attempts: [Substring: Int] = [:]
-            for event in period {
-                for number in event.text.drop(while: { $0 != ":" }).split(separator: " ").dropFirst() {
-                    attempts[number, default: 0] += 1
-                }
-            }
-            let isStuck = attempts.values.contains { $0 >= 18 }
-            // The first messages of a new ring can overtake a link that is still coming up.
-            let formation = state.views.from(period[period.count - 1].time - Threshold.newRing, by: \.moment.time)
-                .first?
-                .moment.time
-            guard isStuck || formation ?? .max > period[0].time else { continue }
-            evidence.observations.append(
-                over(period, isStuck ? .messagesStuck : .retransmissions, about: []).with {
-                    if state.settings[.transport].map({ $0 != "udp" }) ?? state.usesKnet {
-                        $0.apply(.ringUsesNoMulticast)
-                    }
-                }
-            )
-        }
-    }
 }
 
 extension Break {
@@ -585,14 +510,4 @@ private enum Threshold {
     static let warningToJoin = 3 * Span.second
     /// corosync-qdevice has reached a working server within this time of the start of corosync.
     static let deviceStart = 5 * Span.second
-    /// The retransmissions that a new ring causes end within this time.
-    static let newRing = 500 * Span.millisecond
-}
-
-extension Rule {
-    fileprivate static let strangersDisturbMulticast = Rule(
-        .strangersDisturbMulticast,
-        .adds([.foreignCluster, .duplicateNodeID]),
-        "over multicast, the joins of any host can break up the ring"
-    )
 }
