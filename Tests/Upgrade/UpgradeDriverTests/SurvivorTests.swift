@@ -36,6 +36,21 @@ import Testing
         #expect(try admin.apply().outcome == .finished && admin.cluster.settings.isEmpty)
     }
 
+    @Test func anUpdateThatKeepsFailingDoesNotKeepTheSurvivorOut() throws {
+        var admin = Administrator.patching(replicating: .pgsqlms)
+        admin.plan.system?.patchReboot = .ifNeeded
+        admin.cluster.hookFault = { $0 == .upgradeSystem ? .failed("postinst exited with 1") : nil }
+        try admin.apply()
+        admin.cluster.nodes[1].isOn = false
+        #expect(try confirm(admin).text.contains("--confirm-fenced node2 --accept primary --system-done`"))
+        let driver = try admin.driver { options in
+            options.fencedNode = "node2"
+            options.accepted = [.primaryRuns]
+            options.isSystemDone = true
+        }
+        #expect(try driver.apply().reason == .alone && admin.cluster.serviceNode == "node1")
+    }
+
     @Test func aNodeThatLivesIsNeverConfirmed() throws {
         let admin = Administrator.patching(replicating: .pgsqlms)
         stopFirstNode(admin)

@@ -23,6 +23,7 @@ PREFERENCES = {
     "writer": '<rsc_location id="home-writer" rsc="writer" node="node1" score="500"/>',
     "pgsqld": '<rsc_location id="home-primary" rsc="pgsqld-clone" role="Promoted" node="node1" score="500"/>',
 }
+AS_ROOT = re.compile(r"[Aa]s root on (\w+):\n((?:    .*\n)+)")
 LAST_WRITES = 8
 """For how many seconds the clients go on after the last command."""
 REPLICATION_DELAY = 1
@@ -70,9 +71,9 @@ class Administrator:
             self._outlast_ban()
         elif self._harm.accident:
             self._start_survivor(self._harm.accident)
-        for command in self.result.get("commands", []):
-            host = self._site.named(command["node"]).host
-            self.statuses.append(host.run("sh", "-c", command["command"], timeout=TIMEOUT).code)
+        for name, commands in AS_ROOT.findall(self.result.get("remedy", "")):
+            host = self._site.named(name).host
+            self.statuses += [host.run("sh", "-c", line, timeout=TIMEOUT).code for line in commands.splitlines()]
             host.run("crm_resource", "--wait", timeout=TIMEOUT)
         if line := self._advice("finish"):
             self.statuses.append(self._call(line)[0])

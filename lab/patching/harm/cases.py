@@ -108,6 +108,8 @@ UPDATES = {
         Shows.IN_SERVICE,
         "pgsqld",
     ),
+    # The replicas connect through this address too.
+    "address": Update(_insert(f"{AGENTS}/heartbeat/IPaddr2", "^ip_start()", "exit 1"), Shows.IN_SERVICE, "pgsqld"),
 }
 DRAWN = list(UPDATES)
 UPDATES["bundle"] = Update(

@@ -166,6 +166,7 @@ struct GateWait {
 
     private func text(for obstacles: [Obstacle], on snapshot: ClusterSnapshot) -> String {
         guard let first = obstacles.first(where: { !$0.isPartOfTransition }) ?? obstacles.last else {
+            if checks == [.alone] { return "waiting \(Int(timer.duration)) s for any sign of the other node" }
             let subject =
                 gate.duration == .trial ? "the services have run without a failure" : "the cluster has been healthy"
             return "waiting until \(subject) for \(Int(timer.duration)) s"

@@ -100,6 +100,13 @@ extension Driver {
         var outcome = failure
         outcome.remedy = advice
         let snapshot = surveyCluster()
+        let unconnected = failure.seen.filter { $0.check == .replication && !$0.isCatchingUp }.map(\.node)
+        let cutOff = plan.replicated.compactMap { snapshot.cutOffPrimary(of: $0.resource) }
+        if let primary = cutOff.first(where: { unconnected.contains($0.successor) }) {
+            let ban = plan.ban(primary.service, from: primary.successor, role: plan.promotedRole).setting
+            outcome.remedy = primary.advice(removing: progress.constraints.filter { $0 == ban })
+            return outcome
+        }
         let cleanups = (outageRecord.outages.isEmpty ? [] : snapshot.failedActions).map {
             Shell.line(["crm_resource", "--cleanup", "--resource=\($0.resource)", "--node=\($0.node)"])
         }

@@ -21,7 +21,7 @@ extension Driver {
                 return DriverOutcome(.failed, loss, node: node.name, remedy: remedy)
             }
             // A hook that is still running decides which Pacemaker the node has.
-            try run(visit.systemChange)
+            try completeUpdate(visit, without: name)
             try checkOwnStack(of: node, without: peer)
             try run(visit.startingAlone(without: peer, fences: options.fences))
             let summary = "\(node.name) runs the services alone.\(loss.map { " \($0)" } ?? "")"
@@ -31,10 +31,26 @@ extension Driver {
         }
     }
 
+    private func completeUpdate(_ visit: VisitProcedure, without name: String) throws {
+        do { try run(visit.systemChange) } catch var outcome as DriverOutcome {
+            guard currentStep?.step == .upgradeSystem, outcome.seen.contains(where: { $0.isOf(.hookFailed) }) else {
+                throw outcome
+            }
+            let command = survivorCommand(without: name, givingUpWrites: options.accepted.contains(.primaryRuns))
+            let reboot = plan.system?.reboot == .always ? "reboot it, and " : ""
+            outcome.remedy =
+                "Fix the cause, then repeat the command.\n"
+                + "To start \(visit.node.name) as it is, \(reboot)run `\(command) --system-done`. "
+                + "You must then complete its update by hand."
+            throw outcome
+        }
+    }
+
     private func survivorCommand(without name: String, givingUpWrites: Bool) -> String {
         var words = ["ringbridge", "upgrade", "apply", options.fences ? "--fence" : "--confirm-fenced", name]
         if givingUpWrites { words += ["--accept", Check.primaryRuns.rawValue] }
         if options.passesPointOfNoReturn { words.append("--past-point-of-no-return") }
+        if options.isSystemDone { words.append("--system-done") }
         return Shell.line(words)
     }
 

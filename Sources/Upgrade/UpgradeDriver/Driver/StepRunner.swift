@@ -185,8 +185,12 @@ extension Driver {
             try perform(step, on: nil)
             return true
         }
-        if isConfirmed { try record(step.entry(.done, at: site.now)) }
-        return isConfirmed
+        guard isConfirmed else { return false }
+        var entry = step.entry(.done, at: site.now)
+        // With every service down, a survivor does not wait for a reboot that nothing has asked for.
+        if options.fencedNode != nil { entry.reboots = false }
+        try record(entry)
+        return true
     }
 
     private func call(_ hook: Hook, in step: Step) throws {
@@ -198,7 +202,9 @@ extension Driver {
         case .running(let text): throw failure(at: nil, node, [Obstacle(.hookRunning, node: node.name, text)])
         case .failed(let text):
             try record(step.entry(.failed, at: site.now), step.title)
-            throw failure(at: nil, node, [Obstacle(.hookFailed, node: node.name, text)])
+            // The advice differs if the other node was lost meanwhile.
+            let snapshot = outageRecord.outages.isEmpty || options.fencedNode != nil ? nil : surveyCluster()
+            throw failure(at: nil, node, [Obstacle(.hookFailed, node: node.name, text)], on: snapshot)
         }
     }
 }

@@ -39,7 +39,8 @@ extension GateEvaluation {
                     )
                     // The copy of a node that has just gone into standby streams until Pacemaker has stopped it.
                     for name in snapshot.progress.withdrawn { value.commitQuorum?.standbys[name.lowercased()] = nil }
-                    obstacles += service.faults(in: value, from: answer.node, leaving: leavingNode).map(obstacle)
+                    let faults = service.faults(in: value, from: answer.node, leaving: leavingNode)
+                    obstacles += faults.map { obstacle($0, in: service) }
                 case .failure(let failure):
                     let remedy = "fix that, or rely on the CIB and a healthy hook with --accept replication"
                     let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): \(remedy)"
@@ -104,6 +105,13 @@ extension GateEvaluation {
         let live = try site.ask(.readServices, on: dc.name, for: \.asServices)
         services = live
         return live
+    }
+
+    private func obstacle(_ fault: ReplicaFault, in service: ReplicatedService) -> Obstacle {
+        guard gate.name == .retreat, !fault.isCatchingUp, snapshot.transition == nil,
+            let primary = snapshot.cutOffPrimary(of: service.resource), fault.node == primary.successor
+        else { return obstacle(fault) }
+        return Obstacle(Problem(.replica, fault.summary), node: fault.node).lasting(CutOffPrimary.timeout)
     }
 
     private func obstacle(_ fault: ReplicaFault) -> Obstacle {

@@ -69,7 +69,10 @@ extension Driver {
     }
 
     private var remainingTasks: [String] {
-        var lines = progress.withdrawn.sorted().map { "\($0) stays in standby, because a service has failed there." }
+        var lines = progress.withdrawn.sorted().map { name in
+            let command = Shell.line(CIBChange(.standby(node: name), nil).command)
+            return "\(name) stays in standby, because a service has failed there. After the repair, run `\(command)`."
+        }
         if plan.method == .relay, !progress.upgraded.isEmpty, progress.restarted.count < plan.clusterNodes.count {
             lines.append(
                 "Each node keeps the relay's smaller netmtu until corosync restarts there, "

@@ -1,0 +1,53 @@
+import Applications
+import Reporting
+import UpgradeModel
+
+/// A PAF primary on a failed node, whose address may be what has failed. Replicas usually connect through that
+/// address, so they cannot catch up, and a retreat would wait with the service down.
+struct CutOffPrimary {
+    /// Three times the default of `wal_retrieve_retry_interval`, in seconds.
+    static let timeout = 15.0
+    /// What PAF gives its primary.
+    private static let primaryScore = 1001
+
+    let service: ServiceBaseline
+    let node: String
+    /// An unchanged node with a copy.
+    let successor: String
+    /// The resources that do not start on `node`, and run nowhere.
+    let failed: [String]
+
+    /// Only the administrator knows whether clients have another way to the primary.
+    func advice(removing constraints: [CIBSetting]) -> String {
+        let names = Phrase.commaList(failed)
+        let score = ReplicatedService(service.kind, resource: service.resource, topLevel: service.topLevel)
+            .scoreAttribute
+        var commands = [CIBChange(.standby(node: node), "on").command, ["crm_resource", "--wait"]]
+        commands += constraints.map { CIBChange($0, nil).command }
+        commands += failed.map { ["crm_resource", "--cleanup", "--resource=\($0)", "--node=\(node)"] }
+        commands.append([
+            "crm_attribute", "--node=\(successor)", "--lifetime=forever", "--name=\(score)",
+            "--update=\(Self.primaryScore)",
+        ])
+        let lead = [
+            "\(successor) does not replicate from \(node), perhaps because it connects through \(names).",
+            "To lose nothing, repair \(names) on \(node), run `crm_resource --cleanup`, and repeat the command.",
+            "To give up all writes to \(service.resource) that only \(node) has, run as root on \(successor):",
+        ]
+        let end = "Then repeat the command. Rebuild the copy on \(node) before you end its standby."
+        return (lead + commands.map { "    \(Shell.line($0))" } + [end]).joined(separator: "\n")
+    }
+}
+
+extension ClusterSnapshot {
+    /// It matters only while the replicas of `resource` are not connected.
+    func cutOffPrimary(of resource: String) -> CutOffPrimary? {
+        guard let service = plan.replicated.first(where: { $0.resource == resource && $0.kind == .pgsqlms }),
+            let node = primaries(of: resource).first, progress.updated.contains(node),
+            let successor = service.nodes.first(where: onlineNodes.subtracting(progress.updated).contains)
+        else { return nil }
+        let starts = failedActions.filter { $0.node == node && $0.key.hasSuffix("_start_0") }.map(\.resource)
+        let failed = missingInstances().resources.filter(starts.contains)
+        return failed.isEmpty ? nil : CutOffPrimary(service: service, node: node, successor: successor, failed: failed)
+    }
+}
