@@ -15,6 +15,8 @@ public enum CmanEvent: Sendable, Hashable {
     /// The node no longer updates its block on the quorum disk.
     case evicted(node: UInt32)
     case heuristicFailed
+    /// Too many heuristics have failed.
+    case scoreLost
     /// The writer cannot read or write the quorum disk in time.
     case quorumDiskFailed
     /// A node that had been dropped came back without a restart, and was killed. Nil for the writer.

@@ -116,6 +116,35 @@ import Testing
         #expect(analysis.report().end.verdict == .bad)
     }
 
+    @Test(
+        arguments: [
+            ("[QUORUM] This node is within the non-primary component", [2]),
+            ("[TOTEM ] A processor failed, forming new configuration.", [1]),
+        ] as [(String, [UInt32])]
+    )
+    func aLeaveIsNotGoodAfterALossOfQuorumOrOfTheToken(_ line: String, _ nodes: [UInt32]) throws {
+        var analysis = try ChainTests.analysis([
+            "5 fir corosync[9]: \(line)",
+            "45 fir corosync[9]: [TOTEM ] A new membership (2.2c) was formed. Members left: 1",
+            "45 fir corosync[9]: [QUORUM] Members[1]: 2",
+        ])
+        analysis.namesCauses = false
+        #expect(RebuiltOutageTests.alarms(analysis.report()).map(\.nodes) == [nodes])
+    }
+
+    @Test func theSchedulerNamesTheNodeThatWasJustDropped() throws {
+        #expect(try Self.alarms(ChainTests.loss + [ChainTests.fencing[1]]).map(\.names) == [["elm"]])
+    }
+
+    @Test(arguments: [("no such file", "resource-failed"), ("Setup problem: no pg_ctl", "agent-missing")])
+    func notInstalledCanMeanAMissingFile(_ error: String, _ cause: String) throws {
+        let alarms = try Self.alarms([
+            "4 elm pgsql(db)[7]: ERROR: \(error)",
+            "5 elm crmd[5]: notice: Result of start operation for db on elm: not installed",
+        ])
+        #expect(alarms.map(\.cause) == [cause])
+    }
+
     @Test func aCrashFromWhichTheNodeDoesNotReturnIsCritical() throws {
         let crash = "5 elm corosync[9]: corosync: totemsrp.c:1: main: Assertion `range < 9' failed."
         #expect(try Self.alarms([crash]).map(\.outcome) == ["elm did not return"])
@@ -184,6 +213,8 @@ import Testing
         ("openais[6]: [MAIN ] local node name \"elm\" not found in cluster.conf", "config-rejected"),
         ("openais[6]: [SERV ] AIS Executive exiting (reason: could not fork).", "daemon-died"),
         ("fenced[6]: daemon node 2 kill due to stateful merge", "undecided"),
+        ("pacemakerd[6]: crit: Could not connect to Corosync CMAP: CS_ERR_LIBRARY", "pacemaker-died"),
+        ("qdiskd[6]: Score insufficient for master operation (0/1; required=1); downgrading", "node-isolated"),
         ("qdiskd[6]: <info> Heuristic: 'ping -c1 gateway' DOWN (3/3)", "node-isolated"),
         ("kernel: CMAN: Join request from fir rejected, config version local 4 remote 3", "join-refused"),
     ])

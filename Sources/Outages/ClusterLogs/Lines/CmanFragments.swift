@@ -85,7 +85,10 @@ extension LogEvent.Kind {
         }
     }
 
-    fileprivate var lostPeer: String? {
-        if case .pacemaker(.peer(let name, isMember: false)) = self { name } else { nil }
+    var lostPeer: String? {
+        switch self {
+        case .pacemaker(.peer(let name, isMember: false)), .pacemaker(.fenceDecided(let name, .nodeLost)): name
+        default: nil
+        }
     }
 }

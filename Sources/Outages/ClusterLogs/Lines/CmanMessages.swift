@@ -110,7 +110,7 @@ extension MessageRule {
         MessageRule("Node {} evicted") { $0.number(0).map { .cman(.evicted(node: $0)) } },
         MessageRule("Heuristic: {} DOWN", .cman(.heuristicFailed)),  // cman/qdisk/score.c:205@cluster2
         // cman/qdisk/main.c:898@cluster2
-        MessageRule("Score insufficient for master operation", .cman(.heuristicFailed)),
+        MessageRule("Score insufficient for master operation", .cman(.scoreLost)),
         MessageRule("Error writing to quorum disk", .cman(.quorumDiskFailed)),  // cman/qdisk/main.c:1047@cluster2
         MessageRule("Error reading node ID block", .cman(.quorumDiskFailed)),  // cman/qdisk/disk_util.c:280@cluster2
         MessageRule("qdisk cycle took more than", .cman(.quorumDiskFailed)),  // cman/qdisk/main.c:1082@cluster2

@@ -101,7 +101,10 @@ struct LogLine {
         guard isRFC5424 ? readRFC5424() : readHeader() else { return nil }
     }
 
-    var isOfCluster: Bool { program.isOfCluster || program.source == .system && message.starts(with: " CMAN: ") }
+    var isOfCluster: Bool {
+        program.isOfCluster || program.source == .pacemaker
+            || program.source == .system && message.starts(with: " CMAN: ")
+    }
 
     /// Enough for a path and a line number from `grep -rn`.
     private static let longestPrefix = 256

@@ -141,7 +141,7 @@ struct LogStream {
         entries = entries.flatMap { entry -> [Entry] in
             let time = entry.time.ordinal
             if case .membership(_, _, _, let left) = entry.kind { dropped = left.count == 1 ? (left[0], time) : nil }
-            guard case .pacemaker(.peer(let name, isMember: false)) = entry.kind, let (node, since) = dropped,
+            guard let name = entry.kind.lostPeer, let (node, since) = dropped,
                 time - since <= Self.notificationDelay, named.insert(node).inserted
             else { return [entry] }
             return [

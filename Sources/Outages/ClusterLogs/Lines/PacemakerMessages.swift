@@ -151,6 +151,7 @@ extension MessageRule {
             [.pacemaker(.started), values.amount(0).map { _ in .version(of: "pacemaker", values.word(0)) }]
         },
         MessageRule("Shutting cluster down because {} had fatal failure", .pacemaker(.gaveUp)),
+        MessageRule("Could not connect to Corosync CMAP: {}") { $0[0].has("retrying") ? nil : .pacemaker(.gaveUp) },
         MessageRule("Shutting down and staying down", .pacemaker(.gaveUp)),
         MessageRule("The {} process ({}) can no longer be respawned", .pacemaker(.gaveUp)),
         // mcp/pacemaker.c:166@pcmk1-7

@@ -70,12 +70,8 @@ struct TimelineBuilder {
 
     mutating func build() throws(LogError) -> ClusterLog {
         guard !hosts.isEmpty else {
-            throw LogError(
-                (["the logs have no line of corosync, Pacemaker, cman, sbd, qdevice or Ringbridge"] + remarks.prefix(3))
-                    .joined(
-                        separator: "; "
-                    )
-            )
+            let problem = "the logs have no line of corosync, Pacemaker, cman, sbd, qdevice or Ringbridge with a time"
+            throw LogError(([problem] + remarks.prefix(3)).joined(separator: "; "))
         }
         for node in settings.zoneOfNode.keys.sorted() where !hosts.indices.contains(where: { isCalled($0, node) }) {
             throw LogError("--log-zone names \(node), but the logs are of \(names.joined(separator: ", "))")

@@ -30,6 +30,8 @@ struct LineFacts {
 
     fileprivate var isAmidElections: Bool { near.contains(where: \.isElectionLoop) }
 
+    fileprivate var costsScore: Bool { near.contains { $0.kind == .cman(.scoreLost) && $0.host == event.host } }
+
     fileprivate var newerCIB: LogEvent? {
         near.first { if case .pacemaker(.newerCIB(_?)) = $0.kind { true } else { false } }
     }
@@ -131,7 +133,22 @@ extension ChainRules {
             [.activeTwice],
             "{resource} was active on several nodes, which can corrupt its data"
         ) { if case .pacemaker(.activeTwice) = $0.kind { true } else { false } },
-        .init("heuristicFailed", .warning, [.nodeIsolated], "a heuristic of qdiskd failed on {node}: {line}") {
+        .init(
+            "scoreLost",
+            .critical,
+            [.nodeIsolated],
+            "{node} lost the vote of the quorum disk, because a heuristic failed: {line}",
+            confidence: .probable
+        ) {
+            $0.kind == .cman(.scoreLost) || $0.kind == .cman(.heuristicFailed) && $0.costsScore
+        },
+        .init(
+            "heuristicFailed",
+            .warning,
+            [.nodeIsolated],
+            "a heuristic of qdiskd failed on {node}: {line}",
+            confidence: .probable
+        ) {
             $0.kind == .cman(.heuristicFailed)
         },
         .init(

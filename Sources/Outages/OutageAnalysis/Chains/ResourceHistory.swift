@@ -11,20 +11,18 @@ struct ResourceHistory {
         /// The first error that the agent logged before it.
         var agentError: LogEvent?
 
-        /// Whether the result says more than that the action failed.
-        var hasReason: Bool {
-            guard case .failed(let text) = operation.outcome else { return true }
-            return !["error", "error)", "error (1)", "error occurred", "status 1"].contains(
-                where: text.lowercased().hasSuffix
-            )
-        }
+        /// How a result ends that says no more than that the action failed.
+        private static let bareResults = [
+            "error", "error)", "error (1)", "error occurred", "status 1", "not installed",
+        ]
 
+        private var result: String { if case .failed(let text) = operation.outcome { text.lowercased() } else { "" } }
+
+        var hasReason: Bool { !Self.bareResults.contains(where: result.hasSuffix) }
+
+        /// Agents also report a missing file as "not installed". A missing program is a "Setup problem".
         var lacksAgent: Bool {
-            if case .failed(let reason) = operation.outcome {
-                reason.lowercased().hasPrefix("not installed")
-            } else {
-                false
-            }
+            result.hasPrefix("not installed") && agentError?.text.contains("Setup problem") != false
         }
     }
 

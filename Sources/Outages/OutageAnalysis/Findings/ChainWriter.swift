@@ -80,6 +80,7 @@ struct ChainWriter {
             switch line.kind {
             case .pacemaker(.maintenance): .administration
             case .pacemaker(.activeTwice), .pacemaker(.notInstalled): .operationFailed
+            case .cman(.returnedWithState): .daemonDied
             case .trouble, .watchdogStarved, .cman, .pacemaker(.election): .hostTrouble
             default: .daemonDied
             }

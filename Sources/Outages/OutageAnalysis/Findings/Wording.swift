@@ -107,7 +107,10 @@ struct Wording {
 
     /// A log message without Pacemaker's padding, and without terminal control characters.
     static func line(_ text: String) -> String {
-        text.split(whereSeparator: \.isWhitespace).joined(separator: " ").visible
+        // rsyslog escapes tabs and newlines.
+        let hasEscapes = text.utf8.contains(UInt8(ascii: "#"))
+        let plain = hasEscapes ? text.replacing("#011", with: " ").replacing("#012", with: " ") : text
+        return plain.split(whereSeparator: \.isWhitespace).joined(separator: " ").visible
     }
 
     /// Untrusted text without terminal control characters.

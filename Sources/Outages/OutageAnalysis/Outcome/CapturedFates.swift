@@ -49,7 +49,7 @@ struct CapturedFates {
         }
         for (host, isQuorate) in outline.whole.quorumVerdicts where !isQuorate && fates[host]?.state == .running {
             guard let loss = evidence.views.last, !loss.left.isEmpty else { continue }
-            fates[host] = Fate(.running, "has lost quorum", Sighting(loss.moment), isMissing: true)
+            fates[host] = Fate(.running, "has no quorum", Sighting(loss.moment), isMissing: true)
         }
         for view in analysis.legacy.views { note(view.members.map(Host.node), .running, "a member", view.moment) }
         for departure in analysis.legacy.departures

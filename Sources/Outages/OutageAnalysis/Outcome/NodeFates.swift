@@ -13,6 +13,10 @@ struct NodeFates {
         var ring: (members: Set<Host>, sighting: Sighting)?
         var started: Sighting?
         var lastDeath: Sighting?
+        /// Unless it has regained quorum since.
+        var quorumLoss: Sighting?
+        /// Unless it has formed a ring since.
+        var tokenLoss: Int64?
         /// When a peer last saw it return.
         var rejoined: Int64?
         var isShuttingDown = false
@@ -59,6 +63,9 @@ struct NodeFates {
             }
             fates[host] =
                 isDecided == true ? logged : captured[host] ?? logged ?? Fate(.unknown, "no membership is shown", nil)
+            if let loss = nodes[host]?.quorumLoss, let fate = fates[host], fate.state != .stopped, !fate.isMissing {
+                fates[host] = Fate(fate.state, "has no quorum", loss, isMissing: true)
+            }
         }
         return fates
     }
@@ -135,6 +142,8 @@ struct NodeFates {
             node.end = nil
             node.ring = nil
             node.started = sighting
+            node.quorumLoss = nil
+            node.tokenLoss = nil
         case .stopping, .exited(status: 0): node.end = node.end ?? fate(.stopped, "stopped cleanly")
         case _ where ChainRules.rejections.contains(event.kind), .configVersion, .cman(.joinRefused(nil)):
             node.end = fate(.down, "its start failed")
@@ -160,8 +169,12 @@ struct NodeFates {
             if node.report == nil, node.started == nil, event.frame == nil {
                 node.report = fate(.running, "acts as a member")
             }
-        // Without member lists, quorum is all that a node logs of its own membership.
-        case .quorum(true) where node.ring == nil && node.end == nil: node.report = fate(.running, "quorate")
+        case .tokenLost: node.tokenLoss = event.time
+        case .quorum(false): node.quorumLoss = node.quorumLoss ?? sighting
+        case .quorum(true):
+            node.quorumLoss = nil
+            // Without member lists, quorum is all that a node logs of its own membership.
+            if node.ring == nil, node.end == nil { node.report = fate(.running, "quorate") }
         default: break
         }
     }
@@ -201,7 +214,9 @@ struct NodeFates {
         case .members(let members): nodes[writer]?.ring = (Set(members.map(Host.node)), sighting)
         case .membership(_, _, let joined, let left):
             let hasWaited = lastTokenLoss.map { event.time - $0 <= outline.timeouts.detection } ?? false
-            for node in left { leave(.node(node), isClean: !hasWaited) }
+            let isClean = !hasWaited && !isRecent(nodes[writer]?.tokenLoss)
+            nodes[writer]?.tokenLoss = nil
+            for node in left { leave(.node(node), isClean: isClean) }
             for node in joined where .node(node) != writer { join(.node(node)) }
             nodes[writer]?.ring?.members.subtract(left.map(Host.node))
             nodes[writer]?.ring?.members.formUnion(joined.map(Host.node))

@@ -117,7 +117,7 @@ enum Cause: String, CaseIterable {
     /// Where a cluster with cman and rgmanager needs other tools.
     var adviceForCman: String {
         switch self {
-        case .resourceFailed: "read the agent's messages, fix the cause, and enable the service with `clusvcadm -e`"
+        case .resourceFailed: "read the agent's messages, fix the cause, and run `clusvcadm -d` and `clusvcadm -e`"
         case .stopFailed: "stop what is left of the service by hand, and then run `clusvcadm -d` and `clusvcadm -e`"
         case .configRejected: "correct cluster.conf, and give every node the same `config_version`"
         case .startupFencing: "start cman on all nodes at about the same time, or raise `post_join_delay`"

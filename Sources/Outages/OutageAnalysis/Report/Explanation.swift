@@ -80,7 +80,8 @@ extension Incident {
             .sorted { $0.downtime ?? .max > $1.downtime ?? .max }.filter { seen.insert($0.resource).inserted }
         parts += services.prefix(Self.resourceLimit).map(\.text)
         if services.count > Self.resourceLimit {
-            parts.append("\(services.count - Self.resourceLimit) more resources were down")
+            let more = services.count - Self.resourceLimit
+            parts.append("\(more) more \(more == 1 ? "resource was" : "resources were") down")
         }
         let blocked = consequences.filter { $0.kind == .resourceNotRecovered && !unfenced.isEmpty }
         parts += blocked.prefix(Self.resourceLimit).map(\.text)
