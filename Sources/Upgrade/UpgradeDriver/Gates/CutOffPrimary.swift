@@ -14,6 +14,8 @@ struct CutOffPrimary {
     let node: String
     /// An unchanged node with a copy.
     let successor: String
+    /// The other updated nodes with a copy. PAF might elect one of them instead, but commits may need them afterwards.
+    let rivals: [String]
     /// The resources that do not start on `node`, and run nowhere.
     let failed: [String]
 
@@ -22,17 +24,21 @@ struct CutOffPrimary {
         let names = Phrase.commaList(failed)
         let score = ReplicatedService(service.kind, resource: service.resource, topLevel: service.topLevel)
             .scoreAttribute
-        var commands = [CIBChange(.standby(node: node), "on").command, ["crm_resource", "--wait"]]
+        let wait = ["crm_resource", "--wait"]
+        var commands: [[String]] = (rivals + [node]).map { CIBChange(.standby(node: $0), "on").command }
+        commands.append(wait)
         commands += constraints.map { CIBChange($0, nil).command }
         commands += failed.map { ["crm_resource", "--cleanup", "--resource=\($0)", "--node=\(node)"] }
         commands.append([
             "crm_attribute", "--node=\(successor)", "--lifetime=forever", "--name=\(score)",
             "--update=\(Self.primaryScore)",
         ])
+        if !rivals.isEmpty { commands.append(wait) }
+        commands += rivals.map { CIBChange(.standby(node: $0), nil).command }
         let lead = [
             "\(successor) does not replicate from \(node), perhaps because it connects through \(names).",
             "To lose nothing, repair \(names) on \(node), run `crm_resource --cleanup`, and repeat the command.",
-            "To give up all writes to \(service.resource) that only \(node) has, run as root on \(successor):",
+            "To give up all writes to \(service.resource) that \(successor) lacks, run as root on \(successor):",
         ]
         let end = "Then repeat the command. Rebuild the copy on \(node) before you end its standby."
         return (lead + commands.map { "    \(Shell.line($0))" } + [end]).joined(separator: "\n")
@@ -48,6 +54,8 @@ extension ClusterSnapshot {
         else { return nil }
         let starts = failedActions.filter { $0.node == node && $0.key.hasSuffix("_start_0") }.map(\.resource)
         let failed = missingInstances().resources.filter(starts.contains)
-        return failed.isEmpty ? nil : CutOffPrimary(service: service, node: node, successor: successor, failed: failed)
+        guard !failed.isEmpty else { return nil }
+        let rivals = service.nodes.filter { $0 != node && progress.updated.contains($0) && onlineNodes.contains($0) }
+        return CutOffPrimary(service: service, node: node, successor: successor, rivals: rivals, failed: failed)
     }
 }
