@@ -26,6 +26,8 @@ public struct Bridge: Sendable {
     var witnesses = PerSide<UInt32?>(both: nil)
     /// By the side that admits no proxy.
     var exclusions = PerSide<Exclusion?>(both: nil)
+    /// Native members that get no proxy until they answer again.
+    var unreachable = PerSide<Set<UInt32>>(both: [])
     /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)
@@ -129,6 +131,7 @@ public struct Bridge: Sendable {
             endExclusion(by: side, at: now, into: &actions)
             readmitExpelledProxies(on: side, at: now, into: &actions)
         case .hasOwnQuorum(let members): noteOwnQuorum(of: side, members: members, at: now, into: &actions)
+        case .reachable(let node, let isReachable): reachable(node, isReachable, on: side, at: now, into: &actions)
         case .rivalMasters(let masters):
             rivalMasters[side] = masters
             if !masters.isEmpty { raise(.rivalMasters(masters, side: side), at: now, into: &actions) }

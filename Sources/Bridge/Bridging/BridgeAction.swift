@@ -30,6 +30,8 @@ public enum BridgeAlarm: Sendable, Hashable {
     case acknowledgedEarly(side: SideID, count: UInt64)
     /// Messages of a native member of `side` may not have reached the other side. `count` is the side's total of gaps.
     case gap(node: UInt32, side: SideID, count: UInt64)
+    /// A native member of `side` does not answer, and has no proxy until it does.
+    case unreachable(node: UInt32, side: SideID)
     /// Several native members master a transition, which makes no progress.
     case rivalMasters([UInt32], side: SideID)
 }

@@ -11,6 +11,7 @@ extension Bridge {
         case refused(Refusal, SideID)
         case acknowledgedEarly(SideID)
         case gap(UInt32, SideID)
+        case unreachable(UInt32)
         case rivalMasters(SideID)
 
         init(_ alarm: BridgeAlarm) {
@@ -23,6 +24,7 @@ extension Bridge {
                 case .refused(let refusal, let side, _, _): .refused(refusal, side)
                 case .acknowledgedEarly(let side, _): .acknowledgedEarly(side)
                 case .gap(let node, let side, _): .gap(node, side)
+                case .unreachable(let node, _): .unreachable(node)
                 case .rivalMasters(_, let side): .rivalMasters(side)
                 }
         }

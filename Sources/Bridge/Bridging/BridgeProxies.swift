@@ -94,6 +94,7 @@ extension Bridge {
     ) {
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
+        unreachable[side].remove(node)
         if natives[side].isEmpty { exclusions[side] = nil }
         actions.append(.note(.memberDown(node, departure, side: side)))
         noteGaps(after: departure, of: node, from: side)
@@ -103,6 +104,29 @@ extension Bridge {
             withdraw(node, departure, on: side.other, at: now, into: &actions)
         }
         // Conversely, a node that was native on both sides may now need a proxy here.
+        reconcile(node, at: now, into: &actions)
+        noteProxyDeadline()
+    }
+
+    mutating func reachable(
+        _ node: UInt32,
+        _ isReachable: Bool,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        guard natives[side][node] != nil else { return }
+        if isReachable {
+            unreachable[side].remove(node)
+        } else {
+            unreachable[side].insert(node)
+            raise(.unreachable(node: node, side: side), at: now, into: &actions)
+            if let proxy = proxies[side.other][node], proxy.isMember || proxy.state == .joining {
+                // A clean leave would wait for the next ring, which must not count its votes.
+                leave(node, .died, on: side.other, at: now, into: &actions)
+                actions.append(.order(.drop(node), on: side.other))
+            }
+        }
         reconcile(node, at: now, into: &actions)
         noteProxyDeadline()
     }
@@ -167,7 +191,7 @@ extension Bridge {
 
     /// Whether `node` has to have a proxy on `side`.
     func isWanted(_ node: UInt32, on side: SideID) -> Bool {
-        guard !isStopping, nodes[node] != nil, natives[side][node] == nil,
+        guard !isStopping, nodes[node] != nil, natives[side][node] == nil, !unreachable[side.other].contains(node),
             natives[side.other][node] != nil || witnesses[side] == node
         else { return false }
         return configuration.traits[side].proxiesFormAlone || !natives[side].isEmpty || proxies[side][node] != nil

@@ -301,7 +301,11 @@ public struct BridgeEngine: Sendable {
         case .acquireAddress(let node, let side): effects.report(.acquireAddress(node: node, side: side))
         case .releaseAddress(let node, let side): effects.report(.releaseAddress(node: node, side: side))
         case .alarm(let alarm): effects.report(.alarm(alarm))
-        case .note(let note): effects.report(.note(note))
+        case .note(let note):
+            if case .operational(let isOperational, let side) = note {
+                sides[side.other][0].followOtherSide(isOperational: isOperational, at: now)
+            }
+            effects.report(.note(note))
         }
     }
 

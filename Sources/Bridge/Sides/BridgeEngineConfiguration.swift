@@ -118,6 +118,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     public var reliableSequences: [UInt32: UInt16] = [:]
     /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
     public var unfinishedJoin: UnfinishedJoin?
+    /// Whether one failed link can cut off both the bridge and an upgraded node (see `RollCall`).
+    package var mayShareHostWithNode = false
     /// The recent state of the process whose proxies this one continues.
     var predecessor: ResumeState?
 

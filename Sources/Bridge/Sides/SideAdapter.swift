@@ -47,6 +47,9 @@ protocol SideAdapter: SideSuccession, SideResumption {
     /// The proxies' token rotation times; empty on a side without a ring.
     var tokenRotations: DurationHistogram { get }
 
+    /// The other side has become able or unable to order messages.
+    mutating func followOtherSide(isOperational: Bool, at now: Instant)
+
     /// Another host has the address of a proxy, which must stop sending.
     mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects)
 
@@ -68,6 +71,8 @@ extension SideAdapter {
     func timeSinceStall(at now: Instant) -> Interval? { nil }
 
     var tokenRotations: DurationHistogram { DurationHistogram() }
+
+    mutating func followOtherSide(isOperational: Bool, at now: Instant) {}
 
     mutating func reconfigure(
         _ settings: BridgeEngineConfiguration.Totem,

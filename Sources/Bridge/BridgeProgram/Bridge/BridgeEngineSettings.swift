@@ -26,6 +26,7 @@ extension BridgeSettings {
             }
         )
         engine.expectedVotes = clusterConf.expectedVotes
+        engine.mayShareHostWithNode = standby != nil || LocalHost(self).node != nil
         engine.legacy.configVersion = clusterConf.version
         engine.legacy.twoNode = clusterConf.twoNode
         engine.legacy.timers = legacyTimers

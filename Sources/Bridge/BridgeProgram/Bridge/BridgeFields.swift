@@ -14,7 +14,7 @@ extension BridgeLogText {
         switch alarm {
         case .doubleIdentity(let node, _): fields(node: node)
         case .addressRefused(let node, let side, _), .unknownNode(let node, let side),
-            .proxyLost(let node, let side, _), .gap(let node, let side, _),
+            .proxyLost(let node, let side, _), .gap(let node, let side, _), .unreachable(let node, let side),
             .refused(_, let side, let node, _):
             fields(node: node, side: side)
         case .acknowledgedEarly(let side, _), .rivalMasters(_, let side): fields(side: side)

@@ -49,6 +49,8 @@ enum BridgeLogText {
             gap in the messages of \(name(of: node, nodes)), \(count) so far from the \(side.name) side: clients on the \
             \(side.other.name) side see that sender leave, and must resynchronise
             """
+        case .unreachable(let node, _):
+            "the ring broke, and \(name(of: node, nodes)) does not answer: it has no proxy until it does"
         case .rivalMasters(let masters, _): describeRivalMasters(masters.map { name(of: $0, nodes) })
         }
     }

@@ -19,7 +19,7 @@ extension StatusEvents {
         switch alarm {
         case .doubleIdentity(let node, _): add(.alarm, node: node, text, at: time)
         case .addressRefused(let node, let side, _), .unknownNode(let node, let side),
-            .proxyLost(let node, let side, _), .gap(let node, let side, _):
+            .proxyLost(let node, let side, _), .gap(let node, let side, _), .unreachable(let node, let side):
             add(.alarm, side: side.name, node: node, text, at: time)
         case .refused(_, let side, let node, _): add(.refused, side: side.name, node: node, text, at: time)
         case .acknowledgedEarly(let side, _), .rivalMasters(_, let side): add(.alarm, side: side.name, text, at: time)

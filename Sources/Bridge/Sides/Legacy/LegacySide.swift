@@ -33,6 +33,7 @@ struct LegacySide: EngineSide {
     var deadEnds = DeadEnds()
     var deadlock = ElectionDeadlock()
     var rivalry = MasterRivalry()
+    var rollCall = RollCall()
     var linkTest: LinkTest?
     var linkVerdict = LinkVerdict()
     var farewells = Farewells()
@@ -210,6 +211,7 @@ struct LegacySide: EngineSide {
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
             guard case .hello(let hello) = packet.body else { return }
             deadEnds.note(hello, from: sender, at: now)
+            noteRollCallAnswer(from: sender, at: now)
             if packet.header.targetID == 0 {
                 if !invitation.passesOver(source, at: now, lifetime: invitationLifetime) {
                     invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
@@ -271,6 +273,7 @@ struct LegacySide: EngineSide {
             run(index, at: now, into: &effects) { $0.advance(to: now, into: &$1) }
         }
         leaveDeadEnds(at: now, into: &effects)
+        callRoll(at: now, into: &effects)
         probeListeners(at: now, into: &effects)
         finishInput(at: now, into: &effects)
     }
@@ -291,6 +294,7 @@ struct LegacySide: EngineSide {
         if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
+        if let round = rollCall.deadline { earliest = earliest.map { min($0, round) } ?? round }
         if let rivals = rivalry.deadline { earliest = earliest.map { min($0, rivals) } ?? rivals }
         if let resumption = resumptionDeadline { earliest = earliest.map { min($0, resumption) } ?? resumption }
         if let succession, succession.isWaiting {
@@ -480,6 +484,7 @@ struct LegacySide: EngineSide {
             received.forget(id, keepRestored: false)
             continuity[id] = nil
             prober.forget(id)
+            rollCall.forget(id)
             observer.forget(id)
             reports.append(.memberDown(id, departures[id] ?? observer.departures[id] ?? .died))
         }

@@ -31,6 +31,7 @@ final class PairedBridge: SimulatedHost {
         self.seat = seat
         self.proxies = proxies
         self.cluster = cluster
+        proxies.configuration.mayShareHostWithNode = true
         pristine = proxies.configuration
         number = cluster.network.hostCount
         cluster.network.bind(endpoint, to: cluster.network.attach(self))
