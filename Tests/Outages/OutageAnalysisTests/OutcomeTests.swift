@@ -145,6 +145,16 @@ import Testing
         #expect(alarms.map(\.cause) == [cause])
     }
 
+    @Test func theLastLinesOfAFencedNodeDoNotUndoTheRecovery() throws {
+        let sequel = [
+            "29 fir crmd[5]: notice: Result of start operation for db on fir: ok",
+            "30 elm pengine[4]: notice: Actions: Stop db ( elm ) due to no quorum",
+            "30 elm crmd[5]: notice: Result of stop operation for db on elm: ok",
+        ]
+        let report = try ChainTests.analysis(ChainTests.loss + ChainTests.fencing + sequel).report()
+        #expect(report.end.services.map(\.state) == ["running"])
+    }
+
     @Test func aCrashFromWhichTheNodeDoesNotReturnIsCritical() throws {
         let crash = "5 elm corosync[9]: corosync: totemsrp.c:1: main: Assertion `range < 9' failed."
         #expect(try Self.alarms([crash]).map(\.outcome) == ["elm did not return"])

@@ -338,9 +338,10 @@ struct ResourceHistory {
             )
         )
         outages[outages.count - 1] = withAntecedents(outages[outages.count - 1])
-        // The clocks of two nodes can put a start before the stop that made way for it.
+        // The clocks of two nodes can put a start before the stop or the loss that made way for it.
         if let run = latestRuns[resource].map({ runs[$0] }), let start = run.start, run.until == nil, run.host != host,
-            !clones.contains(resource), beginning == .stopped
+            !clones.contains(resource),
+            beginning == .stopped || beginning == .nodeLost && event.time - start.time <= Self.sameFailure
         {
             close(key, by: start)
         }
