@@ -20,6 +20,10 @@ import Testing
         #expect(StandbyScenario().run(seed: seed).violations.isEmpty)
     }
 
+    @Test func aLateStartOfAJoinReleasesNoCopy() {
+        #expect(StandbyScenario().run(seed: 662_989).violations.isEmpty)
+    }
+
     @Test func aStandbyThatDoesNotWaitForItsFenceIsCaught() {
         var scenario = StandbyScenario()
         scenario.waitsForFence = false

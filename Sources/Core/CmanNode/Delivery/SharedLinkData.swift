@@ -51,6 +51,9 @@ extension CmanNode {
             outstanding?.isWithheld = false
             transmit(current.message, into: &effects)
         } else if table[index].copyDue == current.sequence, table[index].owes(current.sequence) {
+            // A master that has just given this node up still sends the STARTTRANS of a join that it had begun.
+            let patience = configuration.timers.acknowledgementTimeout - configuration.timers.retransmit
+            if case .startTrans = packet.body, now - current.launched >= patience { return }
             table[index].copyDue = 0
             transmit(current.message, to: index, into: &effects)
         }
