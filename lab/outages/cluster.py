@@ -140,7 +140,9 @@ class RecordedCluster(Cluster):
         """Each run of the service by its own records: the node, and the times of the first and the last record."""
         numbers = {self.plan.name(node): node for node in self.plan.members}
         runs: dict[tuple[str, str], dict[str, float]] = {}
-        for line in (self.laboratory.shared / "records").read_text().splitlines():
+        # One node of two that never meets the other has no quorum, and never starts the service.
+        records = self.laboratory.shared / "records"
+        for line in records.read_text().splitlines() if records.exists() else []:
             moment, name, started = line.split()
             runs.setdefault((name, started), {"node": numbers[name], "first": float(moment)})["last"] = float(moment)
         return list(runs.values())
