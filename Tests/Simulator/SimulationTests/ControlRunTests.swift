@@ -13,12 +13,12 @@ import Testing
         try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-everything" })
     }
 
-    /// Kernel 3 dies and rejoins.
-    private func rejoin() -> Script<BridgedCommand> {
+    /// A node dies and rejoins. Hosts 0 to 2 are kernels, 3 and 4 are on the ring, and 5 runs the bridge.
+    private func rejoin(host victim: Int = 2) -> Script<BridgedCommand> {
         var script = Script<BridgedCommand>()
         for host in 0...5 { script.add(.restart(host: host), at: .zero + .seconds(1 + Int64(host))) }
-        script.add(.crash(host: 2), at: .zero + .seconds(100))
-        script.add(.restart(host: 2), at: Self.restart)
+        script.add(.crash(host: victim), at: .zero + .seconds(100))
+        script.add(.restart(host: victim), at: Self.restart)
         return script
     }
 
@@ -32,13 +32,29 @@ import Testing
         #expect(scenario.excuse(for: loss, outages: [Self.restart], seed: 1, script: rejoin()) == nil)
     }
 
-    /// 300125: a kernel rejoins while the bridge is stopped. 210155: the master of a proxy's join dies while the bridge
-    /// is cut off. 404201: a kernel drops a node whose acknowledgement it has overwritten. The first seed draws the
-    /// script, and the second the timing.
+    /// The bridge is cut off while a proxy joins, and one kernel dies. That costs another only if it was the master.
+    @Test func aLossAfterAnInterruptedJoinIsExcused() throws {
+        let scenario = try scenario()
+        let cluster = scenario.play(seed: 1, script: rejoin(host: 4), tap: nil)
+        cluster.run(for: .seconds(20))
+        let join = try #require(cluster.lastJoin)
+        let results = (0...2).map { kernel in
+            var script = rejoin(host: 4)
+            script.add(.isolate(hosts: [5]), at: join.began + .milliseconds(500))
+            script.add(.crash(host: kernel), at: join.began + .seconds(8))
+            script.add(.restart(host: kernel), at: join.began + .seconds(40))
+            script.add(.heal, at: join.began + .seconds(60))
+            return scenario.run(seed: 1, script: script, tap: nil)
+        }
+        #expect(results.flatMap(\.violations).isEmpty)
+        #expect(results.compactMap(\.kernelLoss) == [.interruptedJoin])
+    }
+
+    /// 300125: a kernel rejoins while the bridge is stopped. 404201: a kernel drops a node whose acknowledgement it has
+    /// overwritten. The first seed draws the script, and the second the timing.
     @Test(
-        arguments: [
-            (300125, 7, .withoutBridge), (210155, 210155, .interruptedJoin), (404201, 404201, .staleAcknowledgement),
-        ] as [(UInt64, UInt64, KernelLoss)]
+        arguments: [(300125, 7, .withoutBridge), (404201, 404201, .staleAcknowledgement)]
+            as [(UInt64, UInt64, KernelLoss)]
     )
     func aLossWithEvidenceIsExcused(script: UInt64, seed: UInt64, loss: KernelLoss) throws {
         let scenario = try scenario()
