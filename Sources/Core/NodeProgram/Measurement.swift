@@ -1,6 +1,6 @@
 import EngineKit
 
-/// Measures how fast this member's messages go round the ring and return to it (docs/internals/interop.md#measuring).
+/// Measures how fast this member's messages go round the ring and return to it (docs/internals/benchmarks.md).
 struct Measurement {
     enum Kind: Equatable {
         /// Messages are sent as fast as the engine accepts them.

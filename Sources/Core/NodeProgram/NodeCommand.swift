@@ -10,7 +10,7 @@ enum NodeCommand: Equatable {
     case send(Channel, node: UInt32, payload: [UInt8], count: Int)
     /// Send `count` messages of `size` bytes that begin with a tag and their number.
     case load(Channel, count: Int, size: Int, tag: [UInt8])
-    /// Measure throughput or round-trip time (docs/internals/interop.md#measuring).
+    /// Measure throughput or round-trip time (docs/internals/benchmarks.md).
     case measure(Measurement.Kind, Channel, count: Int, size: Int)
     /// Receive the messages of a port or group.
     case listen(Channel)

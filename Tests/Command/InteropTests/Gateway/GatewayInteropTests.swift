@@ -132,7 +132,7 @@ struct GatewayInteropTests {
         #expect(waitUntil { first.process.errorLines.contains { $0.contains("Pacemaker runs on node") } })
     }
 
-    /// A measurement, not a check (docs/performance.md#the-gateway).
+    /// A measurement, not a check (docs/internals/benchmarks.md#the-gateway).
     @Test(.enabled(if: ProcessInfo.processInfo.environment["RINGBRIDGE_GATEWAY_SPEED"] != nil)) func speed() throws {
         let (sites, count) = (try GatewaySites(gateways: 1, pinsSites: true), 100_000)
         let hosts = try (0...1).map { try sites.addGatewayHost(node: 3, in: [$0]) }
