@@ -374,7 +374,10 @@ Part.decoder.tests(
 )
 Part.decoder.tests(
     "Fixtures",
-    ["Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "WireFormat"]
+    [
+        "Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "TotemSecurity",
+        "WireFormat",
+    ]
 )
 Part.decoder.tests(
     "RecorderProgram",

@@ -29,6 +29,8 @@ package struct Traffic: Sendable {
     var syncOrders: [[String]: SentMessage] = [:]
     /// A datagram for each combination of dialect and encryption.
     var formats: [String: SentMessage] = [:]
+    /// The first packet with a version of knet that the decoder does not read.
+    var otherKnetVersion: SentMessage?
     /// The first message that contradicts its own length. Receivers trust that length, and read beyond the message.
     package private(set) var wrongLength: String?
 
@@ -76,6 +78,7 @@ package struct Traffic: Sendable {
             for (value, message) in examples { keep(message, value: value, of: field) }
         }
         wrongLength = wrongLength ?? other.wrongLength
+        otherKnetVersion = otherKnetVersion ?? other.otherKnetVersion
         latest.merge(other.latest) { $0.merging($1) { _, second in second } }
         totemOffsets.merge(other.totemOffsets, uniquingKeysWith: +)
         syncOrders.merge(other.syncOrders) { first, _ in first }

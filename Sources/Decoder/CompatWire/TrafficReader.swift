@@ -10,18 +10,26 @@ public struct TrafficReader {
 
     private let capture: String
     private var checker: LayoutChecker
+    private var probe: KnetVersionProbe
     private var messageCount = 0
     /// What each node has sent of `syncMessages` since its latest `sync.service-build`.
     private var synchronising: [UInt32: [SentMessage]] = [:]
 
-    /// `capture` names the file in reports, and `nodes` are the ids in the nodelist.
-    public init(capture: String, nodes: Set<UInt32>) {
+    /// `capture` names the file in reports, `nodes` are the ids in the nodelist, and `keys` are the decoder's.
+    public init(capture: String, nodes: Set<UInt32>, keys: [SecurityKey] = []) {
         self.capture = capture
         checker = LayoutChecker(nodes: nodes)
+        probe = KnetVersionProbe(keys: keys, nodes: nodes)
     }
 
     /// Reads a packet that the node `source` sent during `step`. `build` returns the build that a node ran then.
     public mutating func read(_ packet: Dissection, from source: UInt32, step: String, build: (UInt32) -> String?) {
+        if var message = probe.message(in: packet), let build = build(message.sender),
+            traffic[build]?.otherKnetVersion == nil
+        {
+            message.capture = capture
+            traffic[build, default: Traffic()].otherKnetVersion = message
+        }
         for var message in SentMessage.all(in: packet, from: source, nodes: checker.nodes) {
             // A node of kernel cman has no id until it has joined.
             let isOfCluster = message.layer == .kernelCman || checker.nodes.contains(message.sender)

@@ -38,7 +38,7 @@ package struct WireComparison {
     }
 
     /// At most one change for each kind of message, the likeliest cause of a failure first.
-    package var changes: [WireChange] { findings.map(change) }
+    package var changes: [WireChange] { ([knetVersionDifference].compactMap { $0 } + findings).map(change) }
 
     /// A Totem field in which only one build sends a value that the protocol rules out. The other build acts on that
     /// value, although the harm may show only under load or in a rare recovery.
@@ -98,6 +98,22 @@ package struct WireComparison {
         guard let (was, now) = Self.conflict(old.traffic.formats, new.traffic.formats) else { return nil }
         let summary = "packets are " + contrast(now.key, was.key)
         return Finding(kind: .format, name: "any", summary: summary, build: new.build, own: now.value, other: was.value)
+    }
+
+    private var knetVersionDifference: Finding? {
+        guard let was = old.traffic.otherKnetVersion ?? old.traffic.shortest("ping"),
+            let now = new.traffic.otherKnetVersion ?? new.traffic.shortest("ping"),
+            let before = was.bytes.first, let after = now.bytes.first, before != after
+        else { return nil }
+        return Finding(
+            kind: .format,
+            name: "knet",
+            field: "version",
+            summary: "knet's version is " + contrast("\(after)", "\(before)"),
+            build: new.build,
+            own: now,
+            other: was
+        )
     }
 
     private var knetHeaderDifference: Finding? {

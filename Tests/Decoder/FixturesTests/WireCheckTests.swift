@@ -1,9 +1,11 @@
 import Captures
 import Dissection
+import EngineKit
 import Fixtures
 import Foundation
 import TestSupport
 import Testing
+import TotemSecurity
 import WireFormat
 
 /// `fixtures verify --capture`: another recording against the wire format of the stored one.
@@ -89,6 +91,21 @@ import WireFormat
         )
         #expect(failure(result).hasPrefix("knet's header has 10 bytes from the new build, but 6 from the stored build"))
         #expect(failure(result).contains("the data header after it is 4 bytes longer"))
+    }
+
+    @Test func anotherVersionOfKnetIsNamed() throws {
+        let expected = "knet's version is 2 from the new build, but 1 from the stored build [offset 0"
+        #expect(try failure("corosync-3/3.1.7-knet-form", changing: "ping") { $0[0] = 2 }.hasPrefix(expected))
+
+        let name = "corosync-3/3.1.7-knet-aes256-sha256-form"
+        let fixture = try LibraryUnderTest.catalogue.fixture(name)
+        let key = try #require(try CaptureReading.loadKeys(fixture.settings.keys.map(fixture.path)).first)
+        let envelope = try KnetEnvelope(SecurityScheme(.knet, cipher: .aes256, hash: .sha256), key: key)
+        let ping: [UInt8] = [2, 0x81, 0, 1] + [UInt8](repeating: 0, count: 22)
+        var random = RandomSource(seed: 1)
+        var sealed: [UInt8] = []
+        try ping.withUnsafeBytes { try envelope.seal($0, salt: EnvelopeSalt(using: &random), into: &sealed) }
+        #expect(try failure(name, changing: "ping") { $0 = sealed }.hasPrefix(expected))
     }
 
     @Test func swappedFieldsOfTheTokenFail() throws {

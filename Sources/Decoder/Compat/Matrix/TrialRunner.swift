@@ -72,7 +72,11 @@ struct TrialRunner: Sendable {
         let capture = cluster.capturePath
         let keys = cluster.keyPaths
         let timeline = cluster.timeline
-        var reader = TrafficReader(capture: directory + "/" + Cluster.captureFile, nodes: timeline.startedNodes)
+        var reader = TrafficReader(
+            capture: directory + "/" + Cluster.captureFile,
+            nodes: timeline.startedNodes,
+            keys: try CaptureReading.loadKeys(keys)
+        )
         var wire: [String: WireSurvey] = [:]
         var dialects: [String: Int] = [:]
         var senders: [IPAddress: UInt32] = [:]

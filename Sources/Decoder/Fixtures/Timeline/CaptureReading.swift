@@ -13,13 +13,17 @@ public enum CaptureReading {
         _ body: (Dissection) throws -> Void
     ) throws {
         let source = MergedPackets(try paths.map { try PacketReader(path: $0) })
-        let loaded = try keys.map { try SecurityKeyFile.load(path: $0).key }
+        let loaded = try loadKeys(keys)
         var dissector = PacketDissector(source: source, keys: loaded + clusters.map { SecurityKey(clusterName: $0) })
         let dissection = Dissection()
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
             try body(dissection)
         }
+    }
+
+    package static func loadKeys(_ paths: [String]) throws -> [SecurityKey] {
+        try paths.map { try SecurityKeyFile.load(path: $0).key }
     }
 
     /// Dissects the packets of `fixture` with its keys.

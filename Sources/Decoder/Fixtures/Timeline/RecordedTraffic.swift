@@ -41,7 +41,8 @@ struct RecordedTraffic {
 
     init(of fixture: Fixture, _ cluster: Cluster) throws {
         let label = fixture.isOtherRecording ? "new" : "stored"
-        var reader = TrafficReader(capture: label, nodes: cluster.nodes)
+        let keys = try CaptureReading.loadKeys(fixture.settings.keys.map(fixture.path(of:)))
+        var reader = TrafficReader(capture: label, nodes: cluster.nodes, keys: keys)
         try CaptureReading.forEachPacket(of: fixture) { packet in
             // The check `problems` reports truncated packets.
             guard packet.content.problem == nil, let source = packet.content.source else { return }
@@ -52,6 +53,7 @@ struct RecordedTraffic {
                 otherProtocols.insert(name.description)
             } else if isEncrypted || packet.message.isEqual(to: "unknown") {
                 guard cluster.ports.contains(packet.content.destinationPort) else { return }
+                reader.read(packet, from: 0, step: "") { _ in label }
                 unreadable += 1
                 if firstUnreadable == nil { firstUnreadable = (packet.frame, isEncrypted) }
             }
