@@ -47,7 +47,9 @@ struct CompatInteropTests {
         }
 
         func passedRun(_ scenario: String) throws -> String {
-            let runs = (1...3).map { "\(output)/cells/old+new/\(scenario)/encrypted/old/run-\($0)" }
+            // A run that the laboratory has spoiled is repeated under another name.
+            let cell = "\(output)/cells/old+new/\(scenario)/encrypted/old"
+            let runs = try FileManager.default.contentsOfDirectory(atPath: cell).sorted().map { "\(cell)/\($0)" }
             return try #require(
                 runs.first {
                     (try? String(contentsOfFile: $0 + "/steps.log", encoding: .utf8))?.contains("result: passed")
