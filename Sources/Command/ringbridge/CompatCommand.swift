@@ -22,7 +22,7 @@ struct CompatCommand: ParsableCommand {
             """
     )
 
-    @Argument(help: ArgumentHelp("The cases to run; all by default. --list shows them.", valueName: "case"))
+    @Argument(help: ArgumentHelp("The cases from --list to run; by default all but stale-client.", valueName: "case"))
     var cases: [CompatCase] = []
 
     @Option(help: ArgumentHelp("The build that the cluster runs today.", valueName: "build"), completion: .directory)
@@ -45,7 +45,7 @@ struct CompatCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Run the cases with this kind of corosync.conf; repeatable.", valueName: "profile"))
     var profile: [CompatProfile] = []
 
-    @Flag(help: "Run every case with every profile.")
+    @Flag(help: "Run the cases with every profile.")
     var all = false
 
     @Option(

@@ -31,6 +31,18 @@ import Testing
         #expect(throws: FixtureError.self) { try status("format: 4\ncells: {}\n") { _ in nil } }
     }
 
+    @Test func anEarlierFileMayExpectTheRaceInStaleConfig() throws {
+        let passed = try Samples.run([.staleConfig]) { _ in nil }.results
+        let failed = try Samples.run([.staleConfig]) { $0.isMixed ? RunFailure(.failed, "no exit") : nil }.results
+        func status(_ results: [CellResult], format: Int) throws -> Int32 {
+            let yaml = "format: \(format)\ncells:\n  '*/stale-config/*': defect of a\n"
+            return try Samples.report(results, known: KnownResults(yaml: yaml, file: "known.yaml")).exitStatus
+        }
+        #expect(try status(passed, format: 2) == 0)
+        #expect(try status(failed, format: 2) == 1)
+        #expect(try status(passed, format: 3) == 1)
+    }
+
     @Test func theFirstPatternThatMatchesCounts() throws {
         let known = try KnownResults(
             yaml: "cells:\n  '*/kill/plain/*': unsupported\n  '*/kill/*': defect, flaky\n",

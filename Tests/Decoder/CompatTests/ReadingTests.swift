@@ -15,6 +15,17 @@ import Testing
         }
     }
 
+    @Test func aStaleNodeHasAClientOnlyOnRequest() throws {
+        func hasStaleClient(_ tasks: [Schedule.Task]) -> Bool {
+            tasks.flatMap(\.trial.steps).contains { if case .joinStale(_, true) = $0 { true } else { false } }
+        }
+        let standard = try Samples.run([]) { _ in nil }
+        #expect(!hasStaleClient(standard.tasks))
+        #expect(try Samples.report(standard.results).untested.contains("stale-client"))
+        let named = try Samples.run([.staleClient]) { _ in nil }
+        #expect(hasStaleClient(named.tasks))
+    }
+
     @Test func theDefaultsProfileSetsNothingThatHasADefault() throws {
         let pair = Pair(old: try Samples.build("a"), new: try Samples.build("b"), throughRelay: false)
         let text = Cell(pair: pair, scenario: .form, profile: .defaults, representative: .old).trial.configuration(

@@ -17,8 +17,8 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     case kill(Int)
     /// A node is killed, and starts again before the others have lost the token.
     case restartQuickly(Int)
-    /// A node that is down starts with an outdated `config_version` and a CPG client, joins, and must exit.
-    case joinStale(Int)
+    /// A node that is down starts with an outdated `config_version`, joins, and must exit.
+    case joinStale(Int, withClient: Bool)
     /// `config_version` is raised in every file, and node 1 asks for a reload.
     case reload
     /// A node gets SIGSTOP: briefly, or until the others have formed a ring without it.
@@ -64,7 +64,7 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .leave(let node): "stop node \(node)"
         case .kill(let node): "kill node \(node)"
         case .restartQuickly(let node): "kill and restart node \(node)"
-        case .joinStale(let node): "start node \(node) with a stale config_version"
+        case .joinStale(let node, _): "start node \(node) with a stale config_version"
         case .reload: "reload the configuration"
         case .pause(let node, let isLong): "pause node \(node) \(isLong ? "beyond the token timeout" : "briefly")"
         case .part(let parts): "partition into \(parts.map { "\($0)" }.joined(separator: " and "))"

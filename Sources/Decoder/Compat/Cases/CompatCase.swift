@@ -36,6 +36,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
     case killInSync = "kill-in-sync"
     case restartOrder = "restart-order"
     case lateJoins = "late-joins"
+    case staleClient = "stale-client"
     case pacemakerJoin = "pacemaker-join"
     case pacemakerChanges = "pacemaker-changes"
     case pacemakerFencing = "pacemaker-fencing"
@@ -44,6 +45,10 @@ package enum CompatCase: String, Sendable, CaseIterable {
     static let smallPacket = 1500
 
     var usesPacemaker: Bool { [.pacemakerJoin, .pacemakerChanges, .pacemakerFencing].contains(self) }
+
+    /// `stale-client` provokes a race that corosync's releases have on their own, so it would fail any pair by chance
+    /// (docs/protocol/daemon-defects.md#a-ghost-member-stays-in-a-cpg-group).
+    var runsOnlyIfNamed: Bool { self == .staleClient }
 
     /// What the case uses that not every build has.
     var feature: BuildFeature? {
@@ -71,14 +76,16 @@ package enum CompatCase: String, Sendable, CaseIterable {
     package var nodes: Int {
         switch self {
         // In a ring of three, a stale node completes the synchronisation before it exits.
-        case .staleConfig: 5
+        case .staleConfig, .staleClient: 5
         case .twoNodeStale, .twoNodeFaults, .messageSizes, .lateJoins: 2
         default: rule?.nodes ?? 3
         }
     }
 
     /// Whether corosync.conf needs a `config_version`.
-    package var usesConfigVersion: Bool { [.staleConfig, .twoNodeStale, .reload, .keyChange].contains(self) }
+    package var usesConfigVersion: Bool {
+        [.staleConfig, .staleClient, .twoNodeStale, .reload, .keyChange].contains(self)
+    }
 
     /// What happens, and the ids in docs/protocol/requirements.md that this tests.
     package var purpose: (summary: String, requirements: [String]) {
@@ -120,6 +127,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .killInSync: ("a second failure interrupts the synchronisation", ["SVC-7.1-3", "SVC-7.2-5"])
         case .restartOrder: ("a restarted node becomes the representative", ["SRP-2-1", "SRP-3-3"])
         case .lateJoins: ("joins of earlier rings arrive again", ["SRP-2-2", "SRP-3-1"])
+        case .staleClient: ("stale-config with a CPG client; runs only if named", ["SVC-7.2-4", "SVC-7.2-5"])
         case .pacemakerJoin: ("each build joins under a DC of the other", ["SVC-7.2-3"])
         case .pacemakerChanges: ("CIB changes, attributes, moves and the DC's shutdown", ["SVC-7.2-3"])
         case .pacemakerFencing: ("each build fences the other", ["SVC-7.2-3"])
@@ -154,8 +162,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .leave: return [.leave(first), .start(first), .leave(last), .start(last)]
         case .quickRestart: return [.restartQuickly(first), .restartQuickly(last)]
         // Where in the synchronisation the node exits is a race, so it gets several attempts.
-        case .staleConfig:
-            return [.leave(first)] + [ClusterStep](repeating: .joinStale(first), count: 8) + [.start(first)]
+        case .staleConfig: return Self.staleSteps(on: first, attempts: 2, withClient: false)
+        case .staleClient: return Self.staleSteps(on: first, attempts: 8, withClient: true)
         case .reload: return [.reload, .leave(last), .start(last)]
         case .kill: return [.kill(first), .start(first), .kill(last), .start(last)]
         case .pause: return [first, last].flatMap { [.pause($0, isLong: false), .pause($0, isLong: true)] }
@@ -192,7 +200,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
             return [.killDuringLoss(last, lagging: 2), .start(last), .killDuringLoss(first, lagging: last)]
         case .lossAndJoin: return [.setLoss(1), .leave(2), .start(2), .leave(first), .start(first)]
         // A node compares versions only in its first ring with others, so node 1 begins alone.
-        case .twoNodeStale: return [.joinStale(last), .start(last)]
+        case .twoNodeStale: return [.joinStale(last, withClient: false), .start(last)]
         case .twoNodeFaults: return [.pause(first, isLong: true), .restartQuickly(first), .part([[1], [2]]), .heal]
         case .messageSizes: return [.sendEverySize(upTo: Self.smallPacket)]
         case .killMidMessage: return [.killMidMessage(last)]
@@ -204,6 +212,11 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .pacemakerChanges: return PacemakerScript(firstDC: leader).changes
         case .pacemakerFencing: return PacemakerScript(firstDC: leader).fencing
         }
+    }
+
+    private static func staleSteps(on node: Int, attempts: Int, withClient: Bool) -> [ClusterStep] {
+        let joins = [ClusterStep](repeating: .joinStale(node, withClient: withClient), count: attempts)
+        return [.leave(node)] + joins + [.start(node)]
     }
 
     private static func deviceSteps(on node: Int, name: String) -> [ClusterStep] {

@@ -94,7 +94,7 @@ final class CaseRun {
         case .restartQuickly(let node):
             try cluster.stop(node, signal: SIGKILL)
             try start([node])
-        case .joinStale(let node): try joinStale(node)
+        case .joinStale(let node, let withClient): try joinStale(node, withClient: withClient)
         case .reload: try reload()
         case .changeKey:
             try cluster.installNewKey()
@@ -203,11 +203,11 @@ final class CaseRun {
         for node in nodes { try cluster.awaitStart(of: node) }
     }
 
-    private func joinStale(_ number: Int) throws {
-        // Isolated until its client is in the group, as the clients of a booting node are before its links come up.
+    private func joinStale(_ number: Int, withClient: Bool) throws {
+        // Isolated until it is up, so that a failure to start does not pass for the expected exit.
         try cluster.separate([number], from: allNodes.filter { $0 != number })
-        try cluster.launch(number, side(of: number), version: configVersion - 1)
-        try cluster.awaitStart(of: number)
+        try cluster.launch(number, side(of: number), version: configVersion - 1, withClient: withClient)
+        if withClient { try cluster.awaitStart(of: number) } else { try cluster.awaitLoneRing(of: number) }
         try cluster.drop([])
         try awaitExit(of: number, despite: "its outdated config_version")
         // The others report their old membership until they have formed a new ring, which holds these messages back.

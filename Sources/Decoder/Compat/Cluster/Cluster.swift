@@ -230,7 +230,7 @@ final class Cluster {
     }
 
     /// Starts the daemon of a node, after booting the node into the build if necessary.
-    func launch(_ node: Int, _ side: Side, version: Int) throws {
+    func launch(_ node: Int, _ side: Side, version: Int, withClient: Bool = true) throws {
         let host = try boot(node, side)
         try configure(node, side, version: version)
         note("node \(node): starting \(side.build.name) \(side.build.version)")
@@ -244,8 +244,18 @@ final class Cluster {
             ? try OwnMember(node: node, dialect: side.dialect, program: program, on: host, log: log)
             : try DaemonMember(side.build, node: node, on: host, log: log)
         programs.append(member.process)
+        if withClient { try member.perform(.joinGroup) }
         let client = DeliveryAudit.Client(node: UInt32(node), start: programs.count)
         nodes[node] = Node(member, client: client, build: side.build, host: host, companions: companions)
+    }
+
+    /// Waits until an isolated node that has no client is up.
+    func awaitLoneRing(of number: Int) throws {
+        try ask {
+            let members = try nodes[number]?.member.report().members
+            return members == [UInt32(number)] ? nil : "\(name(number)) does not form a ring of its own"
+        }
+        startupLines[number] = log(of: number).lines.count
     }
 
     /// Waits until the node's client is in the group, and checks what the daemon has loaded.

@@ -13,7 +13,7 @@ final class DaemonMember: Member {
     private let build: Build
     private let host: Laboratory.Host.Access
     private var connection: CPGConnection?
-    private var wantsConnection = true
+    private var wantsConnection = false
 
     init(_ build: Build, node: Int, on host: Laboratory.Host.Access, log: String) throws {
         self.node = node

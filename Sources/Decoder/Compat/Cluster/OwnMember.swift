@@ -21,7 +21,6 @@ final class OwnMember: Member {
             log: log,
             isInteractive: true
         )
-        write("join \(CPGConnection.group)")
     }
 
     var ending: String? { process.ending ?? latest["left"].map { "left the cluster: \($0["reason"] ?? "")" } }

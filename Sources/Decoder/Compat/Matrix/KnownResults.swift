@@ -18,7 +18,7 @@ package struct KnownResults: Sendable {
         2: [.cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages],
         3: [
             .bursts, .lossAndKill, .lossAndJoin, .twoNodeStale, .twoNodeFaults, .pacemakerJoin, .pacemakerChanges,
-            .pacemakerFencing, .messageSizes, .killMidMessage, .killInSync, .restartOrder, .lateJoins,
+            .pacemakerFencing, .messageSizes, .killMidMessage, .killInSync, .restartOrder, .lateJoins, .staleClient,
         ],
     ]
     /// Earlier formats have no `restricted`, and come from runs that skipped a feature which a build lacked.
@@ -74,6 +74,8 @@ package struct KnownResults: Sendable {
         let isNamed = entries.contains { $0.pattern.contains(scenario.rawValue) }
         let isNewCase = !isNamed && Self.addedCases.contains { $0.key > format && $0.value.contains(scenario) }
         if format < Self.firstFormatWithRules {
+            // Its known failure was the race that is now in `stale-client`.
+            if scenario == .staleConfig, result.verdict == .pass { return true }
             if result.verdict == .restricted, allows(.pass, of: result.cell.name) { return true }
             let wasSkipped = scenario.feature != nil && (isNewCase || allows(.unsupported, of: result.cell.name))
             let isOneSided = result.verdict == .incompatible && result.cell.trial.oneSidedFeature != nil

@@ -81,6 +81,7 @@ package struct CellSelection: Sendable {
         for pair in pairs {
             let representatives = representative.map { [$0] } ?? (pair.old == pair.new ? [.old] : BuildRole.allCases)
             for scenario in CompatCase.allCases where cases.isEmpty || cases.contains(scenario) {
+                if cases.isEmpty, scenario.runsOnlyIfNamed { continue }
                 if cases.isEmpty, scenario.usesPacemaker, !pair.hasPacemaker { continue }
                 for profile in profiles.isEmpty
                     ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) })
