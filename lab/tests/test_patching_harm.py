@@ -52,13 +52,6 @@ class HarmJudgeTests(unittest.TestCase):
         self.assertEqual(self.findings("monitor", result=report(start=19, end=20, isObserved=False)), "")
         self.assertIn("report is wrong", self.findings("monitor", result=report(start=1, end=2, isObserved=False)))
 
-    def test_only_a_measured_run_fails_for_a_gap_between_two_rows(self):
-        rows = [{"resource": "writer", "start": start, "end": start + 1} for start in (12, 19)]
-        self.assertIn("report is wrong", self.findings("monitor", result={"interruptions": rows}))
-        for items, count in ((rows, 0), (rows[:1], 1), ([], 1)):
-            facts = replace(RETREAT, result={"interruptions": items})
-            self.assertEqual(len(list(check(CASES["harm-monitor"], facts))), count)
-
     def test_a_harm_that_shows_early_moves_nothing(self):
         self.assertIn("was moved", self.findings("probe"))
 

@@ -32,6 +32,7 @@ extension ResourceCatalog {
         for container in resources.descendants("group", "clone", "master", "bundle") {
             if let id = container["id"] { members[id] = container.descendants("primitive").compactMap { $0["id"] } }
         }
+        colocated = Colocations(in: root, members: members).sets
     }
 
     private static func timeouts(in element: CIBElement) -> [Double] {

@@ -52,8 +52,6 @@ class Episode(NamedTuple):
     paused: float
     reported: float | None
     """None if the report calls it unknown, or leaves its end open."""
-    extent: float
-    """From the first reported start to the last reported end."""
 
     def __str__(self) -> str:
         return (
@@ -88,20 +86,11 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
         if shows is Shows.BEFORE_SERVICE and set(hosts[1:]) & set(facts.updated):
             yield f"{resource} was moved to the updated node"
         for episode in episodes(facts, resource):
-            if _is_misreported(episode, harm.is_measured):
+            excess = 0 if episode.reported is None else episode.reported - episode.paused
+            if abs(excess) > TOLERANCE if harm.is_measured else -excess > NOTICED:
                 yield f"the report is wrong: {resource} {episode}"
             if shows is Shows.BEFORE_SERVICE and episode.paused > NOTICED:
                 yield f"{resource} was interrupted without need"
-
-
-def _is_misreported(episode: Episode, is_measured: bool) -> bool:
-    if episode.reported is None:
-        return False
-    if is_measured:
-        return abs(episode.reported - episode.paused) > TOLERANCE
-    # The report omits the time for which an address stays on a demoted node (docs/limitations.md). Chance and load
-    # decide how long that is, so only a measured run fails for it.
-    return episode.paused - episode.extent > NOTICED
 
 
 def switchover_pauses(writes: list[Write]) -> list[float]:
@@ -133,9 +122,7 @@ def episodes(facts: Facts, resource: str) -> Iterator[Episode]:
     paused = pauses(facts.clients[resource])
     for start, end in _union(paused + reported):
         seconds = [sum(b - a for a, b in _union(spans) if start <= a <= end) for spans in (paused, reported)]
-        times = [time for span in reported if start <= span[0] <= end for time in span] or [start]
-        is_unknown = any(start <= time <= end for time in unknown)
-        yield Episode(seconds[0], None if is_unknown else seconds[1], max(times) - min(times))
+        yield Episode(seconds[0], None if any(start <= time <= end for time in unknown) else seconds[1])
 
 
 def _union(spans: list[tuple[float, float]]) -> list[tuple[float, float]]:

@@ -93,7 +93,7 @@ struct Attributes: Sendable, Hashable {
 /// Pacemaker's notations for values.
 package enum CIBValue {
     /// The score `INFINITY`.
-    static let infinity = 1_000_000
+    package static let infinity = 1_000_000
 
     package static func boolean(_ text: String) -> Bool? {
         switch text.lowercased() {
@@ -103,7 +103,7 @@ package enum CIBValue {
         }
     }
 
-    static func score(_ text: String) -> Int? {
+    package static func score(_ text: String) -> Int? {
         let isNegative = text.hasPrefix("-")
         let digits = text.dropFirst(isNegative || text.hasPrefix("+") ? 1 : 0)
         guard digits == "INFINITY" || (!digits.isEmpty && digits.allSatisfy(isDigit)) else { return nil }

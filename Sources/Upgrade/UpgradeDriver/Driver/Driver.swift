@@ -187,7 +187,7 @@ package final class Driver {
         let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
         // The survey of a migration follows the services itself.
         guard !plan.method.leavesCman else { return snapshot }
-        availability.observe(snapshot, at: site.now)
+        availability.observe(snapshot, at: site.now) { try? readCatalog(on: snapshot).colocated }
         noteOutages(in: snapshot)
         return snapshot
     }

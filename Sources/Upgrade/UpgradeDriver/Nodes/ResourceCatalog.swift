@@ -18,6 +18,8 @@ public struct ResourceCatalog: Codable, Sendable, Equatable {
     package var primitives: [String: Primitive] = [:]
     /// The primitives in each group, clone and bundle.
     package var members: [String: [String]] = [:]
+    /// The sets of primitives that serve only while they share a node; nil if that is unknown.
+    package var colocated: [Set<String>]?
 
     package init() {}
 

@@ -17,7 +17,8 @@ package struct Interruption: Codable, Sendable, Equatable {
     package var seconds = 0.0
     package var from: String?
     package var to: String?
-    /// False if it began with a failure, which Pacemaker notices only after an unknown time.
+    /// False if it began with a failure, which Pacemaker notices only after an unknown time, or if its start
+    /// is unknown for another reason.
     package var isObserved: Bool?
 }
 
@@ -110,8 +111,8 @@ package struct Availability: PlanRecord, Equatable {
         unconfirmed = []
     }
 
-    /// `now` is when the survey arrived.
-    mutating func observe(_ snapshot: ClusterSnapshot, at now: Double) {
+    /// `now` is when the survey arrived. `colocated` reads that part of the catalog.
+    mutating func observe(_ snapshot: ClusterSnapshot, at now: Double, colocated: () -> [Set<String>]? = { nil }) {
         since = since ?? snapshot.survey.time
         defer { measure(until: now) }
         // Only the DC reads the history.
@@ -138,9 +139,11 @@ package struct Availability: PlanRecord, Equatable {
         for service in snapshot.plan.replicated {
             notePause(of: service, among: peer.report.instances, at: now)
         }
+        let settled = interruptions.filter { $0.end != nil }
         for resource in Set(runs.keys).union(current.keys).sorted() where snapshot.plan[resource] == nil {
             update(resource, to: current[resource] ?? [], at: now)
         }
+        interruptions.includeSeparations(after: settled, colocated: colocated)
         for (resource, times) in earlyCommits ?? [:] { note(times, of: resource) }
         earlyCommits = nil
         idleAt = snapshot.survey.time
