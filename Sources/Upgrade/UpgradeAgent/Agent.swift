@@ -45,7 +45,9 @@ package final class Agent {
         // The tools' output is parsed, and a CIB file in the environment would hide the live one.
         setenv("LC_ALL", "C", 1)
         for name in ["CIB_file", "CIB_shadow", "RUNTIME_DIRECTORY", "STATE_DIRECTORY"] { unsetenv(name) }
+        let keepalive = try Keepalive()
         while let line = readLine() {
+            keepalive.begin()
             var reply: AgentReply
             var log: CommandLog?
             do {
@@ -65,6 +67,7 @@ package final class Agent {
                 reply = .failure(error as? Obstacle ?? Obstacle(.stepFailed, "\(error)"))
             }
             let response = try JSON.line(AgentProtocol.Response(reply, log: log?.records ?? []))
+            keepalive.end()
             guard SmallFile.write("\n\(AgentProtocol.marker)\(response)".utf8, to: STDOUT_FILENO) else { return }
         }
     }

@@ -39,6 +39,17 @@ import UpgradeModel
         #expect(outcome.outages.isEmpty && outcome.report.first?.interruption ?? 0 > 300, "\(outcome.text)")
     }
 
+    @Test func onlyTheSilenceOfAServingNodeIsAnnounced() throws {
+        admin.cluster.hookOutput = { [cluster = admin.cluster] hook, _ in
+            for node in ["node1", "node2", "node2"] where hook == .upgradeSystem { cluster.silenceListener?(node, 7) }
+            return ""
+        }
+        var texts: [String] = []
+        admin.cluster.listener = { if $0.event == .outage { texts.append($0.text) } }
+        #expect(try admin.apply().outages.isEmpty)
+        #expect(texts == ["database may be down: node2 has not answered since second 7", "node2 answers again"])
+    }
+
     @Test func whatWasNotObservedIsUnknown() throws {
         admin.editReports { $0.operations = nil }
         #expect(try admin.apply().report.map(\.cells.last) == ["unknown"])

@@ -70,6 +70,9 @@ package final class Driver {
     var outageRecord: OutageRecord
     var serviceHistory: ServiceHistory
     var announcedOutages: Set<String> = []
+    /// The latest survey's view of the services, and the nodes whose silence has been announced since they answered.
+    var lastSnapshot: ClusterSnapshot?
+    var silentNodes: Set<String> = []
     /// False for `plan`, `status` and the dry run, which write nothing.
     private(set) var isDriving = false
     private(set) var progress: UpgradeProgress
@@ -97,6 +100,8 @@ package final class Driver {
     /// directory cannot be written.
     func drive(_ body: () throws -> DriverOutcome) throws -> DriverOutcome {
         isDriving = true
+        site.watchSilence(announceSilence)
+        defer { site.watchSilence(nil) }
         let wasOpen = !progress.hasEnded
         var outcome = try progress.ending.map(finalOutcome) ?? attempt(body, reconnections: Self.reconnections)
         if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }

@@ -44,6 +44,7 @@ package final class ModelCluster: UpgradeSite {
     package var stepListener: (UpgradeStep) -> Void = { _ in }
     /// Sees every exchange with a node, and may replace or drop the reply.
     package var interceptor: (_ node: String, AgentRequest, AgentReply) -> AgentReply? = { $2 }
+    package private(set) var silenceListener: SilenceListener?
     package private(set) var currentStep: StepStatus?
     /// The times of the service's operations.
     package var operations = ResourceCatalog.Primitive(timeout: 20, monitorInterval: 10)
@@ -169,6 +170,8 @@ package final class ModelCluster: UpgradeSite {
     }
 
     package func report(_ event: DriverEvent) { listener(event) }
+
+    package func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
 
     package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
         var replies: [String: AgentReply] = [:]

@@ -3,6 +3,8 @@ import UpgradeModel
 
 /// Everything outside the driver: nodes, hooks, the plan's directory and the clock.
 package protocol UpgradeSite {
+    typealias SilenceListener = (_ node: String, _ since: Double) -> Void
+
     /// Seconds since 1970.
     var now: Double { get }
     /// Whether `ringbridge upgrade pause` has been called.
@@ -15,6 +17,8 @@ package protocol UpgradeSite {
     func sleep(_ seconds: Double)
     /// Sends the request to all of the nodes at once, and waits for every reply.
     func exchange(_ request: AgentRequest, with nodes: [String]) -> [String: AgentReply]
+    /// `exchange` calls `listener` again and again while it waits for a node that gives no sign of life.
+    func watchSilence(_ listener: SilenceListener?)
     /// Starts the run called `run` unless it has been started, and waits for it. `watch` runs every few seconds.
     func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double, watch: () -> Void) -> HookResult
     func state(ofRun run: String) -> HookRunState
@@ -61,6 +65,8 @@ extension Array {
 extension UpgradeSite {
     /// After so many seconds of waiting for a silent node, the other nodes' reports are too old.
     private static var surveyDelayLimit: Double { 5 }
+
+    package func watchSilence(_ listener: SilenceListener?) {}
 
     /// Returns an answer for each of `nodes`, in their order.
     package func ask<Value>(_ query: NodeQuery, on nodes: [String], for value: (AgentReply) -> Value?) -> [NodeAnswer<

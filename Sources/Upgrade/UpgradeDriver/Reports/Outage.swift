@@ -1,3 +1,4 @@
+import Reporting
 import UpgradeModel
 
 /// A service that is not known to run. Times are seconds since 1970.
@@ -57,8 +58,29 @@ extension Driver {
             return outage
         }
         outageRecord = OutageRecord(time: site.now, outages: outages)
+        lastSnapshot = snapshot
+        for node in silentNodes.sorted() where snapshot.survey[node] != nil {
+            silentNodes.remove(node)
+            announce("\(node) answers again")
+        }
         if isDriving { announceOutages(in: snapshot) }
     }
+
+    /// ssh takes half a minute to give up on a dead node, and no survey ends before that.
+    func announceSilence(of node: String, since: Double) {
+        guard let lastSnapshot, !silentNodes.contains(node) else { return }
+        let missing = lastSnapshot.missingInstances(
+            excluding: silentNodes.union([node]),
+            expendable: options.expendable
+        )
+        let known = lastSnapshot.missingInstances(excluding: silentNodes).resources
+        let resources = missing.resources.filter { !known.contains($0) }
+        guard !resources.isEmpty else { return }
+        silentNodes.insert(node)
+        announce("\(Phrase.shortList(resources)) may be down: \(node) has not answered since \(site.clock(since))")
+    }
+
+    private func announce(_ text: String) { site.report(DriverEvent(event: .outage, time: site.now, text: text)) }
 
     private func announceOutages(in snapshot: ClusterSnapshot) {
         let views = snapshot.survey.reports.values.compactMap(\.observed.pacemaker.value)
@@ -74,7 +96,7 @@ extension Driver {
         if let advice = snapshot.lostPeerAdvice, options.fencedNode == nil {
             texts.append(options.completingCommands(in: advice))
         }
-        for text in texts { site.report(DriverEvent(event: .outage, time: site.now, text: text)) }
+        texts.forEach(announce)
         // For `status`. A full disk fails the next entry of the journal.
         try? site.store(outageRecord)
     }

@@ -12,9 +12,12 @@ extension [Interruption] {
             let own = self[index]
             // This also rules out the settled ones, which began before it.
             let arrival = earlier[own.resource]?.end ?? -.infinity
-            return moves.filter { $0.from == own.from }.compactMap(\.end).filter { arrival < $0 && $0 < own.start }.min()
+            return moves.filter { $0.from == own.from }.compactMap(\.end).filter { arrival < $0 && $0 < own.start }
+                .min()
         }
-        let late = indices.filter { self[$0].kind == .down && self[$0].end != nil && separation(of: $0, by: moves) != nil }
+        let late = indices.filter {
+            self[$0].kind == .down && self[$0].end != nil && separation(of: $0, by: moves) != nil
+        }
         guard !late.isEmpty else { return }
         guard let sets = colocated() else {
             for index in late { self[index].isObserved = false }

@@ -16,6 +16,7 @@ final class AgentConnection {
     private var errorCount = 0
     private var output = AgentOutput()
     private var hasEnded = false
+    private var heardAt = MonotonicClock.now()
     private var buffer = [UInt8](repeating: 0, count: 65_536)
 
     init(_ executable: String, _ arguments: [String]) throws {
@@ -55,12 +56,14 @@ final class AgentConnection {
         }
     }
 
-    /// Nil when the output has ended.
-    func receive(until deadline: Instant) throws -> AgentOutput.Message? {
+    /// Nil when the output has ended. `silence` gets the time without any output, about once a second.
+    func receive(until deadline: Instant, silence: (Interval) -> Void = { _ in }) throws -> AgentOutput.Message? {
         defer { errorCount = 0 }
+        heardAt = MonotonicClock.now()
         while true {
             if let message = output.next() { return message }
             guard !hasEnded else { return nil }
+            silence(MonotonicClock.now() - heardAt)
             try wait(toWrite: false, until: deadline)
         }
     }
@@ -93,7 +96,9 @@ final class AgentConnection {
         }
         let count = read(descriptors[0].fd, &buffer, buffer.count)
         hasEnded = count == 0
-        if count > 0 { try buffer[..<count].withUnsafeBytes { try output.append($0) } }
+        guard count > 0 else { return }
+        try buffer[..<count].withUnsafeBytes { try output.append($0) }
+        heardAt = MonotonicClock.now()
     }
 
     /// Returns whether there were any.

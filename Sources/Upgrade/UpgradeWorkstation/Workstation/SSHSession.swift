@@ -1,6 +1,7 @@
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Synchronization
 import UpgradeAgent
 import UpgradeDriver
 
@@ -24,6 +25,10 @@ final class SSHSession: @unchecked Sendable {
     private let launcher: String
     /// One thread at a time uses it.
     private var connection: AgentConnection?
+    private let currentSilence = Mutex<Interval?>(nil)
+
+    /// For how long a request has had no sign of life. A login may be slow, so only a node that has answered counts.
+    var silence: Interval? { currentSilence.withLock { $0 } }
 
     /// `launcher` is the script that starts the other end; by default that is the agent.
     init(to destination: String, _ settings: Settings, launcher: String? = nil) {
@@ -42,6 +47,7 @@ final class SSHSession: @unchecked Sendable {
 
     /// Sends `line` and returns the reply. A request that changes something is sent at most once.
     func ask(_ line: [UInt8], isRepeatable: Bool, timeout: Interval) -> AgentProtocol.Response {
+        defer { currentSilence.withLock { $0 = nil } }
         if connection?.isOpen == false { connection = nil }
         let wasConnected = connection != nil
         do {
@@ -67,7 +73,9 @@ final class SSHSession: @unchecked Sendable {
     {
         let deadline = MonotonicClock.now() + timeout
         try line.withUnsafeBytes { try connection.send($0, until: deadline) }
-        return try connection.receive(until: deadline)
+        return try connection.receive(until: deadline) { silence in
+            if connection === self.connection { currentSilence.withLock { $0 = silence } }
+        }
     }
 
     /// Returns a connection to our own copy of the program.

@@ -15,6 +15,8 @@ package final class Workstation: UpgradeSite {
 
     /// The seconds between two surveys during a hook.
     private static let watchInterval = 5.0
+    /// A node is reported as silent once it has missed three keepalives.
+    private static let silenceLimit = Interval.seconds(3)
 
     private let directory: PlanDirectory
     private let settings: SSHSession.Settings
@@ -22,6 +24,7 @@ package final class Workstation: UpgradeSite {
     package private(set) var hooks: Set<Hook> = []
     private var hookRunner: Hooks
     private let listener: (DriverEvent) -> Void
+    private var silenceListener: SilenceListener?
     private var nodes: [String: UpgradePlan.Node] = [:]
     private var sessions: [String: SSHSession] = [:]
     private var shells: [String: NodeShell] = [:]
@@ -83,7 +86,8 @@ package final class Workstation: UpgradeSite {
                 return { .init(.failure(failure), log: []) }
             }
         }
-        var responses = Dictionary(uniqueKeysWithValues: zip(names, Self.inParallel(jobs)))
+        let results = Self.inParallel(jobs) { reportSilence(among: names) }
+        var responses = Dictionary(uniqueKeysWithValues: zip(names, results))
         if case .change(let change) = request {
             for name in names {
                 do { try log(responses[name]?.log, of: change, on: name) } catch {
@@ -92,6 +96,15 @@ package final class Workstation: UpgradeSite {
             }
         }
         return responses.mapValues(\.reply)
+    }
+
+    package func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
+
+    private func reportSilence(among names: [String]) {
+        for name in names {
+            guard let silence = sessions[name]?.silence, silence >= Self.silenceLimit else { continue }
+            silenceListener?(name, now - Double(silence.milliseconds) / 1000)
+        }
     }
 
     func tools(on name: String) -> CmanTools {
@@ -158,8 +171,10 @@ package final class Workstation: UpgradeSite {
         )
     }
 
-    /// Returns the results in the order of `jobs`. A job that gets no thread runs on this one.
-    private static func inParallel<Value: Sendable>(_ jobs: [@Sendable () -> Value]) -> [Value] {
+    /// Returns the results in the order of `jobs`. A job that gets no thread runs on this one, as does `meanwhile`.
+    private static func inParallel<Value: Sendable>(_ jobs: [@Sendable () -> Value], meanwhile: () -> Void = {})
+        -> [Value]
+    {
         let results = Results<Value>()
         let group = DispatchGroup()
         for (index, job) in jobs.enumerated() {
@@ -171,7 +186,7 @@ package final class Workstation: UpgradeSite {
             }
             do { try BackgroundThread.start(work) } catch { work() }
         }
-        group.wait()
+        while group.wait(timeout: .now() + .milliseconds(250)) == .timedOut { meanwhile() }
         return results.byIndex.withLock { values in jobs.indices.compactMap { values[$0] } }
     }
 
