@@ -78,15 +78,18 @@ final class NodeObserver {
         report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
     }
 
-    /// Whether the DC has become idle within three seconds. That takes one small process at a time.
+    /// Whether the DC has become idle within eight seconds. That takes one small process at a time. A failure ends the
+    /// wait, because it may call for a retreat, and so does a DC that does not answer.
     static func awaitIdle(_ dc: String) -> Bool {
         let period: UInt32 = 700_000
-        let deadline = MonotonicClock.now() + .seconds(3)
+        let end = MonotonicClock.now() + .seconds(8)
         repeat {
             usleep(period)
+            let deadline = MonotonicClock.now() + .seconds(2)
             let answer = try? ClusterTool.run("crmadmin", ["--status=\(dc)"], withErrors: true, until: deadline)
-            if answer?.output.contains("S_IDLE") == true { return true }
-        } while MonotonicClock.now() + .seconds(1) < deadline
+            guard let answer, answer.status == 0 else { return false }
+            if answer.output.contains("S_IDLE") { return true }
+        } while MonotonicClock.now() < end && (try? CIBTools.failCounts())?.isEmpty == true
         return false
     }
 

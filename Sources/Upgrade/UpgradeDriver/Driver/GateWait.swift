@@ -67,7 +67,7 @@ struct GateWait {
             if !obstacles.isEmpty { try handle(obstacles, on: snapshot) }
             report(obstacles, on: snapshot)
             var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
-            if retreats { backoff = min(backoff, Self.watchInterval) }
+            if retreats { backoff = min(backoff, snapshot.survey.time + Self.watchInterval - site.now) }
             if gate.isUrgent {
                 let lacksOnlyScores = !obstacles.isEmpty && obstacles.allSatisfy { $0.check == .replicas }
                 if lacksOnlyScores { driver.updateScores(on: snapshot) }
