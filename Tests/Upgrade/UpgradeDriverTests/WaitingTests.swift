@@ -70,7 +70,7 @@ import UpgradeModel
         try admin.apply()
         let text = try admin.statusText()
         #expect(try current() == ["upgrade-system failed"])
-        #expect(text.contains("no mirror") && text.contains("node2 has been out of the cluster since"))
+        #expect(text.ranges(of: "no mirror").count == 1 && text.contains("node2 has been out of the cluster since"))
         admin.cluster.hookFault = { _ in nil }
         try admin.apply()
         #expect(try current().isEmpty && !admin.statusText().contains("out of the cluster since"))

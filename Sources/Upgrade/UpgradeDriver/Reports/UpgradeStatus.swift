@@ -33,7 +33,8 @@ package struct UpgradeStatus: Encodable, Sendable {
     package func text(clock: (Double) -> String) -> String {
         let stepRows = steps.map { step in
             let columns = [step.node ?? "cluster", step.step.rawValue, step.state.rawValue]
-            let details = [step.time.map(clock), step.reason].compactMap(\.self)
+            let isProblem = step.state == .failed && problems.contains { step.reason.map($0.text.contains) == true }
+            let details = [step.time.map(clock), isProblem ? nil : step.reason].compactMap(\.self)
             return details.isEmpty ? columns : columns + [details.joined(separator: "  ")]
         }
         let nodeRows = nodes.map { node in
