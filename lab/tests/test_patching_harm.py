@@ -52,6 +52,15 @@ class HarmJudgeTests(unittest.TestCase):
         self.assertEqual(self.findings("monitor", result=report(start=19, end=20, isObserved=False)), "")
         self.assertIn("report is wrong", self.findings("monitor", result=report(start=1, end=2, isObserved=False)))
 
+    def test_a_named_case_fails_for_a_gap_between_two_rows(self):
+        rows = [{"resource": "writer", "start": start, "end": start + 1} for start in (12, 19)]
+        facts = replace(RETREAT, result={"interruptions": rows})
+        self.assertIn("report is wrong", "".join(check(CASES["harm-monitor"], facts)))
+
+    def test_a_lost_node_must_be_announced_promptly(self):
+        self.assertEqual(self.findings("monitor", announcement_delay=9), "")
+        self.assertIn("announced too late", self.findings("monitor", announcement_delay=40))
+
     def test_a_harm_that_shows_early_moves_nothing(self):
         self.assertIn("was moved", self.findings("probe"))
 

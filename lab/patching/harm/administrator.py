@@ -38,6 +38,7 @@ class Administrator:
         self.lines: list[Line] = []
         self.result: Line = {}
         self.excused = math.inf
+        self.peer_lost_at: float | None = None
         self._harm = harm
         self._site = site
         self._directory = directory
@@ -94,9 +95,9 @@ class Administrator:
         return next((line for line in lines if word in line.split()), None)
 
     def _start_survivor(self, option: str) -> None:
-        """With a database, the first command only says which writes are missing."""
+        """With a database, the first command only says which writes are missing. A failing update needs a third."""
         status = 1
-        for _ in range(2):
+        for _ in range(3):
             if line := self._advice(option):
                 status, self.result = self._call(line)
         self.statuses.append(status)
@@ -124,7 +125,8 @@ class Administrator:
                 command.kill()
         elif moment == ("standby", "started"):
             self.excused = line["time"]
-        elif moment == ("upgrade-system", "started"):
+        elif moment == ("upgrade-system", "started") and self.peer_lost_at is None:
+            self.peer_lost_at = time.time()
             self._cut_power(1)
 
     def _cut_power(self, number: int) -> None:

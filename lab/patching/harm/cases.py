@@ -112,6 +112,7 @@ UPDATES = {
     "address": Update(_insert(f"{AGENTS}/heartbeat/IPaddr2", "^ip_start()", "exit 1"), Shows.IN_SERVICE, "pgsqld"),
 }
 DRAWN = list(UPDATES)
+UPDATES["failing-script"] = Update("sleep 10; exit 1", Shows.NEVER)
 UPDATES["bundle"] = Update(
     "true", Shows.NEVER, setup=f"printf %s {_PODMAN} > {AGENTS}/heartbeat/podman", resource=_BUNDLE
 )
@@ -170,6 +171,7 @@ CASES = {f"harm-{name}": _harm(name) for name in DRAWN} | {
     "harm-both-standbys": Harm("start-error", replace(POSTGRESQL, nodes=3)),
     "harm-lost-peer": Harm("nothing", POSTGRESQL, accident=Accident.PEER_TO_CONFIRM),
     "harm-fence-peer": Harm("nothing", POSTGRESQL, accident=Accident.PEER_TO_FENCE),
+    "harm-fence-peer-failing": Harm("failing-script", POSTGRESQL, accident=Accident.PEER_TO_FENCE),
     "harm-fence-peer-relay": Harm("nothing", replace(TWO, knet=False), accident=Accident.PEER_TO_FENCE),
     "harm-dead-driver": Harm("nothing", POSTGRESQL, accident=Accident.DEAD_DRIVER),
     "bundle": Harm("bundle", replace(TWO, nodes=3)),

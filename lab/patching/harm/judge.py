@@ -16,6 +16,8 @@ TOLERANCE = 2.0
 """By how many seconds a measured run's report may differ from the client's pause."""
 RETREAT_LIMIT = 5.0
 """Within so many seconds of a failure's appearance in the CIB, a measured run must retreat."""
+ANNOUNCEMENT_LIMIT = 12.0
+"""Within so many seconds of the serving node's loss, the driver must announce an outage."""
 PAUSE_RATIO = 1.2
 """How many times as long as a manual switchover the driver's may pause the client, by their medians."""
 WRITE_PERIOD = 0.25
@@ -44,6 +46,8 @@ class Facts:
     end: float
     retreat_delay: float | None = None
     """In seconds. None unless there was a failure in the CIB and a retreat."""
+    announcement_delay: float | None = None
+    """In seconds. None unless the serving node was lost."""
 
 
 class Episode(NamedTuple):
@@ -77,6 +81,8 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
             yield "no retreat followed a failure"
         elif facts.retreat_delay > RETREAT_LIMIT:
             yield "the retreat began too late"
+    if (facts.announcement_delay or 0) > ANNOUNCEMENT_LIMIT:
+        yield "the outage was announced too late"
     for resource, writes in facts.clients.items():
         hosts = [node for node, _ in itertools.groupby(node for _, node in writes)]
         if not writes or facts.end - writes[-1][0] > NOTICED:

@@ -1,5 +1,6 @@
 """Takes a cluster through a harmful patch run."""
 
+import math
 import re
 import shutil
 import time
@@ -52,6 +53,7 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         excused=administrator.excused,
         end=end,
         retreat_delay=_retreat_delay(directory, administrator.lines, start),
+        announcement_delay=_announcement_delay(administrator.lines, administrator.peer_lost_at),
     )
     findings = list(judge.check(harm, facts))
     if harm.accident is Accident.PEER_TO_FENCE and not evidence.events("fence"):
@@ -59,6 +61,8 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
     figures = [f"{name}: {episode}" for name in clients for episode in judge.episodes(facts, name)]
     if facts.retreat_delay is not None:
         figures.append(f"the retreat began {facts.retreat_delay:.1f} s after the failure")
+    if facts.announcement_delay is not None:
+        figures.append(f"the outage was announced after {facts.announcement_delay:.1f} s")
     if harm.manual_rounds:
         seconds = judge.switchover_pauses(clients["pgsqld"])
         findings += judge.check_switchovers(harm.manual_rounds, seconds)
@@ -67,6 +71,13 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
     figures += [f"{len(facts.lost)} of {len(evidence.writes)} writes lost"] if site.database else []
     figures += [obstacle["text"] for obstacle in facts.result.get("seen", [])]
     return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)
+
+
+def _announcement_delay(lines: list[Line], loss: float | None) -> float | None:
+    if loss is None:
+        return None
+    times: list[float] = [line["time"] for line in lines if line.get("event") == "outage" and line["time"] > loss]
+    return min(times, default=math.inf) - loss
 
 
 def _retreat_delay(directory: Path, lines: list[Line], start: float) -> float | None:
