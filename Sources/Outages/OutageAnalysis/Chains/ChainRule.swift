@@ -35,6 +35,12 @@ struct ChainRule<Subject>: Sendable {
     }
 }
 
+extension Array {
+    func row<Subject>(for subject: Subject) -> Element? where Element == ChainRule<Subject> {
+        first { $0.holds(subject) }
+    }
+}
+
 /// The tables for fences and resources. Those for single lines are in LineRules.swift.
 enum ChainRules {
     private static let askTheDC =

@@ -119,11 +119,11 @@ struct Chains {
 
     private func incident(ofLine index: Int, _ rules: [ChainRule<LineFacts>]) -> Incident? {
         let line = LineFacts(events: events, index: index)
-        return rules.first { $0.holds(line) }.map { writer.incident(of: line, $0) }
+        return rules.row(for: line).map { writer.incident(of: line, $0) }
     }
 
     private func incident(of failure: ResourceHistory.Failure, fence: Fence? = nil) -> Incident? {
-        ChainRules.failures.first { $0.holds(failure) }.map { writer.incident(of: failure, $0, fence: fence) }
+        ChainRules.failures.row(for: failure).map { writer.incident(of: failure, $0, fence: fence) }
     }
 
     private mutating func linkCause(_ cause: Incident) {
@@ -215,9 +215,7 @@ struct Chains {
         let hasOutcome = fence.reset != nil || fence.failure != nil
         let hasOrigin = fence.decision != nil || fence.client != nil
         let isIncident = (hasOutcome || hasOrigin) && !fence.isPresumed
-        guard owner != nil || isIncident, let cause = ChainRules.fences.first(where: { $0.holds(fence) }) else {
-            return
-        }
+        guard owner != nil || isIncident, let cause = ChainRules.fences.row(for: fence) else { return }
         let index = owner ?? begin(writer.incident(of: fence, cause))
         add(writer.steps(of: fence), to: index, by: fence.links(hasOwner: owner != nil, isOfRing: index < ringFaults))
         if case .resourceFailed = fence.decision?.reason, incidents[index].resource != nil,
@@ -302,7 +300,7 @@ struct Chains {
         let stop = plannedStop(of: outage.host, at: time).flatMap {
             state != .down || incidents[$0].has(.quorumLost) ? $0 : nil
         }
-        let rule = ChainRules.outages.first { $0.holds((outage, state)) }
+        let rule = ChainRules.outages.row(for: (outage, state))
         guard let index = fault ?? stop ?? rule.map({ begin(writer.incident(of: outage, state, $0)) }) else { return }
         // Clients lose a service with its node, however much later that node stops it.
         if index == fault, incidents[index].isLoss, incidents[index].hosts.contains(outage.host) {

@@ -5,7 +5,7 @@ import Reporting
 struct ChainWriter {
     /// What the reason of a rule can mention.
     enum Blank: Substring {
-        case node, resource, process, line, fate, client, fencer, peer
+        case node, resource, process, line, fate, client, fencer, peer, count, duration
     }
 
     let roster: Roster
@@ -42,7 +42,9 @@ struct ChainWriter {
         _ rule: ChainRule<Subject>,
         of hosts: [Host],
         at moment: Moment,
-        _ values: [Blank: String?]
+        _ values: [Blank: String?],
+        details: [String] = [],
+        frames: [Int?] = []
     ) -> Incident {
         let parts = rule.reason.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
         let summary = parts.map { part -> String in
@@ -56,7 +58,8 @@ struct ChainWriter {
             of: hosts,
             at: moment.time,
             summary,
-            frames: [moment.frame],
+            details: details,
+            frames: [moment.frame] + frames,
             advice: rule.advice ?? wording.advice(rule.causes[0])
         )
         incident.confidence = rule.confidence

@@ -1,22 +1,21 @@
-import CmanWire
 import Dissection
 import Reporting
 import WireFormat
 
-/// What happened to a cluster with kernel cman, whose messages state the reason for each change.
+/// Words what happened to a cluster with kernel cman. The causes are in LegacyRules.swift.
 struct LegacyFindings {
     let analysis: CaptureAnalysis
     let roster: Roster
     let wording: Wording
 
-    /// cman gives up a transition step after 15 s and starts over, so one that lasts for twice that long is stuck.
-    private static let longTransition = 30 * Span.second
+    private var writer: ChainWriter { ChainWriter(roster: roster, wording: wording) }
+    private static let examples = 8
 
     func findings() -> [Incident] {
         let split = analysis.legacy.split
         var changes =
             analysis.legacy.departures.filter { !isAcross(split, $0) }.compactMap { finding($0) }
-            + (split.map { [finding($0)] } ?? [])
+            + [split.flatMap { finding($0) }].compactMap { $0 }
         changes.sort { $0.time < $1.time }
         var quorate: Set<UInt32> = []
         var orphans: [Incident] = []
@@ -43,40 +42,33 @@ struct LegacyFindings {
 
     /// Whether the two parts of a broken cluster explain why a node was declared dead.
     private func isAcross(_ split: LegacyWatch.Split?, _ departure: LegacyWatch.Departure) -> Bool {
-        guard let split, !LegacyWatch.isOnPurpose(departure.reason) else { return false }
+        guard let split, departure.isLoss else { return false }
         return split.first.contains(departure.node) != split.first.contains(departure.by)
             && split.second.contains(departure.node) != split.second.contains(departure.by)
     }
 
-    private func finding(_ split: LegacyWatch.Split) -> Incident {
-        let deaths = analysis.legacy.departures.filter { isAcross(split, $0) }
+    private func finding(_ split: LegacyWatch.Split) -> Incident? {
+        guard let rule = ChainRules.splits.row(for: split) else { return nil }
+        let deaths = analysis.legacy.departures.filter { isAcross(split, $0) }.prefix(Self.examples)
         let sides = [split.first, split.second].sorted { ($1.count, $0[0]) < ($0.count, $1[0]) }
-        return Incident(
-            .critical,
-            "cluster-split",
-            [.partition],
+        return writer.incident(
+            rule,
             of: sides[1].map(Host.node),
-            at: deaths.first?.moment.time ?? split.moment.time,
-            "the cluster broke in two: "
-                + "\(wording.set(sides[0])) and \(wording.set(sides[1])) took each other for dead, and both went on",
-            details: deaths.prefix(8).map {
-                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead (NODEDOWN, "
-                    + "\(CmanLeave.name(ofReason: $0.reason)))"
+            at: deaths.first?.moment ?? split.moment,
+            [.peer: Phrase.list(sides.map(wording.set))],
+            details: deaths.map {
+                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead (NODEDOWN, \($0.reasonName))"
             },
-            frames: deaths.prefix(8).map(\.moment.frame) + [split.moment.frame],
-            advice:
-                "check the network between the two parts, then restart cman on the nodes of one part: "
-                + "they do not merge by themselves"
+            frames: deaths.map(\.moment.frame) + [split.moment.frame]
         )
     }
 
     private func finding(_ departure: LegacyWatch.Departure) -> Incident? {
-        guard let rule = ChainRules.departures.first(where: { $0.holds(departure) }) else { return nil }
+        guard let rule = ChainRules.departures.row(for: departure) else { return nil }
         let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(departure.reasonName)"
         let peer = wording.node(departure.isLoss ? departure.by : departure.killer ?? departure.by)
         let since = (departure.isLoss ? departure.lastPacket : nil) ?? departure.moment
-        var incident = ChainWriter(roster: roster, wording: wording)
-            .incident(rule, of: [.node(departure.node)], at: since, [.peer: peer, .line: message])
+        var incident = writer.incident(rule, of: [.node(departure.node)], at: since, [.peer: peer, .line: message])
         if rule.severity == .notice { incident.finding.details = ["\(peer) announced it (\(message))"] }
         guard departure.isLoss else { return incident }
         incident.finding.details = [
@@ -89,47 +81,31 @@ struct LegacyFindings {
     }
 
     private func refusals() -> [Incident] {
-        let waiting = analysis.legacy.applications.filter { $0.value.isIgnored }
-        return (analysis.legacy.refusals.all + waiting.map { (address: $0.key, application: $0.value) }).map {
-            address,
-            application in
-            let requests = application.requests
-            let name = "\(Wording.text(application.name)) (\(address))"
-            return Incident(
-                .warning,
-                "join-refused",
-                [.joinRefused],
+        let waiting = analysis.legacy.applications.map { (address: $0.key, application: $0.value) }
+        return (analysis.legacy.refusals.all + waiting).compactMap { address, application in
+            guard let rule = ChainRules.applications.row(for: application) else { return nil }
+            return writer.incident(
+                rule,
                 of: [analysis.nodes[address].map(Host.node) ?? .address(address)],
-                at: requests.first.time,
-                application.refusal != nil
-                    ? "the cluster refused to let \(name) join"
-                    : "\(requests.count) join requests of \(name) had no answer",
+                at: application.requests.first,
+                [.peer: "\(Wording.text(application.name)) (\(address))", .count: "\(application.requests.count)"],
                 details: ["it asked with config version \(application.configVersion)"],
-                frames: [requests.first.frame, application.refusal?.frame ?? requests.last.frame],
-                advice: application.refusal != nil
-                    ? nil : "check that the nodes that it asks are running members, and receive its packets"
+                frames: [(application.refusal ?? application.requests.last).frame]
             )
         }
     }
 
     private func stuckTransitions() -> [Incident] {
         analysis.legacy.transitions.all.compactMap { transition in
-            guard let end = transition.end ?? analysis.recording.last,
-                end.time - transition.begin.time >= Self.longTransition
-            else {
-                return nil
-            }
-            let duration = Wording.duration(end.time - transition.begin.time)
-            return Incident(
-                .critical,
-                "transition-stuck",
-                [.transitionStuck],
+            let duration = (transition.end ?? analysis.recording.last ?? transition.begin).time - transition.begin.time
+            guard let rule = ChainRules.transitions.row(for: (duration, transition.end != nil)) else { return nil }
+            return writer.incident(
+                rule,
                 of: [.node(transition.master)],
-                at: transition.begin.time,
-                "a transition that \(wording.node(transition.master)) began "
-                    + "\(transition.end == nil ? "had not ended after" : "took") \(duration)",
+                at: transition.begin,
+                [.duration: Wording.duration(duration)],
                 details: ["the cluster's services are blocked during a transition"],
-                frames: [transition.begin.frame, transition.end?.frame]
+                frames: [transition.end?.frame]
             )
         }
     }
@@ -138,57 +114,29 @@ struct LegacyFindings {
         let pairs = analysis.legacy.repetitions.sorted {
             ($0.value.count, $1.key.sender, $1.key.receiver) > ($1.value.count, $0.key.sender, $0.key.receiver)
         }
-        guard let first = pairs.map(\.value.first).min(by: { $0.frame < $1.frame }) else { return nil }
         let count = pairs.reduce(0) { $0 + $1.value.count }
+        guard let first = pairs.map(\.value.first).min(by: { $0.frame < $1.frame }),
+            let rule = ChainRules.repetitions.row(for: (count, analysis.legacy.departures))
+        else { return nil }
         let list = pairs.prefix(6).map { pair, counts in
             "\(wording.node(pair.sender)) to \(pair.receiver == 0 ? "all" : wording.node(pair.receiver)): "
                 + "\(counts.count)"
-        }
-        // A node that has died or was killed acknowledges nothing, and its departure is reported already.
-        let isExplained = analysis.legacy.departures.contains {
-            $0.killer != nil || !LegacyWatch.isOnPurpose($0.reason)
-        }
-        return Incident(
-            isExplained || count < 3 ? .notice : .warning,
-            "unacknowledged",
-            [.packetLoss],
-            at: first.time,
-            "\(count) messages were sent again because an acknowledgement was missing",
-            details: [list.joined(separator: ", ")],
-            frames: pairs.prefix(4).flatMap { [$0.value.first.frame, $0.value.last.frame] }
-        )
+        }.joined(separator: ", ")
+        let frames = pairs.prefix(4).flatMap { [$0.value.first.frame, $0.value.last.frame] }
+        return writer.incident(rule, of: [], at: first, [.count: "\(count)"], details: [list], frames: frames)
     }
 
     private func dissent() -> Incident? {
-        guard let first = analysis.legacy.dissents.first else { return nil }
-        return Incident(
-            .critical,
-            "dissent",
-            [.transitionStuck],
-            of: [.node(first.node)],
-            at: first.moment.time,
-            "\(wording.node(first.node)) did not see the members as the master did (VIEWACK)",
-            frames: analysis.legacy.dissents.prefix(8).map(\.moment.frame),
-            advice: "restart cman on that node: the views do not converge by themselves"
-        )
+        let dissents = analysis.legacy.dissents.prefix(Self.examples)
+        guard let (node, moment) = dissents.first, let rule = ChainRules.dissents.row(for: node) else { return nil }
+        return writer.incident(rule, of: [.node(node)], at: moment, [:], frames: dissents.map(\.moment.frame))
     }
 
-    /// Transitions that were started because there was no master.
     private func elections() -> Incident? {
-        let elections = analysis.legacy.elections.filter {
-            $0.reason == CmanTransitionReason.newMaster.rawValue
-                || $0.reason == CmanTransitionReason.deadMaster.rawValue
-        }
-        guard let first = elections.first else { return nil }
-        return Incident(
-            .notice,
-            "election",
-            [.transitionStuck],
-            at: first.moment.time,
-            "the master of a transition changed \(elections.count) times; "
-                + "the last one is \(wording.node(elections.last?.master ?? 0))",
-            frames: elections.prefix(8).map(\.moment.frame),
-            advice: "nothing: this is how cman goes on when a master dies or gives up"
-        )
+        let elections = analysis.legacy.elections.filter { ChainRules.elections.row(for: $0) != nil }
+        guard let last = elections.last, let rule = ChainRules.elections.row(for: last) else { return nil }
+        let values: [ChainWriter.Blank: String?] = [.count: "\(elections.count)", .peer: wording.node(last.master)]
+        let frames = elections.prefix(Self.examples).map(\.moment.frame)
+        return writer.incident(rule, of: [], at: elections[0].moment, values, frames: frames)
     }
 }
