@@ -155,3 +155,11 @@ public enum HostTrouble: Sendable, Hashable {
     /// One of sbd's servants is silent or unhealthy, or cannot read its disk.
     case sbdServant
 }
+
+extension PacemakerEvent {
+    /// Whether a client of the fencer is part of Pacemaker. A fencer that is asked to fence its own node forwards the
+    /// request to a peer, which then names itself as the client.
+    package static func isOwnDaemon(_ client: String) -> Bool {
+        ["crmd", "pacemaker-controld", "stonith-ng", "pacemaker-fenced"].contains(client)
+    }
+}

@@ -75,7 +75,7 @@ import WireFormat
         arguments: [
             ("signs-only", ["config-mismatch"], ["cipher"], "10.84.0.2"),
             ("no-multicast", ["mtu", "multicast-blocked"], [], "10.84.0.39"),
-            ("started-with-another-key", ["config-mismatch"], ["key", "cipher", "hash"], "10.84.0.4"),
+            ("started-with-another-key", ["config-mismatch"], ["key", "cipher"], "10.84.0.4"),
             ("busy-ring-other-key", ["config-mismatch"], ["key", "cipher", "nodelist"], "10.84.0.13"),
             ("old-config-version", ["config-mismatch", "planned-leave"], ["config_version"], "10.84.0.2"),
             ("reboot-of-two", ["host-down"], [], "10.84.0.37"),

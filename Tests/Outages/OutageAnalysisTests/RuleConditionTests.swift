@@ -48,6 +48,7 @@ import Testing
         case .recorderWasNoMember: (.capture("silent-recorder"), .capture("recorder-pauses"))
         case .tooBriefForARepair, .contactCameBackSoon: (.capture("brief-one-way"), .rebuilt("one-way-link"))
         case .silenceOverMulticast: (.capture("cable-out"), .capture("reboot-of-two"))
+        case .pingsHaveOneSize: (.capture("started-with-another-key"), .capture("restarted-with-another-key"))
         case .pairHadWorkedTogether: (.capture("commit-token-stops"), .capture("locked-pair"))
         case .stuckSinceAStart: (.capture("short-list-stuck"), .rebuilt("mtu-hole"))
         case .breakEndsWithTheLosses: (.capture("lossy-knet"), .capture("loss-like-one-way"))

@@ -386,9 +386,7 @@ extension MessageRule {
     /// A client is `PROGRAM.PID`. Before 2.1, the origin ends in a dot and eight digits of the operation's id.
     private static func client(_ client: String, on origin: String?, of fencing: LogEvent.Kind?) -> LogEvent.Kind? {
         let program = String(client.prefix { $0 != "." })
-        guard case .fencing(let target, _) = fencing, program != "crmd", program != "pacemaker-controld" else {
-            return nil
-        }
+        guard case .fencing(let target, _) = fencing, !PacemakerEvent.isOwnDaemon(program) else { return nil }
         // fence_pcmk passes on the request of fenced, for a node that cman has lost.
         if client.hasPrefix("stonith_admin.cman.") { return peer(target, "lost") }
         let node = origin.map { String($0.prefix { $0 != "." && $0 != "(" }) }

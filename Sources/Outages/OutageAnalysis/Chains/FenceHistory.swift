@@ -112,7 +112,7 @@ struct FenceHistory {
         for attempt in analysis.fencing.attempts where attempt.action != Array("on".utf8) {
             let result = Fence.Result(sighting: Sighting(attempt.moment, by: host(attempt.origin)), attempt: attempt)
             let client = String(decoding: attempt.client.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self)
-            if !["", "crmd", "pacemaker-controld"].contains(client) {
+            if !client.isEmpty, !PacemakerEvent.isOwnDaemon(client) {
                 reports.append((host(attempt.target), result.sighting, .client(client)))
             }
             reports.append(

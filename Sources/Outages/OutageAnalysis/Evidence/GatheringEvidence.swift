@@ -174,11 +174,10 @@ struct GatheringEvidence {
         guard roster.members.count > 2, let recorder, recorder != host else { return [] }
         // The representative of another ring may send only every few seconds.
         guard analysis.usesKnet || end.time - (before?.time ?? 0) >= timeouts.idleRotation else { return [] }
-        let hasPartner = analysis.traffic.senders.contains {
-            ![host, recorder].contains(roster[$0.address])
-                && $0.last?.time ?? 0 > min(end.time - Threshold.heardAtEnd, onset.time + Threshold.heardAfterOnset)
-        }
-        guard hasPartner else { return [] }
+        let partners = analysis.traffic.senders.filter { ![host, recorder].contains(roster[$0.address]) }
+        guard let heard = partners.compactMap(\.last?.time).max(),
+            heard > min(end.time - Threshold.heardAtEnd, onset.time + Threshold.heardAfterOnset)
+        else { return [] }
         let rounds = Array((gatherings[recorder] ?? []).overlapping(before?.time ?? 0, end.time))
         if let text = unrest(rounds, without: host, since: before)
             ?? membership(of: host, rounds, since: before, pings: pings)
@@ -191,6 +190,8 @@ struct GatheringEvidence {
                 && roster[analysis.traffic.senders[$0.sender].address] == recorder
         }
         guard let last = rounds.last, isGathering || !hasToken else { return [] }
+        // If the last partner has stopped pinging too, the token is missing because of that second loss.
+        guard !analysis.usesKnet || end.time - heard <= timeouts.linksUp else { return [] }
         let isDeserted = gatheringPeers(of: recorder, in: last).isEmpty && !analysis.usesKnet
         guard !isDeserted || analysis.tokens.count == 0 else { return [] }
         let text =

@@ -1,4 +1,5 @@
 import Captures
+import ClusterLogs
 import Dissection
 import TotemWire
 import WireFormat
@@ -10,7 +11,7 @@ import WireFormat
 struct PresenceEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
-    private let wording: Wording
+    let wording: Wording
     let timeouts: Timeouts
     let end: Moment
     let gaps: [IPAddress: [TrafficWatch.Gap]]
@@ -70,6 +71,7 @@ struct PresenceEvidence {
         }
         addUnansweredPings(to: &evidence)
         addBriefVisits(to: &evidence)
+        addQuickRestarts(to: &evidence)
         gatherings.add(to: &evidence)
         TokenRouteEvidence(analysis: analysis, roster: roster, wording: wording, timeouts: timeouts).add(to: &evidence)
         redundancy.addDeafRings(to: &evidence)
@@ -226,6 +228,7 @@ struct PresenceEvidence {
         } else if (icmpErrors[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
             isAskedByUnicast(pings, missed) || ignored != nil || isSentTo(sender.address, in: gap)
                 || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
+                || (gap.before != nil && analysis.usesKnet && !unreachable.isEmpty)
         {
             note(
                 .noPortError,
@@ -252,8 +255,11 @@ struct PresenceEvidence {
         }
         // A burst can be chance. It needs the closed port to confirm it, or the absence of a gathering that would have
         // been seen.
-        let isBurstConfirmed = hasClosedAtOnce || (refusals.isEmpty && wouldSeeGathering(for: host))
-        let mayHaveLeft = missed.isEmpty && isBurstConfirmed
+        let isGoneForLong = refusals.isEmpty || analysis.usesKnet && length > timeouts.detection
+        let isBurstConfirmed = hasClosedAtOnce || (isGoneForLong && wouldSeeGathering(for: host))
+        // knet's pings show the token timeout, and so whether a gathering came too late to be for this host.
+        let wasAwaited = missed.contains { !analysis.usesKnet || $0.first.time - from.time <= timeouts.detection }
+        let mayHaveLeft = !wasAwaited && isBurstConfirmed
         if sender.profile?.protection == .unreadable, let before = gap.before, mayHaveLeft,
             let burst = reconfiguration(around: before)
         {
@@ -313,12 +319,14 @@ struct PresenceEvidence {
                     $0.first.frame < $1.first.frame
                 })
             else { continue }
+            // corosync logs a wrong config_version.
+            let isLogged = analysis.log.events.contains { $0.kind == .stopping && roster[$0] == host }
             let text = "\(wording.host(host)) started, joined the ring by the sizes of its packets, and ended at once"
             evidence.add(
                 Observation(.saidGoodbye, [host], from: joined.first, until: last, text).inferred,
                 by: Rule(
                     .leftRightAfterJoining,
-                    when: last.time - joined.first.time < Threshold.briefMembership,
+                    when: last.time - joined.first.time < Threshold.briefMembership && !isLogged,
                     .adds([.configMismatch]),
                     "a node with an old config_version joins, learns that, and leaves",
                     also: [.settings([.configVersion])]
@@ -401,7 +409,7 @@ struct PresenceEvidence {
         roster.members.count == 2 && !roster.recorders.subtracting([host]).isEmpty
     }
 
-    private func isSilent(_ address: IPAddress, from: Int64, until: Int64) -> Bool {
+    func isSilent(_ address: IPAddress, from: Int64, until: Int64) -> Bool {
         gap(of: address, from: from, until: until) != nil
     }
 
@@ -425,7 +433,7 @@ struct PresenceEvidence {
         }.first
     }
 
-    private func reconfiguration(around moment: Moment) -> Moment? {
+    func reconfiguration(around moment: Moment) -> Moment? {
         analysis.traffic.senders.lazy.compactMap {
             $0.bursts.all.overlapping(moment.time - Threshold.leaveToRing, moment.time + Threshold.leaveToRing)
                 .first?.first

@@ -28,6 +28,21 @@ extension PresenceEvidence {
         return countsStarts ? (.ranOn, "came back from a ring of its own") : nil
     }
 
+    /// With a long token timeout, a clean restart fits between two pings, and only the closed port shows it.
+    func addQuickRestarts(to evidence: inout Evidence) {
+        for sender in analysis.traffic.senders where analysis.usesKnet && sender.profile?.protection == .unreadable {
+            let host = roster[sender.address]
+            for closed in errors(.portUnreachable, about: sender.address, evidence.start.time, end.time)
+            where closed.duration < TrafficWatch.longGap && closed.last.time < sender.last?.time ?? 0 {
+                guard !isSilent(sender.address, from: closed.first.time, until: closed.last.time),
+                    reconfiguration(around: closed.first) != nil
+                else { continue }
+                let text = "\(wording.host(host)) closed its port after a new ring, and then sent again"
+                evidence.observations.append(Observation(.appeared, [host], from: closed.last, text))
+            }
+        }
+    }
+
     private func hasAnotherStarted(than address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
         let from = (gap.before?.time ?? 0) - Threshold.inheritedRingNumber
         let until = gap.after?.time ?? 0

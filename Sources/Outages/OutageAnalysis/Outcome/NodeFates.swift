@@ -20,6 +20,8 @@ struct NodeFates {
         /// When a peer last saw it return.
         var rejoined: Int64?
         var isShuttingDown = false
+        /// Whether it has met no other node since its start.
+        var isAlone = false
     }
 
     private let analysis: CaptureAnalysis
@@ -46,6 +48,8 @@ struct NodeFates {
             let sighting = Sighting(event, roster)
             Self.process(own: event, sighting, &nodes[outline.roster[event], default: Node()])
             processPeers(event, sighting)
+            let writer = roster[event]
+            if nodes[writer]?.ring?.members.count ?? 0 > 1 { nodes[writer]?.isAlone = false }
         }
         for fence in fences { process(fence) }
     }
@@ -67,7 +71,17 @@ struct NodeFates {
                 fates[host] = Fate(fate.state, "has no quorum", loss, isMissing: true)
             }
         }
+        // Peers that never admit a node log no ring, so their logs may show nothing of its absence.
+        guard roster.members.contains(where: { fates[$0]?.state == .unknown }) else { return fates }
+        for (host, node) in nodes where node.isAlone && fates[host]?.state == .running && !mayStillJoin(node) {
+            guard let ring = node.ring else { continue }
+            fates[host] = Fate(.running, "alone since its start", ring.sighting, isMissing: true)
+        }
         return fates
+    }
+
+    private func mayStillJoin(_ node: Node) -> Bool {
+        outline.whole.evidence.end.time - (node.started?.time ?? 0) <= Self.joining
     }
 
     /// The largest ring that none of its members has since replaced with one that lacks the writer.
@@ -78,9 +92,11 @@ struct NodeFates {
                 $0.members.contains(host) || host.isName || $0.sighting.time < ring.sighting.time
             }
         }
-        return current.compactMap(\.value.ring).max {
-            ($0.members.count, $0.sighting.time) < ($1.members.count, $1.sighting.time)
+        func weight(_ node: Node) -> (Int, Int, Int64) {
+            let isWorking = node.quorumLoss == nil && !node.isAlone
+            return (node.ring?.members.count ?? 0, isWorking ? 1 : 0, node.ring?.sighting.time ?? 0)
         }
+        return current.map(\.value).max { weight($0) < weight($1) }?.ring
     }
 
     private func fate(of host: Host, _ main: (members: Set<Host>, sighting: Sighting)?) -> Fate? {
@@ -96,10 +112,11 @@ struct NodeFates {
                 ?? Fate(.running, "in a ring of \(Phrase.count(main.members.count, "node"))", main.sighting)
         }
         if let main, let ring = node.ring {
-            let hasLeftSince = node.report?.state == .stopped && node.report?.time ?? 0 > ring.sighting.time
+            let isByPartner = node.report?.sighting?.host.map(ring.members.contains) == true
+            let hasLeft = node.report?.state == .stopped || node.report?.state == .down && isByPartner
+            let hasLeftSince = hasLeft && node.report?.time ?? 0 > ring.sighting.time
             if ring.members.isDisjoint(with: main.members), !hasLeftSince {
-                let mayJoin = outline.whole.evidence.end.time - (node.started?.time ?? 0) <= Self.joining
-                return Fate(mayJoin ? .unknown : .down, "in a separate ring", ring.sighting)
+                return Fate(mayStillJoin(node) ? .unknown : .down, "in a separate ring", ring.sighting)
             }
             if host.isName, ring.members == main.members {
                 return Fate(.running, "one of the nodes above", ring.sighting)
@@ -109,7 +126,7 @@ struct NodeFates {
             return node.report ?? node.manager
         }
         // A log that ends with the start shows no more than that the node had not joined yet.
-        let isApart = main != nil && !host.isName && outline.whole.evidence.end.time - started.time > Self.joining
+        let isApart = main != nil && !host.isName && !mayStillJoin(node)
         return Fate(isApart ? .down : .unknown, "started, and not seen to join", started)
     }
 
@@ -144,6 +161,7 @@ struct NodeFates {
             node.started = sighting
             node.quorumLoss = nil
             node.tokenLoss = nil
+            node.isAlone = true
         case .stopping, .exited(status: 0): node.end = node.end ?? fate(.stopped, "stopped cleanly")
         case _ where ChainRules.rejections.contains(event.kind), .configVersion, .cman(.joinRefused(nil)):
             node.end = fate(.down, "its start failed")

@@ -23,6 +23,24 @@ struct CrossCheck {
         suspectLoneRecorder(&evidence)
         allowForUnseenRejections(&evidence)
         consultCapture(&evidence)
+        comparePingSizes(&evidence)
+    }
+
+    private func comparePingSizes(_ evidence: inout Evidence) {
+        let senders = analysis.traffic.senders
+        let sizes = Set(senders.compactMap(\.profile?.shortest))
+        evidence.refine(.ignored) { seen in
+            // The shortest packet of a node that was seen earlier may be from before its change.
+            let first = senders.filter { seen.hosts.contains(roster[$0.address]) }.compactMap(\.first?.time).min()
+            seen.apply(
+                .pingsHaveOneSize,
+                when: seen.has(.pingsArriveUnanswered) && sizes.count == 1
+                    && seen.from - timeouts.pingGap <= first ?? 0,
+                .leaves([.configMismatch]),
+                "each hash has a digest of another length, and the pings of all nodes have the same size",
+                also: .settings([.key, .cipher])
+            )
+        }
     }
 
     /// Logs cannot show a firewall's ICMP errors or a second host's ARP replies, but a capture of that time would.
@@ -242,9 +260,11 @@ struct CrossCheck {
             seen.sign == .pingsLost && analysis.tokens.count == 0
                 && lasting.contains { abs($0.from - seen.from) <= Episode.slack && !$0.suggests.contains(.packetLoss) }
         }
-        let losses = evidence.observations.filter { $0.sign == .pingsLost || $0.sign == .tokensLost }.sorted {
-            $0.until < $1.until
-        }
+        // A dead redundant ring loses tokens too.
+        let deadLink = evidence.observations.filter { $0.has(.linkStaysDown) }.map(\.from).min() ?? .max
+        let losses = evidence.observations.filter {
+            $0.sign == .pingsLost || $0.sign == .tokensLost && $0.from + Threshold.nearby < deadLink
+        }.sorted { $0.until < $1.until }
         let passing = passingLosses(evidence)
         evidence.refine(.pairApart, .halfConnected, .hearsNobody, .groupSilent, .silent, .unsettled, .staysApart) {
             seen in

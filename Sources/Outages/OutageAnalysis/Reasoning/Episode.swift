@@ -59,6 +59,7 @@ struct Episode {
     var lead: Observation { observations.first { !$0.suggests.isDisjoint(with: candidates) } ?? observations[0] }
 
     var hosts: [Host] {
+        if topic == .quorumDevice { return Set(observations.flatMap(\.hosts)).sorted() }
         let lead = lead
         let suspects = lead.hosts
         if suspects.isEmpty {
@@ -106,7 +107,7 @@ struct Episode {
         var latest: [Key: Int] = [:]
         for observation in observations.sorted(by: { ($0.from, $0.sign, $0.text) < ($1.from, $1.sign, $1.text) }) {
             let topic = observation.sign.meaning.topic
-            let isOfRing = topic == .symptom || observation.hosts.isEmpty
+            let isOfRing = topic == .symptom || topic == .quorumDevice || observation.hosts.isEmpty
             let keys = isOfRing ? [Key(topic: topic, host: nil)] : observation.hosts.map { Key(topic: topic, host: $0) }
             let near = Set(keys.compactMap { latest[$0] }).filter {
                 !groups[$0].observations.isEmpty && observation.from <= groups[$0].until + slack
@@ -222,10 +223,11 @@ struct Episode {
         }
         guard !other.isAftermath else { return false }
         // The ring waits for a node that has started until knet has brought up all of its links, one by one.
+        let wait = max(Threshold.plannedChange, timeouts.linksUp)
         if isPlanned, other.observations.allSatisfy({ $0.sign == .gathered }),
-            other.until - max(other.from, min(until, from + Threshold.plannedChange)) < Threshold.plannedChange
+            other.until - max(other.from, min(until, from + wait)) < wait
         {
-            return from <= other.from + Self.slack && other.from <= until + Threshold.lastLink
+            return from <= other.from + Self.slack && other.from <= until + max(Threshold.lastLink, timeouts.token)
         }
         guard other.from <= until + Self.slack, from <= other.until + Threshold.symptomLead,
             topic != .symptom || other.topic == .symptom
@@ -268,9 +270,10 @@ struct Episode {
         let isHitByRejections = other.has(.ranOn) && has(.ranOn) && isOpen && candidates.contains(.firewallReject)
         // A node with a short timeout drops a healthy one, usually the representative, which holds the token.
         let isDroppedEarly = topic == .timers && (other.has(.ranOn) || !other.isOpen)
-        let isRelated =
-            mayShareHosts || isDroppedEarly || isSameNetworkFault || isSilencedByLoss || isDroppedByOverload
-            || isHitByRejections
+        let mayBeBystander =
+            isDroppedEarly || isSameNetworkFault || isSilencedByLoss || isDroppedByOverload || isHitByRejections
+        // None of these ends the daemon of a bystander.
+        let isRelated = mayShareHosts || mayBeBystander && !other.has(.portClosed) && !other.has(.crashed)
         return isRelated && !other.admitted(of: candidates).isEmpty
     }
 

@@ -101,6 +101,9 @@ struct RingDiagnosis {
             evidence.observations += connectivity.observations().map(logs.refined)
         }
         CrossCheck(analysis: analysis, roster: roster, timeouts: timeouts).apply(to: &evidence)
+        evidence.observations = evidence.observations.map {
+            $0.frames.isEmpty ? $0 : $0.applying(logs.agreement(on: $0))
+        }
         CaptureComparison(analysis: analysis, roster: roster, wording: wording, timeouts: timeouts).apply(to: &evidence)
     }
 

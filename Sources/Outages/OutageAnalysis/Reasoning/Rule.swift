@@ -53,7 +53,7 @@ struct Rule: Sendable, Hashable {
         case neitherSideHears, pingsOutlastedTheToken
         case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, logsShowOneDirection
         // Cross-checks between observations
-        case pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
+        case pingsHaveOneSize, pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
         case breakEndsWithTheLosses, breakAmidLosses, unseenMembers
         case ringWasMarkedFaulty, quorumServerIsSilentToo, rejectionsWouldBeUnseen, captureShowsNoRejection
         // Captures from both ends

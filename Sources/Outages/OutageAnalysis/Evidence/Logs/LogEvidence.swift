@@ -53,6 +53,7 @@ struct LogEvidence {
         }
         discountTimeouts(after: evidence.observations.filter { $0.sign == .crashed })
         addFates(to: &evidence)
+        separateLaterEnds(in: &evidence)
         addLoneTimeouts(to: &evidence)
         addRepeatedIDs(of: all, to: &evidence)
         addFailedProbes(of: all, to: &evidence)
@@ -63,15 +64,19 @@ struct LogEvidence {
         }
     }
 
-    /// Refines an observation about a break with evidence from the logs.
-    func refined(_ observation: Observation) -> Observation {
-        let agreement = Rule(
+    func agreement(on observation: Observation) -> Rule {
+        Rule(
             .settingsAgree,
             when: observation.suggests.count > 1 && !observation.settings.isEmpty
                 && agreed.isSuperset(of: observation.settings),
             .removes([.configMismatch]),
             "all nodes have the same values for the settings in question"
         )
+    }
+
+    /// Refines an observation about a break with evidence from the logs.
+    func refined(_ observation: Observation) -> Observation {
+        let agreement = agreement(on: observation)
         if agreement.holds { return observation.applying(agreement) }
         let logged = LoggedBreaks(roster: roster, states: states, timeouts: timeouts).refined(observation)
         guard !observation.isOnlyLogged else { return logged }
@@ -159,6 +164,16 @@ struct LogEvidence {
                     )
                 }
             )
+        }
+    }
+
+    /// That a node ran on when a lasting split began says nothing about its later loss.
+    private func separateLaterEnds(in evidence: inout Evidence) {
+        let ends = evidence.observations.filter { $0.sign == .logEnds || $0.sign == .crashed }
+        let times = Dictionary(grouping: ends, by: \.hosts).mapValues { $0.map(\.from).sorted() }
+        evidence.refine(.ranOn) { seen in
+            let end = times[seen.hosts]?.from(seen.from + timeouts.together, by: \.self).first
+            if end ?? .max < seen.until { seen.until = seen.from }
         }
     }
 

@@ -11,9 +11,11 @@ struct LoggedOutsiders {
 
     func add(to evidence: inout Evidence) {
         let quotes = LogQuotes(roster: roster, wording: wording)
-        let running = states.filter { $0.isRunning == true }
+        guard states.contains(where: { $0.isRunning == true }) else { return }
+        // A rotated log may have nothing but rejections.
+        let running = states.filter { $0.isRunning ?? !$0.rejections.isEmpty }
         func rank(_ state: NodeLogState) -> (Int, Int64) {
-            (state.members?.count ?? 0, -Moment(time: state.started?.time ?? 0).time)
+            (state.members?.count ?? 1, -Moment(time: state.started?.time ?? 0).time)
         }
         guard let main = running.max(by: { rank($0) < rank($1) }) else { return }
         let rejecting = running.filter { $0.rejections.count >= 2 }

@@ -1,0 +1,106 @@
+import Captures
+import ClusterLogs
+import TestSupport
+import Testing
+import TotemSecurity
+
+@testable import OutageAnalysis
+
+/// Second faults, planned work and partial inputs, each of which can change what other evidence seems to mean.
+@Suite struct MisleadingEvidenceTests {
+    enum Source: CaseIterable {
+        case packets, logs, both
+    }
+
+    private typealias Seen = OutageAnalysis.Observation
+
+    private func alarms(_ name: String, from source: Source, hasKey: Bool = false) throws -> [AnalysisReport.Entry] {
+        let path = "\(TestSupport.folder)/../Tests/Captures/outages/\(name)"
+        var analysis = CaptureAnalysis(inputs: [])
+        if source != .logs {
+            let keys = hasKey ? [try SecurityKeyFile.load(path: "\(path).key").key] : []
+            analysis = try RebuiltOutageTests.analysis(of: PacketReader(path: "\(path).pcap.gz"), keys: keys)
+        }
+        if source != .packets {
+            var reader = LogReader()
+            reader.year = 2026
+            analysis.log = try reader.read([LogInput(path: "\(path).tar.xz")])
+            analysis.alignLog()
+        }
+        return RebuiltOutageTests.alarms(analysis.report())
+    }
+
+    private func seen(_ sign: Sign, _ node: UInt32, from second: Int64) -> Seen {
+        Seen(sign, [.node(node)], from: Moment(time: second * Span.second), until: Moment(time: 60 * Span.second), "")
+    }
+
+    @Test(arguments: [("old-feature-set", "version-lockout"), ("pair", "pair-blocked")])
+    func aCaptureAddsNoMismatchThatTheLogsRuleOut(_ name: String, _ cause: String) throws {
+        #expect(try alarms(name, from: .both).map(\.cause) == [cause])
+    }
+
+    @Test func aLaterCrashDoesNotTurnACleanStopIntoALoss() throws {
+        #expect(try alarms("rejected-config-then-crash", from: .packets).map(\.cause) == ["daemon-died"])
+    }
+
+    @Test func aRestartBetweenTwoPingsIsNoFault() throws {
+        #expect(try alarms("rolling-restart", from: .packets).map(\.summary) == [])
+    }
+
+    @Test(arguments: Source.allCases) func aLossDuringASplitIsASecondFault(_ source: Source) throws {
+        let alarms = try alarms("partition-then-power-loss", from: source)
+        try #require(alarms.count == 2, "\(alarms.map(\.summary))")
+        #expect(alarms[0].candidates.contains("partition") && !alarms[0].candidates.contains("pair-blocked"))
+        #expect(alarms[1].candidates.contains("host-down") && alarms[1].addresses.count <= 1)
+    }
+
+    @Test func aNodeThatItsOwnSideDropsIsLost() throws {
+        let nodes = try OutcomeTests.logs("partition-then-power-loss.tar.xz").report().end.nodes
+        #expect(nodes.filter { $0.summary == "lost" }.map(\.node) == [2])
+    }
+
+    @Test func theWinnerOfASplitRunsWhenTheLoserStartsAlone() throws {
+        let nodes = try OutcomeTests.logs("isolation.tar.xz").report().end.nodes
+        #expect(nodes.filter { $0.state == "running" }.map(\.node) == [1])
+    }
+
+    @Test(arguments: [true, false]) func aNodeThatIsNeverAdmittedIsFoundInRotatedLogs(_ namesCauses: Bool) throws {
+        var analysis = try OutcomeTests.logs("version.tar.xz")
+        analysis.namesCauses = namesCauses
+        let alarms = RebuiltOutageTests.alarms(analysis.report())
+        #expect(alarms.map { $0.setting ?? $0.cause } == [namesCauses ? "version" : "unknown"])
+        #expect(alarms.map(\.nodes) == [[2]])
+    }
+
+    @Test func aHostThatAnswersNoARPHasLostMoreThanCorosync() throws {
+        let causes = try alarms("power-loss", from: .packets, hasKey: true).flatMap(\.candidates)
+        #expect(causes.contains("host-down") && !causes.contains("daemon-died"))
+    }
+
+    @Test(arguments: [("pacemaker-fenced", "node-killed"), ("stonith_admin", "fence-requested")])
+    func aForwardedFenceHasNoKnownClient(_ client: String, _ cause: String) throws {
+        let line = "9 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for \(client).7@fir: OK"
+        #expect(try OutcomeTests.alarms([line]).map(\.cause) == [cause])
+    }
+
+    @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {
+        let signs = [seen(.timersDiffer, 2, from: 0), seen(.silent, 3, from: 30), seen(.portClosed, 3, from: 30)]
+        #expect(Episode.all(of: signs).map(\.candidates) == [[.configMismatch], [.daemonDied]])
+    }
+
+    @Test func oneLostQuorumServerIsOneFault() {
+        let signs = [seen(.quorumServerSilent, 2, from: 0), seen(.quorumServerSilent, 1, from: 9)]
+        #expect(Episode.all(of: signs).map(\.culprits) == [[.node(1), .node(2)]])
+    }
+
+    @Test(arguments: [true, false]) func theTokensThatADeadRingLosesAreNoRandomLoss(_ isDead: Bool) {
+        let analysis = CaptureAnalysis(inputs: [])
+        var evidence = Evidence()
+        evidence.observations = [
+            seen(.silent, 3, from: 9), seen(.tokensLost, 3, from: 1),
+            seen(.linkSilent, 2, from: 0).applying(.link(.linkStaysDown, when: isDead, "")),
+        ]
+        CrossCheck(analysis: analysis, roster: Roster(analysis), timeouts: .standard).apply(to: &evidence)
+        #expect(evidence.observations[0].suggests.contains(.packetLoss) != isDead)
+    }
+}
