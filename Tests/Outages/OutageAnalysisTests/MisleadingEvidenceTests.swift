@@ -1,5 +1,6 @@
 import Captures
 import ClusterLogs
+import Foundation
 import TestSupport
 import Testing
 import TotemSecurity
@@ -14,10 +15,11 @@ import TotemSecurity
 
     private typealias Seen = OutageAnalysis.Observation
 
-    private func alarms(_ name: String, from source: Source, hasKey: Bool = false) throws -> [AnalysisReport.Entry] {
+    static func analysis(_ name: String, from source: Source) throws -> CaptureAnalysis {
         let path = "\(TestSupport.folder)/../Tests/Captures/outages/\(name)"
         var analysis = CaptureAnalysis(inputs: [])
         if source != .logs {
+            let hasKey = FileManager.default.fileExists(atPath: "\(path).key")
             let keys = hasKey ? [try SecurityKeyFile.load(path: "\(path).key").key] : []
             analysis = try RebuiltOutageTests.analysis(of: PacketReader(path: "\(path).pcap.gz"), keys: keys)
         }
@@ -27,7 +29,11 @@ import TotemSecurity
             analysis.log = try reader.read([LogInput(path: "\(path).tar.xz")])
             analysis.alignLog()
         }
-        return RebuiltOutageTests.alarms(analysis.report())
+        return analysis
+    }
+
+    private func alarms(_ name: String, from source: Source) throws -> [AnalysisReport.Entry] {
+        RebuiltOutageTests.alarms(try Self.analysis(name, from: source).report())
     }
 
     private func seen(_ sign: Sign, _ node: UInt32, from second: Int64) -> Seen {
@@ -73,7 +79,7 @@ import TotemSecurity
     }
 
     @Test func aHostThatAnswersNoARPHasLostMoreThanCorosync() throws {
-        let causes = try alarms("power-loss", from: .packets, hasKey: true).flatMap(\.candidates)
+        let causes = try alarms("power-loss", from: .packets).flatMap(\.candidates)
         #expect(causes.contains("host-down") && !causes.contains("daemon-died"))
     }
 
@@ -81,6 +87,24 @@ import TotemSecurity
     func aForwardedFenceHasNoKnownClient(_ client: String, _ cause: String) throws {
         let line = "9 fir pacemaker-fenced[3]: notice: Operation 'reboot' targeting elm by fir for \(client).7@fir: OK"
         #expect(try OutcomeTests.alarms([line]).map(\.cause) == [cause])
+    }
+
+    @Test func aNodeThatOnlyPingsIsNotFencedAsAMember() throws {
+        #expect(try Outline(Self.analysis("firewall-drop", from: .packets)).fences.map(\.wasMember) == [false])
+    }
+
+    @Test func aFlappingLinkDoesNotMakeACrashAFence() throws {
+        #expect(try Outline(Self.analysis("flapping-link-then-crash", from: .packets)).fences.isEmpty)
+    }
+
+    @Test func theCrashOfTheLastPeerIsNoCleanStop() throws {
+        let nodes = try Self.analysis("short-nodelist-then-crash", from: .packets).report().end.nodes
+        #expect(nodes.first { $0.name == "10.83.0.3" }?.state == "down")
+    }
+
+    @Test func theRingThatDroppedTheRecorderRuns() throws {
+        let nodes = try Self.analysis("isolated-recorder", from: .both).report().end.nodes
+        #expect(nodes.filter { $0.state == "running" }.map(\.node) == [2, 3])
     }
 
     @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {

@@ -60,6 +60,8 @@ import Testing
         case .restartMayBeFencing: (.capture("reboot-of-two"), .capture("locked-pause"))
 
         // MARK: Several sources
+        case .absenceBeganWithATimeout:
+            (.recording("earlier-power-loss", .both), .recording("earlier-power-loss", .packets))
         case .captureShowsNoRejection:
             (.loggedDeafness(secondsIntoCapture: 1), .loggedDeafness(secondsIntoCapture: 3600))
         case .logsShowOneDirection:

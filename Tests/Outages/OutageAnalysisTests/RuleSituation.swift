@@ -54,6 +54,11 @@ struct RuleSituation {
         diagnosing { try RebuiltOutageTests.analysis(name, hasKey: hasKey) }
     }
 
+    /// From Tests/Captures/outages.
+    static func recording(_ name: String, _ source: MisleadingEvidenceTests.Source) -> Self {
+        diagnosing { try MisleadingEvidenceTests.analysis(name, from: source) }
+    }
+
     static func fixture(_ name: String) -> Self {
         diagnosing { try RecordedOutageTests.analysis("corosync-3/3.1.7-\(name)").analysis }
     }

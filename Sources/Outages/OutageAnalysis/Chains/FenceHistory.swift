@@ -107,7 +107,11 @@ struct FenceHistory {
         // A capture can begin after the ring has dropped the node.
         if let first = reports.first, let start = analysis.recording.first {
             let heard = roster.addresses[first.target]?.compactMap { analysis.traffic[$0]?.first?.time }.min()
-            if heard ?? .max > first.sighting.time { reports.insert((first.target, Sighting(start), .lost), at: 0) }
+            let ring = analysis.membership.first?.members.map(Host.node) ?? []
+            let isOutside = ring.count == analysis.rotations.firstRingSize && !ring.contains(first.target)
+            if isOutside || heard ?? .max > first.sighting.time {
+                reports.insert((first.target, Sighting(start), .lost), at: 0)
+            }
         }
         for attempt in analysis.fencing.attempts where attempt.action != Array("on".utf8) {
             let result = Fence.Result(sighting: Sighting(attempt.moment, by: host(attempt.origin)), attempt: attempt)

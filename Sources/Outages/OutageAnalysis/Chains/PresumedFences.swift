@@ -57,8 +57,12 @@ struct PresumedFences {
     /// stalled.
     private func wasInTrouble(_ address: IPAddress, before silence: Int64, _ troubles: [Int64], hasBooted: Bool) -> Bool
     {
+        let hadSpareLink = evidence.breaks.contains {
+            $0.link == 0 && [$0.asker, $0.target].contains(roster[address]) && $0.onset.time < silence
+                && silence - timeouts.token <= $0.until.time
+        }
         let unanswered = analysis.usableLinks(roster).filter {
-            $0.key.destination == address || $0.key.source == address
+            !hadSpareLink && ($0.key.destination == address || $0.key.source == address)
         }
         .flatMap(\.value.silences).filter { $0.pings.last.time >= silence - timeouts.token }.map(\.pings.first.time)
         let recent = hasBooted ? Array(troubles.from(silence - timeouts.gathering) { $0 }.prefix(1)) : []

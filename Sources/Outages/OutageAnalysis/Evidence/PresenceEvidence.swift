@@ -256,7 +256,7 @@ struct PresenceEvidence {
         // A burst can be chance. It needs the closed port to confirm it, or the absence of a gathering that would have
         // been seen.
         let isGoneForLong = refusals.isEmpty || analysis.usesKnet && length > timeouts.detection
-        let isBurstConfirmed = hasClosedAtOnce || (isGoneForLong && wouldSeeGathering(for: host))
+        let isBurstConfirmed = hasClosedAtOnce || (isGoneForLong && wouldSeeGathering(for: host, after: from))
         // knet's pings show the token timeout, and so whether a gathering came too late to be for this host.
         let wasAwaited = missed.contains { !analysis.usesKnet || $0.first.time - from.time <= timeouts.detection }
         let mayHaveLeft = !wasAwaited && isBurstConfirmed
@@ -269,7 +269,7 @@ struct PresenceEvidence {
                 "packet sizes show a new ring right after the last packet of \(name), without a timeout"
             )
         } else if sender.profile?.protection == .unreadable, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
-            if wouldSeeGathering(for: host) {
+            if wouldSeeGathering(for: host, after: from) {
                 note(.unmissed, nil, "the ring did not gather for long, as it does to wait for a node that has crashed")
             } else {
                 let text = "without the key, a leave message of \(name) may have gone unnoticed"
@@ -383,10 +383,11 @@ struct PresenceEvidence {
     }
 
     /// knet sends no joins to a node that answers no pings, and multicast may not reach a host that has left the group.
-    private func wouldSeeGathering(for host: Host) -> Bool {
+    private func wouldSeeGathering(for host: Host, after silence: Moment) -> Bool {
         let isRemote = !roster.recorders.contains(host)
-        if analysis.usesKnet { return isRemote && roster.members.count > 2 }
-        return isRemote || !analysis.usesMulticast
+        guard analysis.usesKnet else { return isRemote || !analysis.usesMulticast }
+        let remaining = analysis.traffic.senders.filter { $0.last?.time ?? 0 > silence.time }.map { roster[$0.address] }
+        return isRemote && Set(remaining).subtracting([host]).count > 1
     }
 
     /// Only a packet to the host's own address draws an ICMP error. With multicast that is the token, which one

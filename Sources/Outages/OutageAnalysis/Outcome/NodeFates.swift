@@ -57,8 +57,13 @@ struct NodeFates {
     func isShuttingDown(_ host: Host) -> Bool { nodes[host]?.isShuttingDown == true }
 
     var all: [Host: Fate] {
-        let captured = CapturedFates(analysis: analysis, outline: outline).all
+        var captured = CapturedFates(analysis: analysis, outline: outline).all
         let main = mainRing
+        // A recorder that is cut off takes the rest of the cluster for down.
+        if let main, !roster.recorders.isEmpty, main.members.isDisjoint(with: roster.recorders) {
+            let settled = main.sighting.time + outline.timeouts.onset
+            captured = captured.filter { !main.members.contains($0.key) || $0.value.time > settled }
+        }
         var fates: [Host: Fate] = [:]
         for host in roster.members.union(nodes.keys).union(captured.keys) {
             let logged = fate(of: host, main)

@@ -24,6 +24,24 @@ struct CrossCheck {
         allowForUnseenRejections(&evidence)
         consultCapture(&evidence)
         comparePingSizes(&evidence)
+        consultEarlierLines(&evidence)
+    }
+
+    /// A capture that begins late does not show how a node left, but the logs do.
+    private func consultEarlierLines(_ evidence: inout Evidence) {
+        let start = evidence.start.time
+        let departures = evidence.observations.filter {
+            [.excluded, .saidGoodbye].contains($0.sign) && $0.from < start
+        }
+        evidence.refine(.absent) { seen in
+            let latest = departures.filter { $0.hosts == seen.hosts }.max { $0.from < $1.from }
+            seen.apply(
+                .absenceBeganWithATimeout,
+                when: latest?.sign == .excluded,
+                .removes([.plannedLeave]),
+                "the logs show that the ring had dropped the node without a leave message"
+            )
+        }
     }
 
     private func comparePingSizes(_ evidence: inout Evidence) {

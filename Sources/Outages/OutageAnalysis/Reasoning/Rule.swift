@@ -56,6 +56,7 @@ struct Rule: Sendable, Hashable {
         case pingsHaveOneSize, pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
         case breakEndsWithTheLosses, breakAmidLosses, unseenMembers
         case ringWasMarkedFaulty, quorumServerIsSilentToo, rejectionsWouldBeUnseen, captureShowsNoRejection
+        case absenceBeganWithATimeout
         // Captures from both ends
         case oneDirectionArrived, sidesShareANode, oneSideIsOneNode, bothSidesAreGroups, breakHasEnded
         // Episodes
