@@ -26,8 +26,8 @@ def install(directory: Path, package: Path | None) -> Installation:
     installed = driver.install(directory, package)
     files = {
         "usr/bin/ledger-peer": (GUEST / "ledger-peer").read_text(),
-        # send_arp is derived from arping, and accepts its options.
-        "usr/bin/arping": f'#!/bin/sh\nexec {SEND_ARP} "$@"\n',
+        # Debian 12's send_arp does not accept arping's options. All callers end with the interface and the address.
+        "usr/bin/arping": f'#!/bin/bash\nexec {SEND_ARP} -i 100 -r 1 "${{@: -2}}" auto unused unused\n',
         "root/.ssh/config": driver.FILES["root/.ssh/config"] + "HostName %h-public\nHostKeyAlias node\n",
     }
     for name, _, port in SERVICES:
