@@ -73,6 +73,15 @@ import Testing
         }
     }
 
+    @Test func aRollbackWithdrawsTheReminderAboutTheAddress() throws {
+        let cluster = try afterFirstNode(.bridge, size: 3)
+        let stage = try #require(cluster.journal.lastIndex { $0.step == .stage })
+        cluster.journal[stage].warnings = ["reminder"]
+        #expect(try cluster.driver().apply().notes.contains("reminder"))
+        let outcome = try cluster.driver().rollBack(nil)
+        #expect(outcome.outcome == .rolledBack && !outcome.notes.contains("reminder"))
+    }
+
     @Test func stopsNothingThatIsInvalid() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.isValid = false

@@ -36,7 +36,7 @@ final class TwoSidedCluster: UpgradeSite {
     var areAllBridgesActive = false
     /// The first is the active one.
     var bridges: [String] = []
-    private(set) var journal: [JournalEntry] = []
+    var journal: [JournalEntry] = []
     private(set) var started: Set<String> = []
     private var inEffect = ClusterConfRevision(version: 1)
     private var owners: [String: String] = [:]

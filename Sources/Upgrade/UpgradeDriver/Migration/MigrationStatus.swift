@@ -51,7 +51,19 @@ extension Driver {
         outcome.outages = outageRecord.outages
         outcome.withoutRedundancy = availability.gaps
         if !interruptions.isEmpty { outcome.notes.append("Clients need their own time to reconnect.") }
-        outcome.notes += progress.history.flatMap { $0.warnings ?? [] }
+        outcome.notes += migrationWarnings
+    }
+
+    /// A rollback withdraws the reminder to make a node's new address permanent, which would now cut it off from cman.
+    private var migrationWarnings: [String] {
+        var entries: [JournalEntry] = []
+        for entry in progress.history {
+            if entry.step == .begin, entry.purpose == .rollback {
+                entries.removeAll { $0.step == .stage && $0.node == entry.node }
+            }
+            if entry.warnings != nil { entries.append(entry) }
+        }
+        return entries.flatMap { $0.warnings ?? [] }
     }
 
     /// Why the services could not be moved now.
