@@ -58,7 +58,7 @@ extension Driver {
     private var migrationWarnings: [String] {
         var entries: [JournalEntry] = []
         for entry in progress.history {
-            if entry.step == .begin, entry.purpose == .rollback {
+            if entry.step == .restoreSystem {
                 entries.removeAll { $0.step == .stage && $0.node == entry.node }
             }
             if entry.warnings != nil { entries.append(entry) }
