@@ -99,6 +99,17 @@ import UpgradeModel
         #expect(availability.interruptions.map(\.seconds) == [5])
     }
 
+    @Test func afterALongAbsenceOnlyAnUnchangedHistoryIsEvidence() {
+        let start = [operation(.start, on: "node2", call: 1, at: 5)]
+        let move = [operation(.stop, on: "node2", call: 9, at: 800), operation(.start, on: "node1", call: 7, at: 801)]
+        for (node, history) in [("node2", start), ("node2", []), ("node1", move)] {
+            var availability = Availability()
+            observe(&availability, at: 100, on: "node2", start)
+            observe(&availability, at: 900, on: node, history)
+            #expect(availability.interruptions.map(\.isObserved) == (history == start ? [] : [false]))
+        }
+    }
+
     @Test func aServiceThatStaysDownIsStillCounted() {
         var availability = Availability()
         observe(&availability, at: 100, on: "node2", [])

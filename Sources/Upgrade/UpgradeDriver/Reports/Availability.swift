@@ -1,35 +1,6 @@
 import Applications
 import UpgradeModel
 
-/// A time during which a resource ran nowhere, or a promotable clone had no primary. Times are seconds since 1970.
-package struct Interruption: Codable, Sendable, Equatable {
-    package enum Kind: String, Codable, Sendable {
-        case down
-        /// It had a primary, whose commits may have waited for another copy during a part of this time.
-        case pause
-    }
-
-    package var resource: String
-    package var kind = Kind.down
-    package var start: Double
-    /// Nil if it was still down when the driver last looked.
-    package var end: Double?
-    package var seconds = 0.0
-    package var from: String?
-    package var to: String?
-    /// False if it began with a failure, which Pacemaker notices only after an unknown time, or if its start
-    /// is unknown for another reason.
-    package var isObserved: Bool?
-}
-
-/// A time during which a node could not have taken over: from its departure until its replicas were in sync again.
-package struct RedundancyGap: Codable, Sendable, Equatable {
-    package var node: String
-    package var start: Double
-    package var end: Double?
-    package var seconds = 0.0
-}
-
 /// What a primary knows of the time around its promotion, in seconds since 1970.
 struct CommitTimes: Codable, Equatable {
     /// The last commit of its predecessor, which serves its clients for a part of the demotion.
@@ -67,7 +38,9 @@ package struct Availability: PlanRecord, Equatable {
 
     package static let fileName = "availability.json"
     /// Pacemaker records whole seconds.
-    fileprivate static let resolution = 1.0
+    static let resolution = 1.0
+    /// After so many seconds without a survey, the history may have lost whole moves and failures.
+    private static let longestAbsence = 60.0
 
     private(set) var interruptions: [Interruption] = []
     private(set) var gaps: [RedundancyGap] = []
@@ -96,6 +69,8 @@ package struct Availability: PlanRecord, Equatable {
     private var synchronised: Set<String>?
     /// By resource, what its new primary has said of its commits before Pacemaker was idle.
     private var earlyCommits: [String: CommitTimes]?
+    /// When the latest survey with a history began.
+    private var surveyedAt: Double?
 
     package init() {}
 
@@ -128,6 +103,10 @@ package struct Availability: PlanRecord, Equatable {
         let unclean = snapshot.uncleanNodes
         let current = runs(of: peer.report.instances.filter { !unclean.contains($0.node) }, operations, snapshot.survey)
         noteFailures(in: snapshot)
+        if let surveyedAt, now - surveyedAt > Self.longestAbsence {
+            noteAbsence(surveyedAt...now, finding: current.filter { snapshot.plan[$0.key] == nil })
+        }
+        surveyedAt = snapshot.survey.time
         guard peer.pacemaker.isIdle == true, peer.report.pendingActions.isEmpty else {
             let resources = runs.keys.sorted().filter { snapshot.plan[$0] == nil }
             unsettled = resources.compactMap { unsettledInterruption(of: $0, current[$0] ?? [], at: now) }
@@ -161,6 +140,21 @@ package struct Availability: PlanRecord, Equatable {
             runs.contains { unclean.contains($0.node) || snapshot.survey[$0.node]?.system.bootID != $0.bootID }
         }
         failed = (failed ?? []).union(instances.flatMap { [$0.resource, $0.family] }).union(orphans.keys)
+    }
+
+    /// The driver was stopped or suspended, or had no DC to ask. Only an unchanged history vouches for that time.
+    private mutating func noteAbsence(_ period: ClosedRange<Double>, finding current: [String: [Run]]) {
+        failed = (failed ?? []).union(runs.keys)
+        for (resource, earlier) in runs.sorted(by: { $0.key < $1.key }) {
+            let kept = (current[resource] ?? []).filter { earlier.contains(where: $0.continues) }
+            let wasCleanedUp = earlier.allSatisfy { $0.operation != nil } && kept.allSatisfy { $0.operation == nil }
+            let isDown = interruptions.contains { $0.resource == resource && $0.end == nil }
+            guard let node = kept.first?.node, wasCleanedUp, !isDown else { continue }
+            var item = Interruption(resource: resource, start: period.lowerBound, from: node, to: node)
+            item.end = period.upperBound
+            item.isObserved = false
+            interruptions.append(item)
+        }
     }
 
     /// Corrects the latest interruption of `resource`.
@@ -318,23 +312,5 @@ package struct Availability: PlanRecord, Equatable {
         interruptions[index].end = ends.max()
         interruptions[index].to = current.first?.node
         if promotable.contains(resource) { unconfirmed.insert(resource) }
-    }
-}
-
-extension [Interruption] {
-    func overlapping(_ period: ClosedRange<Double>) -> [Interruption] {
-        filter { $0.start + $0.seconds > period.lowerBound && $0.start + Availability.resolution < period.upperBound }
-    }
-
-    /// For how long any resource was down, of the interruptions that overlap `period`.
-    func downtime(during period: ClosedRange<Double>) -> Double {
-        var total = 0.0
-        var covered = -Double.infinity
-        for interruption in overlapping(period).sorted(by: { $0.start < $1.start }) {
-            let end = interruption.start + interruption.seconds
-            total += Swift.max(0, end - Swift.max(covered, interruption.start))
-            covered = Swift.max(covered, end)
-        }
-        return total
     }
 }
