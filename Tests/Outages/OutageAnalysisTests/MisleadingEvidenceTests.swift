@@ -1,9 +1,11 @@
 import Captures
 import ClusterLogs
 import Foundation
+import Reporting
 import TestSupport
 import Testing
 import TotemSecurity
+import WireFormat
 
 @testable import OutageAnalysis
 
@@ -105,6 +107,35 @@ import TotemSecurity
     @Test func theRingThatDroppedTheRecorderRuns() throws {
         let nodes = try Self.analysis("isolated-recorder", from: .both).report().end.nodes
         #expect(nodes.filter { $0.state == "running" }.map(\.node) == [2, 3])
+    }
+
+    @Test func theAddressOfANodeWithARotatedLogIsNoFurtherMember() throws {
+        let report = try Self.analysis("fencing-fails", from: .both).report()
+        #expect(report.end.nodes.map(\.node) == [1, 2, 3])
+        #expect(report.findings[0].nodes == [3] && report.findings[0].candidates.contains("host-down"))
+    }
+
+    @Test func rejectionsInARotatedLogMayBeOfAnotherCluster() throws {
+        #expect(try alarms("second-cluster", from: .logs).map(\.cause) == ["foreign-cluster"])
+    }
+
+    @Test func theShortestPacketNeedNotBeAPing() throws {
+        var analysis = try Self.analysis("isolation-long-token", from: .packets)
+        analysis.cluster = ClusterDescription(
+            nodes: (1...3).map { .init(id: $0, name: nil, addresses: [IPAddress("10.83.0.\(36 + $0)")]) }
+        )
+        analysis.cluster?.token = 30 * Span.second
+        let causes = analysis.report().findings.flatMap(\.candidates)
+        #expect(causes.contains("node-isolated") && !causes.contains("config-mismatch"))
+    }
+
+    @Test func aHostThatIgnoredTheTokenMayHaveBooted() throws {
+        #expect(try alarms("stop-fails", from: .packets).map(\.candidates) == [["host-down", "daemon-died"]])
+    }
+
+    @Test func aRestartWithoutALeaveIsAFaultHoweverQuick() {
+        let signs = [Sign.restarted, .portClosed, .unmissed].map { seen($0, 3, from: 0) }
+        #expect(Episode.all(of: signs).map(\.severity) == [.warning])
     }
 
     @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {

@@ -218,7 +218,8 @@ struct PresenceEvidence {
                 let delay = refusal.time - (gap.before ?? refusal).time
                 let rule = Rule(
                     .portClosedAfterTimeToBoot,
-                    when: getsEveryToken(host) && delay >= HostTime.shortestBoot,
+                    when: (getsEveryToken(host) || wasSentToken(sender.address, in: gap))
+                        && delay >= HostTime.shortestBoot,
                     .admits([.hostDown]),
                     "the token drew no ICMP error, and the host had time to boot before its port was found closed"
                 )
@@ -403,6 +404,13 @@ struct PresenceEvidence {
             analysis.traffic.flows[$0.value].packets
         }
         .filter { $0.count >= 4 && $0.duration >= Threshold.ignoredPackets }.map(\.first).min { $0.frame < $1.frame }
+    }
+
+    private func wasSentToken(_ address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
+        guard !analysis.usesKnet, gap.after == nil, let before = gap.before else { return false }
+        return analysis.traffic.routes.keys.contains {
+            $0.destination == address && analysis.traffic.lastData(of: $0) > before.time
+        }
     }
 
     /// Whether the recorder has no other peer to pass the token to.

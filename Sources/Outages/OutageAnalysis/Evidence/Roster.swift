@@ -27,7 +27,7 @@ struct Roster {
     private(set) var members: Set<Host> = []
     /// Hosts that use the node ids of several members, as those of another cluster do.
     private(set) var intruders: [Host] = []
-    /// The writers of logs whose identity follows only from the order of their names.
+    /// The writers of logs whose identity follows only from the order of their names or ids.
     private(set) var assumedWriters: [String] = []
     private var hosts: [IPAddress: Host] = [:]
     private var hostOfName: [String: Host] = [:]
@@ -187,7 +187,7 @@ struct Roster {
             writers[writer] = host
             name(host, writer)
         }
-        assumedWriters = left
+        assumedWriters += left
     }
 
     /// The sets of addresses that talk among themselves: one for each link or redundant ring.
@@ -237,15 +237,27 @@ struct Roster {
             named.formUnion(change.members + change.departures.map(\.node))
         }
         for accusation in analysis.membership.accusations.all { named.formUnion(accusation.failed) }
+        let unknown = Set(hosts.values.filter { $0.node == nil }).sorted()
+        // An unreadable host that only multicasts may belong to another cluster.
+        let unicast = analysis.traffic.routes.keys.filter { !$0.destination.isMulticastOrBroadcast }
+        let arePeers = Set(unicast.flatMap { [self[$0.source], self[$0.destination]] }).isSuperset(of: unknown)
         // Logs can begin before the capture, so their members count only if the packets have no ring change.
-        if analysis.tokens.count > 0, analysis.membership.changes.all.isEmpty {
+        if analysis.tokens.count > 0 || arePeers && !unknown.contains(where: \.isName),
+            analysis.membership.changes.all.isEmpty
+        {
+            named.formUnion(analysis.log.hosts.compactMap(\.node))
             for event in analysis.log.events {
-                if case .members(let nodes) = event.kind { named.formUnion(nodes) }
+                switch event.kind {
+                case .members(let nodes), .failedToLeave(let nodes): named.formUnion(nodes)
+                default: break
+                }
             }
         }
         let nodes = named.subtracting(hosts.values.compactMap(\.node)).sorted()
-        let unknown = Set(hosts.values.filter { $0.node == nil }).sorted()
         guard nodes.count == unknown.count else { return }
+        if nodes.count > 1 {
+            assumedWriters = analysis.log.hosts.filter { $0.node.map(nodes.contains) == true }.map(\.name)
+        }
         let identities = Dictionary(uniqueKeysWithValues: zip(unknown, nodes.map(Host.node)))
         hosts = hosts.mapValues { identities[$0] ?? $0 }
     }

@@ -64,12 +64,18 @@ struct SettingsEvidence {
         case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
         case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")
         case (.unreadable, .unreadable):
+            // A host that was heard for less than a ping interval may have sent no ping.
             guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.unreadableIsKnet,
+                min(odd.packets.duration, usual.packets.duration) >= timeouts.token / 4,
+                Set([odd.shortest, usual.shortest]) != Self.shortestWithSHA256,
                 let one = Self.isEncrypted(ping: odd.shortest), let other = Self.isEncrypted(ping: usual.shortest)
             else { return nil }
             return (one == other ? [.hash] : [.cipher], "sends pings of \(odd.shortest) bytes, not \(usual.shortest)")
         }
     }
+
+    /// The lengths of a ping and of the answer to a probe of the path MTU. Either may be seen first.
+    private static let shortestWithSHA256: Set = [80, 64]
 
     /// A ping of knet has 26 bytes, or 48 with a cipher's salt and padding, and then a digest. Nil if no ping has this
     /// length.

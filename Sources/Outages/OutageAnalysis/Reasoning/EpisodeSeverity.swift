@@ -6,7 +6,7 @@ extension Episode {
 
     var severity: Finding.Severity {
         if led(to: .quorumLost, .splitBrain) { return .critical }
-        if isPlanned || (has(.unmissed) && candidates == [.plannedLeave, .daemonDied]) {
+        if isPlanned || (has(.unmissed) && !has(.restarted) && candidates == [.plannedLeave, .daemonDied]) {
             return .notice
         }
         if isOnlyPingIntervals { return .notice }

@@ -39,9 +39,9 @@ struct LogEvidence {
             all.append(state)
             states[host] = state
             if state.members?.isEmpty == false {
-                // A writer whose id is unknown may be one of the nodes that this one lost.
+                // A host whose id is unknown may be one of the nodes that this one lost.
                 evidence.visiblePairs.formUnion(
-                    roster.members.filter { $0 != host && !$0.isName }.map { Pair(host, $0) }
+                    roster.members.filter { $0 != host && $0.node != nil }.map { Pair(host, $0) }
                 )
             }
             evidence.views += state.views.filter { $0.ring == View.unnumbered || rings.insert($0.ring ?? "").inserted }

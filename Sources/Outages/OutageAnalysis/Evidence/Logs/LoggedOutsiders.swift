@@ -72,7 +72,7 @@ struct LoggedOutsiders {
             )
             evidence.observations.append(apart)
         }
-        for state in rejecting {
+        for state in rejecting where state.isRunning == true || !outsiders.isEmpty {
             let first = state.rejections[0]
             let last = state.rejections[state.rejections.count - 1]
             let senders: [Host] = sender.flatMap { IPAddress($0) }.map { [roster[$0]] } ?? []
