@@ -138,6 +138,16 @@ import WireFormat
         #expect(Episode.all(of: signs).map(\.severity) == [.warning])
     }
 
+    @Test func aRingWithoutTrafficHasNotGoneOn() throws {
+        #expect(try alarms("cipher-then-power-loss", from: .both).map(\.nodes) == [[2], [1]])
+    }
+
+    @Test func ofTwoNodesTheOneWithoutACarrierIsCutOff() throws {
+        #expect(
+            try alarms("isolation-unplugged", from: .logs).map { "\($0.cause) \($0.nodes)" } == ["node-isolated [1]"]
+        )
+    }
+
     @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {
         let signs = [seen(.timersDiffer, 2, from: 0), seen(.silent, 3, from: 30), seen(.portClosed, 3, from: 30)]
         #expect(Episode.all(of: signs).map(\.candidates) == [[.configMismatch], [.daemonDied]])

@@ -268,7 +268,9 @@ struct GatheringEvidence {
             return "a ring that already lacked \(name) gathered for it, so other nodes still hear it"
         }
         guard let pings, pings.duration >= timeouts.tokenLoss else { return nil }
-        let isInRing = analysis.tokens.count > 0 ? rotations.ringSize == roster.members.count : before != nil
+        let goesOn =
+            before != nil && analysis.traffic.flows.contains { $0.lastData > pings.first.time + timeouts.token }
+        let isInRing = analysis.tokens.count > 0 ? rotations.ringSize == roster.members.count : goesOn
         return isInRing && rotations.stalls.last?.to.time ?? 0 < end.time - timeouts.idleRotation
             ? "the ring went on without dropping \(name)" : nil
     }

@@ -8,7 +8,8 @@ struct Connectivity {
     private let wording: Wording
     private let usesMulticast: Bool
     private let usesKnet: Bool
-    private let serverOutages: [Observation]
+    /// The losses of the quorum server or of a carrier.
+    private let ownOutages: [Observation]
     /// How many breaks left a pair without any link.
     private let totalBreaks: Int
     /// For each host, the times at which its own state explains its breaks.
@@ -27,7 +28,8 @@ struct Connectivity {
         self.timeouts = timeouts
         self.usesKnet = usesKnet
         totalBreaks = evidence.breaks.count { $0.link == nil }
-        serverOutages = evidence.observations.filter { $0.sign == .quorumServerSilent }.sorted { $0.from < $1.from }
+        ownOutages = evidence.observations.filter { [.quorumServerSilent, .carrierLost].contains($0.sign) }
+            .sorted { $0.from < $1.from }
         self.evidence = evidence
         self.roster = roster
         self.wording = wording
@@ -194,11 +196,12 @@ struct Connectivity {
         let groups = components(of: hosts, joinedBy: working.map { ($0.low, $0.high) })
         let askers = Set(round.map(\.asker))
         let targets = Set(round.map(\.target))
-        // A host that lost the quorum server at the same time has lost more than its peer.
+        // A host that lost the quorum server at the same time has lost more than its peer. The same goes for its
+        // carrier, if the peer lived to miss it: a direct cable also loses its carrier when the peer loses power.
         let cutOff = Set(
-            serverOutages.from(round[0].onset.time - 2 * timeouts.together, by: \.from).prefix {
+            ownOutages.from(round[0].onset.time - 2 * timeouts.together, by: \.from).prefix {
                 $0.from <= round[0].onset.time + 2 * timeouts.together
-            }.flatMap(\.hosts)
+            }.filter { $0.sign != .carrierLost || targets.isSuperset(of: $0.hosts) }.flatMap(\.hosts)
         )
         // knet logs a link as down at both ends. Packets show which end does not answer.
         let unanswering = Set(round.filter { $0.manner == .oneWay }.map(\.target))
