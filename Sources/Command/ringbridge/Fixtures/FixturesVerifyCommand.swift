@@ -7,7 +7,7 @@ struct FixturesVerifyCommand: ParsableCommand {
         abstract: "Check captures against the expected results of their fixtures.",
         discussion: """
             Prints one line per fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 \
-            none failed, 1 a check failed, 2 the library or a file for --capture cannot be read.
+            none failed, 1 a check failed, 2 the library cannot be read.
             """
     )
 
@@ -92,9 +92,6 @@ struct FixturesVerifyCommand: ParsableCommand {
         }
         let count = { (word: String) in results.filter { $0.word == word }.count }
         print("\(count("PASS")) passed, \(count("FAIL")) failed, \(count("SKIP")) skipped")
-        // An unreadable file says nothing about the new build.
-        let isUnreadable = results.flatMap(\.failures).contains { $0.check == FixtureVerifier.filesCheck }
-        if isUnreadable, !capture.isEmpty { throw ExitCode(2) }
         if count("FAIL") > 0 { throw ExitCode(1) }
     }
 }

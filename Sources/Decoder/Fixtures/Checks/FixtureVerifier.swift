@@ -3,9 +3,6 @@ import Dissection
 
 /// Runs all checks of a fixture.
 public struct FixtureVerifier: Sendable {
-    /// The check that fails if a file cannot be read.
-    package static let filesCheck = "files"
-
     /// The protocol requirements; nil skips their check.
     public var requirements: RequirementCatalogue?
     /// Replays a fixture's captured daemons against the engines. Only the tests provide it.
@@ -24,7 +21,7 @@ public struct FixtureVerifier: Sendable {
         do {
             try check(fixture, into: &result)
         } catch {
-            result.checks.append(CheckResult(Self.filesCheck, .failed("\(error)")))
+            result.checks.append(CheckResult("files", .failed("\(error)")))
         }
         let duration = (clock.now - start).components
         result.seconds = Double(duration.seconds) + Double(duration.attoseconds) / 1e18
