@@ -148,6 +148,16 @@ import WireFormat
         )
     }
 
+    @Test func pacemakerEndsWithACorosyncThatAnotherFaultAborted() throws {
+        #expect(try alarms("duplicate-id", from: .logs).map(\.cause) == ["duplicate-node-id"])
+    }
+
+    @Test(arguments: ["duplicate-id", "qdevice"]) func theLastRingNeedNotBeInService(_ name: String) throws {
+        var analysis = try Self.analysis(name, from: .packets)
+        analysis.namesCauses = false
+        #expect(Set(RebuiltOutageTests.alarms(analysis.report()).map(\.cause)) == ["unknown"])
+    }
+
     @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {
         let signs = [seen(.timersDiffer, 2, from: 0), seen(.silent, 3, from: 30), seen(.portClosed, 3, from: 30)]
         #expect(Episode.all(of: signs).map(\.candidates) == [[.configMismatch], [.daemonDied]])

@@ -163,7 +163,9 @@ struct Chains {
             let isCause =
                 incident.isDisruptive
                 || !Set(incident.candidates).isDisjoint(with: [.daemonDied, .plannedLeave, .configMismatch])
-            return isCause && isOwn && death.time <= max(incident.lastStep, incident.until) + Self.nextStep
+            let lostCorosync = incident.crashed.contains(where: death.hosts.contains)
+            return (isCause && isOwn || lostCorosync)
+                && death.time <= max(incident.lastStep, incident.until) + Self.nextStep
         }
         if let earlier {
             add(death.consequences, to: earlier, by: [Self.duringRecovery])

@@ -20,6 +20,8 @@ public struct Incident: Sendable {
     var resource: String?
     /// The hosts that it is about, also where they are not known to be at fault.
     var involved: [Host]
+    /// The hosts whose corosync crashed, as its cause or as a result.
+    var crashed: [Host] = []
     /// When its last sign was seen.
     var until: Int64
     /// Whether a node was missed, as opposed to a ring that works badly.

@@ -52,6 +52,7 @@ struct IncidentWriter {
             incident.next = next
         }
         incident.involved = episode.hosts
+        incident.crashed = (episode.observations + episode.explained).filter { $0.sign == .crashed }.flatMap(\.hosts)
         incident.until = episode.until
         incident.isLoss = episode.topic == .presence
         if candidates == [.nodePaused] { incident.magnitude = duration }

@@ -42,9 +42,11 @@ struct CapturedFates {
             else { continue }
             leave(fact.hosts, "out of touch", Moment(time: fact.from, frame: fact.frames.first ?? 0))
         }
-        if let stall = finalStall(observations, end: end.time), !fates.values.contains(where: \.isMissing) {
-            let since = Sighting(Moment(time: stall.from, frame: stall.frames.first ?? 0))
-            let fate = Fate(.unknown, "its ring has stalled", since, isMissing: true)
+        let running = fates.values.count { $0.state == .running }
+        if let (text, since) = doubt(observations, running: running, end: end.time),
+            !fates.values.contains(where: \.isMissing)
+        {
+            let fate = Fate(.unknown, text, Sighting(since), isMissing: true)
             fates = fates.mapValues { $0.state == .running ? fate : $0 }
         }
         for (host, isQuorate) in outline.whole.quorumVerdicts where !isQuorate && fates[host]?.state == .running {
@@ -64,6 +66,25 @@ struct CapturedFates {
             )
         }
         return fates
+    }
+
+    /// Why the nodes that were last seen in the ring may be out of service.
+    private func doubt(_ observations: [Observation], running: Int, end: Int64) -> (text: String, since: Moment)? {
+        if let stall = finalStall(observations, end: end) {
+            return ("its ring has stalled", Moment(time: stall.from, frame: stall.frames.first ?? 0))
+        }
+        // A recorder that has left sees no traffic either, and only readable packets rule that out.
+        if running > 1, analysis.tokens.count > 0, analysis.membership.leaves.all.isEmpty,
+            let last = analysis.traffic.senders.compactMap(\.last).max(by: { $0.time < $1.time }),
+            end - last.time > outline.timeouts.tokenLoss
+        {
+            return ("its ring has fallen silent", last)
+        }
+        let server = observations.last { $0.sign == .quorumServerSilent && !$0.frames.isEmpty }
+        guard let server, server.until >= end - Episode.slack, 2 * running <= outline.roster.members.count else {
+            return nil
+        }
+        return ("needs the vote of a silent quorum device", Moment(time: server.from, frame: server.frames[0]))
     }
 
     /// A stall that lasts to the end, or since which no other node has been heard.
