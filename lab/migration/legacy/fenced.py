@@ -20,6 +20,8 @@ class FenceDomain:
         if not any(member.is_member for member in list(self.members)):
             self.members.clear()
             self._fence_at_startup(cman)
+        # A node of two is quorate before the rings merge, but can join its peer's domain only afterwards.
+        wait_until(lambda: self._has_merged(cman), DEFAULT_POST_JOIN_DELAY)
         self.members.add(cman)
 
     def step(self) -> None:
@@ -28,6 +30,10 @@ class FenceDomain:
         for victim in list(self.members):
             if master and victim.host.name not in master.members and _fence(master, victim.host.name):
                 self.members.discard(victim)
+
+    def _has_merged(self, cman: Cman) -> bool:
+        peers = [member for member in list(self.members) if member.is_member]
+        return all(cman.host.name in peer.members and peer.host.name in cman.members for peer in peers)
 
     def _fence_at_startup(self, cman: Cman) -> None:
         def absent() -> set[str]:
