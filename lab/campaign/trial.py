@@ -2,7 +2,6 @@
 
 import itertools
 import shutil
-import time
 import traceback
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
@@ -26,8 +25,6 @@ LONGER_SECONDS = 5
 """Harm may last that many times as long as in the control, and that many seconds more."""
 ATTEMPTS = 3
 """How often a plan runs at most while its runs are spoiled, or while its only new findings are doubtful."""
-CLOCK_STEP = 1.0
-"""Judges compare times of day, so a step of more seconds than this makes up a pause that no host has had."""
 
 
 class Outcome(StrEnum):
@@ -84,22 +81,14 @@ def discard(spoiled: Result, directory: Path) -> list[str]:
     return [*spoiled.repeats, f"spoiled, see {kept}"]
 
 
-def _clock_offset() -> float:
-    return time.time() - time.monotonic()
-
-
 def repeat_while_spoiled(attempt: Callable[[], Result], directory: Path, attempts: int = ATTEMPTS) -> Result:
     """Repeats a run that says nothing about the product. `attempt` leaves its evidence in `directory`."""
     repeats: list[str] = []
     for remaining in reversed(range(attempts)):
-        offset = _clock_offset()
         try:
             result = replace(attempt(), repeats=repeats)
         except Exception as error:  # One broken run must not end a campaign.
             result = replace(result_of(error), repeats=repeats)
-        if result.outcome is Outcome.FAIL and abs(step := _clock_offset() - offset) > CLOCK_STEP:
-            reason = f"the machine was suspended, or its clock was stepped by {step:.0f} s"
-            result = replace(result, outcome=Outcome.SPOILED, lines=[reason, *result.lines])
         if result.outcome is not Outcome.SPOILED or not remaining:
             break
         repeats = discard(result, directory)

@@ -12,6 +12,7 @@ from lab.patching.harm.cases import Harm, Shows
 
 NOTICED = 5.0
 """A client that has not written for so many seconds has seen an outage, and not only a busy machine."""
+WRONG_REPORT = "the report is wrong"
 TOLERANCE = 2.0
 """By how many seconds a measured run's report may differ from the client's pause."""
 RETREAT_LIMIT = 5.0
@@ -94,7 +95,7 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
         for episode in episodes(facts, resource):
             excess = 0 if episode.reported is None else episode.reported - episode.paused
             if abs(excess) > TOLERANCE if harm.is_measured else -excess > NOTICED:
-                yield f"the report is wrong: {resource} {episode}"
+                yield f"{WRONG_REPORT}: {resource} {episode}"
             if shows is Shows.BEFORE_SERVICE and episode.paused > NOTICED:
                 yield f"{resource} was interrupted without need"
 
@@ -139,3 +140,8 @@ def _union(spans: list[tuple[float, float]]) -> list[tuple[float, float]]:
         else:
             merged.append((start, end))
     return merged
+
+
+def is_spoiled_by_clock(step: float, findings: list[str]) -> bool:
+    """A step of the clock, as after a suspension of the machine, makes up a pause. It explains no other finding."""
+    return abs(step) > TOLERANCE and bool(findings) and all(text.startswith(WRONG_REPORT) for text in findings)

@@ -34,8 +34,10 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         administrator = Administrator(harm, site, directory)
         administrator.prepare()
         start = time.time()
+        offset = start - time.monotonic()
         updated = administrator.patch()
         end = time.time()
+        clock_step = end - time.monotonic() - offset
         site.record_rows()
     evidence = read(directory)
     if spoiled := evidence.events("spoiled"):
@@ -58,6 +60,8 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
     findings = list(judge.check(harm, facts))
     if harm.accident is Accident.PEER_TO_FENCE and not evidence.events("fence"):
         findings.append("the lost node was not fenced")
+    if judge.is_spoiled_by_clock(clock_step, findings):
+        return Result(Outcome.SPOILED, [f"the clock was stepped by {clock_step:.0f} s", *findings])
     figures = [f"{name}: {episode}" for name in clients for episode in judge.episodes(facts, name)]
     if facts.retreat_delay is not None:
         figures.append(f"the retreat began {facts.retreat_delay:.1f} s after the failure")
