@@ -1,4 +1,4 @@
-"""Records outages of real corosync clusters that are drawn from seeds. See docs/internals/laboratory.md."""
+"""Records outages of real corosync clusters that are drawn from seeds. See docs/internals/outage-judge.md."""
 
 import argparse
 import os

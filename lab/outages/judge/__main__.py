@@ -1,4 +1,4 @@
-"""Judges `ringbridge analyze` on the recordings of `python3 -m lab.outages`. See docs/internals/laboratory.md."""
+"""Judges `ringbridge analyze` on the recordings of `python3 -m lab.outages`. See docs/internals/outage-judge.md."""
 
 import argparse
 import os
