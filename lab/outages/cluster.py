@@ -305,6 +305,9 @@ class RecordedCluster(Cluster):
         """Starts `tcpdump -i any` on the recorder, and returns once it listens. It ends if that node is fenced."""
         enter = self.nodes[self.plan.recorder].host.enter_network
         command = [*enter, "tcpdump", "-Z", "root", "-i", "any", "-y", self.plan.link_type, "-w", "-"]
+        # Otherwise a recorder that is fenced at once loses its last second, and the fault with it. In this mode each
+        # packet takes a whole snapshot length of the buffer.
+        command += ["--immediate-mode", "--snapshot-length=65535", "--buffer-size=65536"]
         with path.open("wb") as file:
             self._tcpdump = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=PIPE, bufsize=0)
         assert self._tcpdump.stderr

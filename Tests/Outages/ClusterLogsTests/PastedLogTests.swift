@@ -26,6 +26,11 @@ struct PastedLogTests {
         return lines
     }
 
+    @Test(arguments: ["", "elm corosync notice: "]) func shortenedAndExtendedHeaders(_ header: String) throws {
+        let line = "Jan 07 03:14:33 \(header)[TOTEM] A processor failed, forming new configuration.\n"
+        #expect(try reader().read(["paste": line]).events.map(\.kind) == [.tokenLost])
+    }
+
     @Test func markdownsEscapes() throws {
         let text = logText(of: 1).replacing("[", with: "\\[").replacing("]", with: "\\]")
         try expectSame(Array(text.utf8), as: .syslog, "\(text)")

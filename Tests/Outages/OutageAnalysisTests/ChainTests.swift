@@ -150,6 +150,28 @@ import Testing
         #expect(try onlyAlarm(Array(lines)).fired("loggedLossWasBrief"))
     }
 
+    @Test func theStopsAtTheStartOfRgmanagerFailNoService() throws {
+        let stop = "2 fir clurgmgrd[7]: <notice> stop on fs \"data\" returned 2 (invalid argument(s))"
+        #expect(try alarms([stop]).map(\.cause) == ["stop-failed"])
+        #expect(try alarms([stop, "3 fir clurgmgrd[7]: <info> Services Initialized"]).isEmpty)
+    }
+
+    @Test func pacemakerEndsWithTheNewsOfItsOwnFencing() throws {
+        let alarm = try onlyAlarm([
+            "5 fir pacemaker-controld[5]: crit: We were allegedly just fenced by elm for elm!",
+            "5 fir pacemakerd[2]: warning: Shutting cluster down because pacemaker-controld[5] had fatal failure",
+        ])
+        #expect(alarm.summary.hasPrefix("fir was fenced"))
+    }
+
+    @Test func aFailedMonitorPrecedesAFailedStartOfTheSameSecond() throws {
+        let alarm = try onlyAlarm([
+            "5 elm pacemaker-controld[5]: notice: Result of start operation for db on elm: error",
+            "5 fir pacemaker-controld[5]: notice: Result of monitor operation for db on fir: not running",
+        ])
+        #expect(alarm.summary.hasPrefix("the monitor of db failed on fir"))
+    }
+
     @Test func warningsThatNoRuleKnowsAreNoProofOfHealth() throws {
         let report = try Self.analysis(["32 fir pacemaker-controld[5]: error: Something that no release logs"]).report()
         #expect(report.calm == "Cannot tell: no rule knows the errors below" && report.timeline.count == 1)

@@ -158,6 +158,34 @@ import WireFormat
         #expect(Set(RebuiltOutageTests.alarms(analysis.report()).map(\.cause)) == ["unknown"])
     }
 
+    @Test(arguments: [
+        ("mtu-unknown-id", "mtu"), ("pause-then-fenced", "node-paused"), ("reboot", "host-down"),
+        ("short-token-corosync2", "config-mismatch"), ("dead-ring", "link-down"), ("unlisted-node", "unknown"),
+    ])
+    func everyAlarmLeavesTheTrueCauseOpen(_ name: String, _ cause: String) throws {
+        let alarms = try alarms(name, from: .logs)
+        #expect(!alarms.isEmpty && alarms.allSatisfy { $0.candidates.contains(cause) }, "\(alarms.map(\.summary))")
+    }
+
+    @Test func theCrashOfOneNodeIsNotBlamedOnAnother() throws {
+        let crashes = try alarms("multicast-then-crash", from: .packets).filter {
+            !$0.candidates.contains("multicast-blocked")
+        }
+        #expect(crashes.map(\.nodes) == [[1]])
+    }
+
+    @Test func aLaterFenceDoesNotExplainAnEarlierOutage() throws {
+        #expect(try alarms("missing-agent-then-crash", from: .logs).map(\.cause) == ["agent-missing", "daemon-died"])
+    }
+
+    @Test func encryptedPacketsShowNeitherHealthNorARecovery() throws {
+        var analysis = try Self.analysis("pause-then-fenced", from: .packets)
+        analysis.namesCauses = false
+        let report = analysis.report()
+        #expect(report.end.nodes.map(\.state) == ["unknown", "unknown"])
+        #expect(RebuiltOutageTests.alarms(report).map(\.cause) == ["unknown"])
+    }
+
     @Test func aShortTokenDoesNotExplainTheCrashOfAnotherNode() {
         let signs = [seen(.timersDiffer, 2, from: 0), seen(.silent, 3, from: 30), seen(.portClosed, 3, from: 30)]
         #expect(Episode.all(of: signs).map(\.candidates) == [[.configMismatch], [.daemonDied]])

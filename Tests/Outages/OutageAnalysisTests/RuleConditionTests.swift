@@ -62,6 +62,11 @@ import Testing
         // MARK: Several sources
         case .absenceBeganWithATimeout:
             (.recording("earlier-power-loss", .both), .recording("earlier-power-loss", .packets))
+        case .heardOnOneRingOnly: (.recording("dead-ring", .packets), .capture("deaf-node-accused-first"))
+        case .droppedByAShortTimeout: (.recording("short-token-corosync2", .logs), .recording("dead-ring", .logs))
+        case .startedWhileMissed: (.recording("reboot", .logs), .recording("upgrade", .logs))
+        case .lossAfterStuckMulticast: (.recording("multicast-then-crash", .logs), .recording("dead-ring", .logs))
+        case .otherTrafficArrives: (.recording("hang", .packets), .recording("power-loss", .packets))
         case .captureShowsNoRejection:
             (.loggedDeafness(secondsIntoCapture: 1), .loggedDeafness(secondsIntoCapture: 3600))
         case .logsShowOneDirection:
@@ -156,7 +161,7 @@ import Testing
                 loss(ofLast: 2, reforming: [])
             )
         case .neitherSideHears: (isolated, loss(ofLast: 3, reforming: [3]))
-        case .linkCameBack: (linkLoss(lasting: 30), linkLoss(lasting: nil))
+        case .linkCameBack, .ringOutlastedTheLoss: (linkLoss(lasting: 30), linkLoss(lasting: nil))
         case .loggedLossWasBrief, .briefLossOfRunningNode: (linkLoss(lasting: 4), linkLoss(lasting: 30))
         case .ringWasMarkedFaulty:
             (loss(ofLast: 3, reforming: [], [(62, 1, .ringFaulty(ring: 1, isFaulty: true))]), isolated)

@@ -144,6 +144,11 @@ struct LogLine {
             program = .packages
             return true
         }
+        // Posts often keep only the time and `[TOTEM ] message`.
+        if message.starts(with: "["), Self.ringSubsystems.contains(where: message.starts) {
+            program = .corosync
+            return true
+        }
         // libqb's files: `[PID] HOST corosync notice  [TOTEM ] message`, and `[PID] HOST crmd: notice: message` of
         // Pacemaker 1.
         let hasLeadingPID = message.skip("[")
@@ -175,6 +180,11 @@ struct LogLine {
         rest.skipSpaces()
         let hasPID = rest.skip("[") && rest.number() != nil && rest.skip("]")
         if hasPID { message = rest }
+        // Some templates of rsyslog put the level before the colon: `HOST TAG notice: message`.
+        if !hasPID, !hasLeadingPID, program.isOfCluster, Self.syslogLevels.contains(where: rest.word(until: ":").equals)
+        {
+            message = rest
+        }
         let hasColon = message.skip(":")
         // `corosync:amd64` is a package.
         if hasColon, !hasPID, program.isOfCluster, Self.isWordByte(message[0]) { return false }
@@ -184,6 +194,10 @@ struct LogLine {
         let hasValidHost = (omitsHost || !host.isEmpty) && host.count <= 255
         return (hasColon || hasPID || hasLeadingPID) && hasValidHost
     }
+
+    private static let ringSubsystems: [StaticString] = ["[TOTEM", "[KNET", "[QUORUM]", "[VOTEQ", "[MAIN  ]"]
+
+    private static let syslogLevels: [StaticString] = ["debug", "info", "notice", "warning", "err", "crit"]
 
     private static let dpkgActions: [StaticString] = [
         "status ", "configure ", "install ", "upgrade ", "remove ", "purge ", "trigproc ", "startup ",

@@ -57,6 +57,7 @@ extension MessageRule {
             MessageRule("Scheduling shutdown of node {}") { .pacemaker(.shutdownRequested(node: $0.word(0))) },
             // pengine/allocate.c:1278@pcmk1-7
             MessageRule("Scheduling Node {} for shutdown") { .pacemaker(.shutdownRequested(node: $0[0])) },
+            MessageRule("stonith resource {} active on {} nodes") { .pacemaker(.fenceDevice(resource($0[0]))) },
             // lib/pengine/native.c:70@pcmk1-2
             MessageRule("Resource {}::{}:{} appears to be active on") {
                 .pacemaker(.activeTwice(resource: resource($0[2])))

@@ -49,16 +49,18 @@ struct Chains {
             case failure(ResourceHistory.Failure)
             case fence(Fence)
         }
-        var links: [(time: Int64, link: Link)] = resources.failures.map { ($0.event.time, .failure($0)) }
+        var links: [(time: Int64, link: Link)] = resources.failures.map { (resources.rank(of: $0), .failure($0)) }
         for index in events.indices {
-            if let cause = incident(ofLine: index, ChainRules.causes) {
+            // A fence device that is active twice has no data to corrupt.
+            if let cause = incident(ofLine: index, ChainRules.causes), !resources.isFenceDevice(cause.resource ?? "") {
                 links.append((events[index].time, .cause(cause)))
             }
             if let death = incident(ofLine: index, ChainRules.deaths) {
                 links.append((events[index].time, .death(death)))
             }
         }
-        links += fences.map { ($0.begin, .fence($0)) }
+        // By another clock, the request can precede the decision, and the failure that led to it.
+        links += fences.map { (min($0.decision?.event.time ?? $0.begin, $0.begin + Episode.slack), .fence($0)) }
         for (_, link) in links.sorted(by: { $0.time < $1.time }) {
             switch link {
             case .cause(let cause): linkCause(cause)
@@ -292,7 +294,9 @@ struct Chains {
             $0.time <= until ? $0.index : nil
         }
         let fence = latestFence(of: outage.host, at: time + Self.nextStep).flatMap { fence, index in
-            time <= fence.last + Self.nextStep && (outage.beginning == .nodeLost || !fence.wasMember) ? index : nil
+            // A cause precedes its effect.
+            let followsLoss = !fence.wasMember && incidents[index].time <= time + Episode.slack
+            return time <= fence.last + Self.nextStep && (outage.beginning == .nodeLost || followsLoss) ? index : nil
         }
         let own = recovery(at: time) { $0.involved.contains(outage.host) }
         let fault =
@@ -363,6 +367,18 @@ struct Chains {
 }
 
 extension ResourceHistory {
+    /// The time by which a failure is ordered. A recovery can be quicker than the logs' clocks are exact, but a start
+    /// elsewhere always follows the monitor that failed.
+    fileprivate func rank(of failure: Failure) -> Int64 {
+        let time = failure.event.time
+        guard failure.operation.action == .start else { return time }
+        let monitor = failures.from(time, by: \.event.time).prefix(Incident.listLimit).first {
+            $0.operation.action == .monitor && $0.operation.resource == failure.operation.resource
+                && $0.event.host != failure.event.host && $0.event.time - time <= ClockTime.resolution
+        }
+        return monitor.map { $0.event.time + 1 } ?? time
+    }
+
     /// Whether a single outage covers the whole interval.
     fileprivate func isDown(_ resource: String, from: Int64, until: Int64) -> Bool {
         outages[..<outages.from(from + 1, by: \.from.time).startIndex].suffix(256).contains {

@@ -190,7 +190,7 @@ extension ChainRules {
             [.pacemakerDied],
             "Pacemaker ended on {node} after a fatal error: {line}",
             advice: "correct that error, and start Pacemaker again"
-        ) { $0.kind == .pacemaker(.gaveUp) },
+        ) { $0.kind == .pacemaker(.gaveUp) && $0.witness.kind != .pacemaker(.toldFenced) },
     ]
 
     /// Trouble of a host is a finding only if it triggers no other.

@@ -238,14 +238,20 @@ struct PresenceEvidence {
                     + "as one would if only corosync had ended (unless ICMP is filtered)"
             )
         }
-        if refusals.isEmpty,
-            let sign = nonClusterPacket(
-                of: sender.address,
-                onset.time + Threshold.lastPackets,
-                until.time - Threshold.bootTraffic * (gap.after == nil ? 0 : 1)
+        let quiet = (
+            from: onset.time + Threshold.lastPackets,
+            until: until.time - (gap.after == nil ? 0 : Threshold.bootTraffic)
+        )
+        if refusals.isEmpty, let sign = nonClusterPacket(of: sender.address, quiet.from, quiet.until) {
+            let traffic = analysis.network.stations[NetworkWatch.Place(input: 0, address: sender.address)]
+            let rule = Rule(
+                .otherTrafficArrives,
+                when: !roster.recorders.isEmpty && !roster.recorders.contains(host)
+                    && traffic?.otherIPTraffic.all.overlapping(quiet.from, quiet.until).isEmpty == false,
+                .rulesOut([.nodeIsolated]),
+                "the packets of other programs on the host still reached the recorder"
             )
-        {
-            note(.hostAnswers, sign, "\(sender.address) still sent ARP or other traffic")
+            note(.hostAnswers, sign, "\(sender.address) still sent ARP or other traffic", by: rule)
         }
         if hasQueue {
             note(.resumed, gap.after, "on its return \(name) answered the pings that had queued up for it")

@@ -121,6 +121,11 @@ public struct Incident: Sendable {
                 || consequences.prefix(Self.chainLimit).contains { disruptions.contains($0.kind) })
     }
 
+    /// Whether it is a guess that a node is kept out, although no ring was seen to drop or await one.
+    var isUnseenLoss: Bool {
+        isLoss && confidence == .probable && !has(.membershipChanged, .quorumLost, .ringStalled, .resourceDown)
+    }
+
     /// The hosts that a ring was formed without.
     var dropped: [Host] {
         consequences.prefix(Self.chainLimit).filter { $0.kind == .membershipChanged }.flatMap(\.hosts)

@@ -149,7 +149,7 @@ struct IncidentWriter {
             case .foreignRing, .sharedNodeID, .settingDiffers: episode.lead.text
             case .absent: "the ring lacks \(name)"
             case .hearsNobody: "\(name) lost contact with all other nodes"
-            case .restarted: "\(name) was restarted without leaving the ring"
+            case .restarted, .appeared: "\(name) was restarted without leaving the ring"
             case .stalled, .gathered: "the ring stalled"
             case .unmissed: "corosync on \(name) ended without keeping the ring waiting"
             case .portClosed: "corosync on \(name) ended"

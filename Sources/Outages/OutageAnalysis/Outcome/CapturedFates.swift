@@ -1,3 +1,5 @@
+import ClusterLogs
+
 /// The state of each node at the end of a capture.
 struct CapturedFates {
     let analysis: CaptureAnalysis
@@ -53,6 +55,7 @@ struct CapturedFates {
             guard let loss = evidence.views.last, !loss.left.isEmpty else { continue }
             fates[host] = Fate(.running, "has no quorum", Sighting(loss.moment), isMissing: true)
         }
+        if analysis.tokens.count == 0, analysis.recording.encrypted > 0 { doubtUnreadable(&fates) }
         for view in analysis.legacy.views { note(view.members.map(Host.node), .running, "a member", view.moment) }
         for departure in analysis.legacy.departures
         where departure.moment.time >= fates[.node(departure.node)]?.time ?? 0 {
@@ -66,6 +69,21 @@ struct CapturedFates {
             )
         }
         return fates
+    }
+
+    /// Encrypted packets show that corosync runs, but not that the ring has taken a node back.
+    private func doubtUnreadable(_ fates: inout [Host: Fate]) {
+        let isReported = fates.values.contains(where: \.isMissing) || !analysis.log.events.isEmpty
+        let disruption = isReported ? nil : outline.whole.lastDisruption
+        for (host, fate) in fates where fate.state == .running && !fate.isMissing {
+            if let disruption, disruption.hosts.isEmpty || disruption.hosts.contains(host) {
+                let since = Moment(time: disruption.from, frame: disruption.frames.first ?? 0)
+                let text = "encrypted packets show a disruption, but no recovery"
+                fates[host] = Fate(.unknown, text, Sighting(since), isMissing: true)
+            } else {
+                fates[host] = Fate(.unknown, "sends encrypted packets", fate.sighting)
+            }
+        }
     }
 
     /// Why the nodes that were last seen in the ring may be out of service.

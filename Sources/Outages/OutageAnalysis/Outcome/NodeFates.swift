@@ -22,6 +22,8 @@ struct NodeFates {
         var isShuttingDown = false
         /// Whether it has met no other node since its start.
         var isAlone = false
+        /// Since its start.
+        var hasHadQuorum = false
     }
 
     private let analysis: CaptureAnalysis
@@ -67,8 +69,9 @@ struct NodeFates {
         var fates: [Host: Fate] = [:]
         for host in roster.members.union(nodes.keys).union(captured.keys) {
             let logged = fate(of: host, main)
+            let isUnreadable = captured[host].map { $0.state == .unknown && !$0.isMissing } ?? false
             let isDecided = logged.map {
-                $0.state == .down || $0.state == .stopped || $0.time > captured[host]?.time ?? 0
+                $0.state == .down || $0.state == .stopped || isUnreadable || $0.time > captured[host]?.time ?? 0
             }
             fates[host] =
                 isDecided == true ? logged : captured[host] ?? logged ?? Fate(.unknown, "no membership is shown", nil)
@@ -77,8 +80,9 @@ struct NodeFates {
             }
         }
         // Peers that never admit a node log no ring, so their logs may show nothing of its absence.
-        guard roster.members.contains(where: { fates[$0]?.state == .unknown }) else { return fates }
-        for (host, node) in nodes where node.isAlone && fates[host]?.state == .running && !mayStillJoin(node) {
+        let hasUnknownPeer = roster.members.contains { fates[$0]?.state == .unknown }
+        for (host, node) in nodes where node.isAlone && fates[host]?.state == .running {
+            guard !node.hasHadQuorum || hasUnknownPeer && !mayStillJoin(node) else { continue }
             guard let ring = node.ring else { continue }
             fates[host] = Fate(.running, "alone since its start", ring.sighting, isMissing: true)
         }
@@ -167,6 +171,7 @@ struct NodeFates {
             node.quorumLoss = nil
             node.tokenLoss = nil
             node.isAlone = true
+            node.hasHadQuorum = false
         case .stopping, .exited(status: 0): node.end = node.end ?? fate(.stopped, "stopped cleanly")
         case _ where ChainRules.rejections.contains(event.kind), .configVersion, .cman(.joinRefused(nil)):
             node.end = fate(.down, "its start failed")
@@ -195,6 +200,7 @@ struct NodeFates {
         case .tokenLost: node.tokenLoss = event.time
         case .quorum(false): node.quorumLoss = node.quorumLoss ?? sighting
         case .quorum(true):
+            node.hasHadQuorum = true
             node.quorumLoss = nil
             // Without member lists, quorum is all that a node logs of its own membership.
             if node.ring == nil, node.end == nil { node.report = fate(.running, "quorate") }

@@ -3,7 +3,7 @@ enum Confidence: Comparable {
     case shown
     /// The fault was seen to begin, but its cause or its hosts follow from circumstances.
     case probable
-    /// The evidence is only circumstantial, because the fault predates the capture.
+    /// The evidence is only circumstantial, because the fault predates the capture, or the outcome does not show it.
     case unconfirmed
 }
 

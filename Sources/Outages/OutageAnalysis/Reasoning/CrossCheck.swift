@@ -25,6 +25,54 @@ struct CrossCheck {
         consultCapture(&evidence)
         comparePingSizes(&evidence)
         consultEarlierLines(&evidence)
+        allowForShortTimeouts(&evidence)
+        findQuickRestarts(&evidence)
+        allowForBlockedMulticast(&evidence)
+    }
+
+    private func allowForBlockedMulticast(_ evidence: inout Evidence) {
+        let stuck = evidence.observations.filter { $0.suggests.contains(.multicastBlocked) }
+            .sorted { $0.until < $1.until }
+        evidence.refine(.silent, .groupSilent, .hearsNobody, .halfConnected, .pairApart) { seen in
+            seen.apply(
+                .lossAfterStuckMulticast,
+                when: stuck.from(seen.from - timeouts.onset, by: \.until).first?.from ?? .max < seen.from,
+                .adds([.multicastBlocked]),
+                "joins are multicast too, so a ring whose multicast fails falls apart at its next change",
+                also: .bystanders()
+            )
+        }
+    }
+
+    private func allowForShortTimeouts(_ evidence: inout Evidence) {
+        let mismatches = evidence.observations.filter { $0.sign == .timersDiffer && !$0.isFromPings }
+            .sorted { $0.until < $1.until }
+        evidence.refine(.logEnds, .silent) { seen in
+            let mismatch = mismatches.from(seen.from - Episode.slack, by: \.until).first
+            seen.apply(
+                .droppedByAShortTimeout,
+                when: seen.frames.isEmpty && !analysis.usesKnet && mismatch?.from ?? .max < seen.from
+                    && seen.until - seen.from < timeouts.onset,
+                seen.sign == .silent ? .adds([.configMismatch]) : .admits([.configMismatch]),
+                "a node with a short timeout can drop a healthy one, which is fenced before it notices",
+                also: .settings([.timeouts]),
+                .bystanders()
+            )
+        }
+    }
+
+    /// A rotated log does not show that corosync had been running before its start. The logs of its peers do.
+    private func findQuickRestarts(_ evidence: inout Evidence) {
+        let exclusions = evidence.observations.filter { $0.sign == .excluded }.sorted { $0.until < $1.until }
+        evidence.refine(.appeared) { seen in
+            let next = exclusions.from(seen.from, by: \.until).first
+            seen.apply(
+                .startedWhileMissed,
+                when: seen.frames.isEmpty && next?.hosts == seen.hosts && next?.from ?? .max < seen.from,
+                .leaves([.hostDown, .daemonDied]),
+                "corosync started while the ring was still waiting for its previous instance"
+            )
+        }
     }
 
     /// A capture that begins late does not show how a node left, but the logs do.
@@ -160,16 +208,28 @@ struct CrossCheck {
     private func allowForDeadRing(_ evidence: inout Evidence) {
         let usesKnet = analysis.usesKnet
         let faults: [Int64] = analysis.log.events.compactMap { event in
-            guard case .ringFaulty(_, true) = event.kind else { return nil }
+            guard case .ringFaulty = event.kind else { return nil }
             return event.time
         }
         evidence.refine(.silent) { seen in
             let fault = faults.from(seen.from - Threshold.nearby, by: \.self).first ?? .max
             seen.apply(
                 .ringWasMarkedFaulty,
-                when: !usesKnet && seen.isOnlyLogged && fault < seen.from + Threshold.faultyMark,
+                when: !usesKnet && seen.isOnlyLogged && fault < seen.from + timeouts.detection,
                 .adds([.linkDown]),
                 "corosync 2 can mark the wrong ring as faulty, and then loses the node whose other ring is dead"
+            )
+        }
+        evidence.refine(.halfConnected, .silent) { seen in
+            let addresses = seen.hosts.prefix(1).flatMap { roster.addresses[$0] ?? [] }
+            guard !seen.isOnlyLogged else { return }
+            let heard = addresses.count { analysis.traffic[$0]?.last?.time ?? 0 > seen.from }
+            seen.apply(
+                .heardOnOneRingOnly,
+                when: !usesKnet && heard <= 1 && roster.addresses.values.contains { $0.count > 1 }
+                    && (seen.sign == .halfConnected || seen.until - seen.from < timeouts.token),
+                seen.sign == .silent ? .admits([.linkDown]) : .adds([.linkDown]),
+                "redundant rings alternate, so a node with a dead ring is heard, but misses messages"
             )
         }
     }
@@ -324,8 +384,6 @@ private enum Threshold {
     static let passingLoss = 8 * Span.second
     /// A capture shows within this time that the quorum server does not answer.
     static let serverNoticed = 10 * Span.second
-    /// corosync 2 can mark a ring as faulty this long after it has lost a node.
-    static let faultyMark = 4 * Span.second
     /// A packet that was sent this long before a break was noticed would have drawn an ICMP error.
     static let rejectionLead = 4 * Span.second
 }

@@ -40,7 +40,11 @@ struct Diagnosis {
         let isSplit = outline.chapters.count > 1 && (analysis.chapterPackets != nil || outline.cutsInCapture.isEmpty)
         var found = analysis.namesCauses ? causes(analysis, events, outline, isSplit: isSplit) : []
         OutcomeFindings(outcome: outcome, events: events, roster: roster, wording: wording).complete(&found)
-        for index in found.indices { found[index].add(versions.changes(before: found[index])) }
+        let areAllRunning = outcome.nodes.values.allSatisfy { $0.state == .running && !$0.isMissing }
+        for index in found.indices {
+            found[index].add(versions.changes(before: found[index]))
+            if areAllRunning, found[index].isUnseenLoss { found[index].confidence = .unconfirmed }
+        }
         incidents = Incident.folded(found)
         incidents += RecordingFindings(
             analysis: analysis,

@@ -83,6 +83,7 @@ struct Episode {
 
     /// The hosts at fault: none unless all candidates have the same.
     var culprits: [Host] {
+        if candidates.isSubset(of: [.daemonDied, .hostDown]), hosts.count == 1, !isDisputed { return hosts }
         let witnesses = candidates.compactMap { cause in observations.first { $0.suggests.contains(cause) } }
         return isDisputed || observations.contains { $0.mayBeBystanders && !$0.suggests.isDisjoint(with: candidates) }
             || Set(witnesses.map(\.hosts).filter { !$0.isEmpty }).count > 1 ? [] : hosts
@@ -251,7 +252,9 @@ struct Episode {
         {
             return false
         }
-        let disturbsAll = !candidates.isDisjoint(with: [
+        // A node whose log ends may also have failed by itself.
+        if other.has(.logEnds), other.lead.has(.droppedByAShortTimeout) { return false }
+        let disturbsAll = !other.admitted(of: candidates).isDisjoint(with: [
             .foreignCluster, .duplicateNodeID, .multicastBlocked, .mtu, .duplicateAddress,
         ])
         let mayShareHosts =

@@ -13,6 +13,8 @@ struct RingDiagnosis {
     private(set) var aftermath: [Consequence] = []
     /// Whether each host had quorum in the end, where that could be worked out.
     private(set) var quorumVerdicts: [Host: Bool] = [:]
+    /// The latest sign of trouble other than a clean stop or a start, whatever its cause.
+    private(set) var lastDisruption: Observation?
 
     init(_ analysis: CaptureAnalysis, in chapter: Chapter, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.roster = roster
@@ -22,6 +24,7 @@ struct RingDiagnosis {
         var episodes = Episode.all(of: evidence.observations, timeouts)
         inferViews(episodes, analysis)
         let orphans = attachConsequences(to: &episodes, analysis)
+        lastDisruption = episodes.last { $0.severity != .notice && $0.topic != .link }?.lead
         let start = min(evidence.start.time, analysis.log.hosts.map(\.first).min() ?? .max)
         let assessor = Assessor(episodes, roster, timeouts, since: start)
         // A fault that is in progress when a chapter begins was diagnosed in the previous chapter.

@@ -34,7 +34,7 @@ struct Rule: Sendable, Hashable {
         case outsiderIsAccused, outsiderIsIgnored, newcomersExpectFewerVotes
         // Silences and gatherings
         case leaveMayBeUnreadable, leftRightAfterJoining, gatheringDespiteContact, severalAreAbsent
-        case portClosedAfterTimeToBoot
+        case portClosedAfterTimeToBoot, otherTrafficArrives
         // Settings and identities in packets
         case unreadableRingsStayApart, ringsTriedToMerge, joinsAreIgnored, multicastIsOpenToAll
         case senderHasNoReadableID
@@ -51,12 +51,12 @@ struct Rule: Sendable, Hashable {
         case settingsAgree, sidesKeepReforming, logsShowNoICMPOrARP, knetGivesUpBothEnds, heardAndHearing
         case twoNodesHearEachOther, heardButNotHearing, hearingButNotHeard, hearingSomeNodes, stillGathering
         case neitherSideHears, pingsOutlastedTheToken
-        case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, logsShowOneDirection
+        case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, ringOutlastedTheLoss, logsShowOneDirection
         // Cross-checks between observations
         case pingsHaveOneSize, pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
-        case breakEndsWithTheLosses, breakAmidLosses, unseenMembers
+        case breakEndsWithTheLosses, breakAmidLosses, lossAfterStuckMulticast, unseenMembers
         case ringWasMarkedFaulty, quorumServerIsSilentToo, rejectionsWouldBeUnseen, captureShowsNoRejection
-        case absenceBeganWithATimeout
+        case absenceBeganWithATimeout, heardOnOneRingOnly, droppedByAShortTimeout, startedWhileMissed
         // Captures from both ends
         case oneDirectionArrived, sidesShareANode, oneSideIsOneNode, bothSidesAreGroups, breakHasEnded
         // Episodes

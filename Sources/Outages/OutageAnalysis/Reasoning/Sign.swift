@@ -77,7 +77,7 @@ enum Sign: Int, Comparable, CaseIterable {
         case .restarted: (.presence, [.hostDown, .daemonDied], Self.stops)
         case .carrierLost: (.presence, [], [.nodeIsolated, .linkDown])
         case .lostOnTheWay: (.presence, [], [])
-        case .ranOn: (.presence, [], Cause.network.union([.linkDown]))
+        case .ranOn: (.presence, [], Cause.network.union([.linkDown, .nodeOverloaded]))
         case .pairApart:
             (
                 .presence, [.pairBlocked, .configMismatch],

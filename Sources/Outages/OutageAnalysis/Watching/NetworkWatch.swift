@@ -32,6 +32,8 @@ struct NetworkWatch {
         var hasMovedInARP = false
         /// When its kernel or another program was heard.
         var otherTraffic = Bounded<Period>(limit: 1024)
+        /// The same without ARP and ICMP, which often pass a firewall.
+        var otherIPTraffic = Bounded<Period>(limit: 1024)
     }
 
     /// A client's attempts to reach corosync-qnetd since that last sent data.
@@ -77,6 +79,7 @@ struct NetworkWatch {
             header,
             hardware: claim?.hardware ?? (isCluster && packet.earlierRecording == nil ? header.source : nil),
             isARP: claim != nil,
+            isICMP: packet.content.kind == .icmp,
             isCluster: isCluster,
             at: Moment(packet)
         )
@@ -146,11 +149,13 @@ extension NetworkWatch.Station {
         _ header: LinkHeader,
         hardware new: UInt64?,
         isARP: Bool,
+        isICMP: Bool,
         isCluster: Bool,
         at now: Moment
     ) {
         if header.isOutgoing == true { outgoing += 1 } else if header.isOutgoing == false { incoming += 1 }
         if isCluster { lastClusterPacket = now } else { otherTraffic.note(now, pause: HostTime.arpRetry) }
+        if !isCluster, !isARP, !isICMP { otherIPTraffic.note(now, pause: HostTime.arpRetry) }
         guard let new else { return }
         if let hardware, hardware != new {
             moves.note(now, pause: Threshold.addressMoves)

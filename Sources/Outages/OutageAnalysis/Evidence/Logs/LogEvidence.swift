@@ -92,23 +92,21 @@ struct LogEvidence {
         }
     }
 
-    /// corosync 3 warns after three quarters of its own token timeout. If one member keeps timing out before any other
-    /// has even warned, its timeout is shorter.
+    /// If one member keeps timing out before any other has done so, or has even warned, its timeout is shorter.
     private func addLoneTimeouts(to evidence: inout Evidence) {
-        let warnings = log.events.filter { if case .tokenLate = $0.kind { true } else { false } }
+        let warnings = log.events.filter { if case .tokenLate = $0.kind { true } else { $0.kind == .tokenLost } }
         for run in warnings.runs({ $1.time - $0[$0.count - 1].time < timeouts.pause }) {
             let own = run.prefix { $0.host == run[0].host }
             let length = own[own.count - 1].time - own[0].time
             func repeats(_ moments: [Moment]) -> Bool {
-                moments.from(own[0].time, by: \.time).dropFirst(Threshold.loneTimeouts - 1).first?.time ?? .max <= own[
-                    0
-                ].time + length
+                let last = moments.from(own[0].time, by: \.time).dropFirst(Threshold.loneTimeouts - 1).first
+                return last?.time ?? .max <= own[0].time + length
             }
             guard let state = states[roster[own[0]]], repeats(state.timeouts), state.pauses.isEmpty,
                 states.values.count(where: { repeats($0.reformations) }) > 2
             else { continue }
             var early = LogQuotes(roster: roster, wording: wording).observation(.timersDiffer, own[0], after: length)
-            early.text += ", \(own.count) times, and no other node did"
+            early.text += " again and again, and no other node did"
             early.settings = [.timeouts]
             evidence.observations.append(early.inferred)
         }
@@ -245,9 +243,10 @@ struct LogEvidence {
                 )
                 end.apply(
                     .corosync2WaitsSilently,
-                    when: !hasKnet && state.settings[.version] != "3" && roster.members.count > 2,
+                    when: !hasKnet && state.settings[.version] != "3" && roster.members.count > 2
+                        && gap.until.time - gap.onset.time < timeouts.detection + timeouts.consensus,
                     .admits([.oneWay]),
-                    "corosync 2 logs nothing while it waits for nodes that do not hear it"
+                    "corosync 2 logs nothing until it has given up waiting for nodes that do not hear it"
                 )
                 end.apply(
                     .systemdWouldLogACrash,

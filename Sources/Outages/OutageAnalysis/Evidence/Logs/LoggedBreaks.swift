@@ -21,7 +21,8 @@ struct LoggedBreaks {
         let hasPaused =
             states[host]?.pauses.from(seen.from, by: \.time).first?.time ?? .max <= seen.until + Episode.slack
         let isHarmless = !states.values.contains { state in
-            state.views.from(seen.from, by: \.moment.time).first?.moment.time ?? .max <= seen.until
+            state.views.from(seen.from, by: \.moment.time).prefix { $0.moment.time <= seen.until }
+                .contains { !$0.left.isEmpty }
                 || state.removals.from(seen.from, by: \.time).first?.time ?? .max <= seen.until
         }
         let isBrief = (!seen.isOpen || isHarmless) && seen.until - seen.from < Threshold.briefLoss && !hasPaused
@@ -36,6 +37,13 @@ struct LoggedBreaks {
             when: seen.sign == .hearsNobody,
             .adds(Cause.deafness),
             "corosync logs neither ICMP errors nor ARP"
+        )
+        seen.apply(
+            .ringOutlastedTheLoss,
+            when: seen.isOnlyLogged && !seen.isOpen && isHarmless && !hasPaused && states[host]?.usesKnet == true
+                && states[host].map { seen.covers($0.ends) } == false,
+            .leaves(Cause.poorService.union([.nodeIsolated, .nodePaused])),
+            "the link came back before the ring had dropped a node, and corosync was not restarted"
         )
         guard seen.sign == .silent, !hasPaused, let state = states[host],
             seen.covers(state.activity, before: ClockTime.resolution)

@@ -20,7 +20,7 @@ struct LoggedOutsiders {
         guard let main = running.max(by: { rank($0) < rank($1) }) else { return }
         let rejecting = running.filter { $0.rejections.count >= 2 }
         let outsiders = running.filter {
-            $0.host != main.host && $0.started != nil && $0.members != [] && !$0.met.contains(main.host)
+            $0.host != main.host && $0.started != nil && $0.members != [] && !$0.hasMet(main)
         }
         let (settings, sender) = Self.reason(for: rejecting.flatMap(\.rejections))
         // A node without encryption checks no digest.

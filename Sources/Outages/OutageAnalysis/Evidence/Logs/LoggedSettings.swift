@@ -30,18 +30,18 @@ struct LoggedSettings {
                 let started: Int64 = group.compactMap { $0.started?.time }.max() ?? 0
                 return (group.count, -Moment(time: started).time, value)
             }
-            guard let usual = groups.keys.max(by: { rank($0) < rank($1) }), let peers = groups[usual]?.map(\.host)
+            guard let usual = groups.keys.max(by: { rank($0) < rank($1) }), let peers = groups[usual]
             else { continue }
             for (odd, value) in zip(running, values) {
                 // Over udpu, nodes with different nodelists can form a ring whose messages never arrive.
                 let isStuck =
                     setting == .nodelist && odd.settings[.transport] == "udpu" && !odd.isQuorate && !odd.hasLostQuorum
-                let isKeptOut = isStuck || !odd.met.isSuperset(of: peers)
+                let isKeptOut = isStuck || !peers.allSatisfy(odd.hasMet)
                 guard let value, value != usual, setting == .timeouts || isKeptOut, reported.insert(odd.host).inserted
                 else { continue }
                 let text =
                     "the \(setting.phrase) is \(value.visible) on \(wording.host(odd.host)), "
-                    + "and \(usual.visible) on \(wording.hosts(peers))"
+                    + "and \(usual.visible) on \(wording.hosts(peers.map(\.host)))"
                     + (odd.started.map { ", since the start at \(Citation($0).text)" } ?? "")
                 let since = odd.started.map { Moment(time: $0.time) } ?? evidence.start
                 var difference = Observation(

@@ -337,7 +337,8 @@ struct NodeLogReader {
         evidence.observations += state.lateTokens.dropLast(waitedForJoin ? 1 : 0)
         state.lateTokens = []
         if let since = state.tokenLost {
-            let text = "the ring stalled for \(Wording.duration(now.time - since.time))"
+            let length = now.time - since.time
+            let text = length > 0 ? "the ring stalled for \(Wording.duration(length))" : "the ring stalled briefly"
             evidence.consequences.append(
                 Consequence(kind: .ringStalled, moment: since, text: text, line: state.tokenLine)
             )

@@ -69,6 +69,11 @@ struct NodeLogState {
     /// The settings of its latest earlier run in which it had met other nodes, and those nodes.
     var former: (settings: [Setting: String], peers: Set<Host>)?
 
+    /// Rings list node ids, so a writer whose id is unknown counts as one of the members of its own rings.
+    func hasMet(_ other: NodeLogState) -> Bool {
+        other.host.node == nil ? !met.isDisjoint(with: other.met) : met.contains(other.host)
+    }
+
     mutating func lose(_ peer: Host, since: Moment, _ event: LogEvent) {
         open[peer] = Break(
             asker: host,
