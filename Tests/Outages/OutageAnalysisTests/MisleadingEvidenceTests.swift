@@ -152,7 +152,8 @@ import WireFormat
         #expect(try alarms("duplicate-id", from: .logs).map(\.cause) == ["duplicate-node-id"])
     }
 
-    @Test(arguments: ["duplicate-id", "qdevice"]) func theLastRingNeedNotBeInService(_ name: String) throws {
+    @Test(arguments: ["duplicate-id", "qdevice", "config-version"])
+    func theLastRingNeedNotBeInService(_ name: String) throws {
         var analysis = try Self.analysis(name, from: .packets)
         analysis.namesCauses = false
         #expect(Set(RebuiltOutageTests.alarms(analysis.report()).map(\.cause)) == ["unknown"])
@@ -172,6 +173,12 @@ import WireFormat
             !$0.candidates.contains("multicast-blocked")
         }
         #expect(crashes.map(\.nodes) == [[1]])
+    }
+
+    @Test func aLogThatEndsSoonAfterAStartShowsNoJoin() throws {
+        var analysis = try Self.analysis("unlisted-node-beside-a-ring", from: .logs)
+        analysis.namesCauses = false
+        #expect(RebuiltOutageTests.alarms(analysis.report()).map(\.nodes) == [[2]])
     }
 
     @Test func aLaterFenceDoesNotExplainAnEarlierOutage() throws {

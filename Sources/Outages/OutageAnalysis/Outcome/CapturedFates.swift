@@ -44,6 +44,13 @@ struct CapturedFates {
             else { continue }
             leave(fact.hosts, "out of touch", Moment(time: fact.from, frame: fact.frames.first ?? 0))
         }
+        // corosync also leaves cleanly if it finds that it must not stay.
+        for view in evidence.views where view.ring != nil && !view.isLogged {
+            for host in view.joined where fates[host]?.state == .stopped {
+                guard let goodbye = fates[host], goodbye.time - view.moment.time < DaemonTime.reaction else { continue }
+                fates[host] = Fate(.unknown, "left right after it had joined", goodbye.sighting, isMissing: true)
+            }
+        }
         let running = fates.values.count { $0.state == .running }
         if let (text, since) = doubt(observations, running: running, end: end.time),
             !fates.values.contains(where: \.isMissing)
@@ -75,12 +82,13 @@ struct CapturedFates {
     private func doubtUnreadable(_ fates: inout [Host: Fate]) {
         let isReported = fates.values.contains(where: \.isMissing) || !analysis.log.events.isEmpty
         let disruption = isReported ? nil : outline.whole.lastDisruption
-        for (host, fate) in fates where fate.state == .running && !fate.isMissing {
-            if let disruption, disruption.hosts.isEmpty || disruption.hosts.contains(host) {
+        let isOfRing = disruption?.hosts.allSatisfy { fates[$0] == nil } ?? false
+        for (host, fate) in fates where !fate.isMissing {
+            if let disruption, isOfRing ? fate.state == .running : disruption.hosts.contains(host) {
                 let since = Moment(time: disruption.from, frame: disruption.frames.first ?? 0)
                 let text = "encrypted packets show a disruption, but no recovery"
                 fates[host] = Fate(.unknown, text, Sighting(since), isMissing: true)
-            } else {
+            } else if fate.state == .running {
                 fates[host] = Fate(.unknown, "sends encrypted packets", fate.sighting)
             }
         }

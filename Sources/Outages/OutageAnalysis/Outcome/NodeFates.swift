@@ -125,7 +125,7 @@ struct NodeFates {
             let hasLeft = node.report?.state == .stopped || node.report?.state == .down && isByPartner
             let hasLeftSince = hasLeft && node.report?.time ?? 0 > ring.sighting.time
             if ring.members.isDisjoint(with: main.members), !hasLeftSince {
-                return Fate(mayStillJoin(node) ? .unknown : .down, "in a separate ring", ring.sighting)
+                return Fate(mayStillJoin(node) ? .unknown : .down, "in a separate ring", ring.sighting, isMissing: true)
             }
             if host.isName, ring.members == main.members {
                 return Fate(.running, "one of the nodes above", ring.sighting)
@@ -135,8 +135,9 @@ struct NodeFates {
             return node.report ?? node.manager
         }
         // A log that ends with the start shows no more than that the node had not joined yet.
-        let isApart = main != nil && !host.isName && !mayStillJoin(node)
-        return Fate(isApart ? .down : .unknown, "started, and not seen to join", started)
+        let isApart = main != nil && !host.isName
+        let state: EndState = isApart && !mayStillJoin(node) ? .down : .unknown
+        return Fate(state, "started, and not seen to join", started, isMissing: isApart)
     }
 
     private mutating func process(_ fence: Fence) {
