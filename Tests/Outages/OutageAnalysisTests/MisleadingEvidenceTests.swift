@@ -181,6 +181,16 @@ import WireFormat
         #expect(RebuiltOutageTests.alarms(analysis.report()).map(\.nodes) == [[2]])
     }
 
+    @Test func aSettingThatARestartKeptDoesNotDiffer() throws {
+        #expect(try alarms("key", from: .logs).map(\.setting) == ["key"])
+    }
+
+    @Test(arguments: [("dead-link-then-crash", "daemon-died"), ("pacemaker-crash-then-power-loss", "pacemaker-died")])
+    func anInexactClockDoesNotMakeTheResetItsOwnCause(_ name: String, _ cause: String) throws {
+        let fenced = try alarms(name, from: .logs).first { $0.outcome?.contains("was fenced") == true }
+        #expect(fenced?.cause == cause)
+    }
+
     @Test func aLaterFenceDoesNotExplainAnEarlierOutage() throws {
         #expect(try alarms("missing-agent-then-crash", from: .logs).map(\.cause) == ["agent-missing", "daemon-died"])
     }

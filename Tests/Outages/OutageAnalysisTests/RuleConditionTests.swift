@@ -67,6 +67,8 @@ import Testing
         case .startedWhileMissed: (.recording("reboot", .logs), .recording("upgrade", .logs))
         case .lossAfterStuckMulticast: (.recording("multicast-then-crash", .logs), .recording("dead-ring", .logs))
         case .otherTrafficArrives: (.recording("hang", .packets), .recording("power-loss", .packets))
+        case .lossOnASlowLink: (.recording("slow-link", .packets), .recording("hang", .packets))
+        case .pingTimeoutIsShort: (.recording("slow-link", .logs), linkLoss(lasting: nil))
         case .captureShowsNoRejection:
             (.loggedDeafness(secondsIntoCapture: 1), .loggedDeafness(secondsIntoCapture: 3600))
         case .logsShowOneDirection:

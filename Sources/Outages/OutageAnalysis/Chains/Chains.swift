@@ -129,6 +129,15 @@ struct Chains {
     }
 
     private mutating func linkCause(_ cause: Incident) {
+        // Each new ring starts an election.
+        if cause.candidates == [.electionLoop], cause.hosts.isEmpty,
+            let unrest = recent(at: cause.time + timeouts.onset).first(where: {
+                $0 < ringFaults && incidents[$0].has(.ringStalled) && incidents[$0].rank == 0
+                    && cause.time <= incidents[$0].lastStep
+            })
+        {
+            return add(cause.consequences, to: unrest, by: [Self.duringRecovery])
+        }
         let near = recent(at: cause.time + Self.nextStep).filter { index in
             let other = incidents[index]
             let isOwn = other.involved.isEmpty || other.involved.contains(where: cause.hosts.contains)

@@ -149,8 +149,8 @@ struct ChapterSplitter {
         part.log = ClusterLog(events: carried + own)
         // A link to the fenced node that lasted until its reset was no part of the fault.
         part.log.events.removeAll { event in
-            guard event.time >= until, case .link(let peer, _, false) = event.kind else { return false }
-            return chapter.endsAtRest && chapter.fenced == .node(peer)
+            guard case .link(let peer, _, false) = event.kind, chapter.fenced == .node(peer) else { return false }
+            return event.time >= until - (chapter.endsAtRest ? 0 : ClockTime.resolution)
         }
         // Only a line within the chapter shows that a host was still logging in it.
         let lastEvents = Dictionary(part.log.events.map { ($0.host, $0.time) }) { _, later in later }

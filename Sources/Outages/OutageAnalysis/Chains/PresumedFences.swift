@@ -16,7 +16,8 @@ struct PresumedFences {
         else { return [] }
         let boots = evidence.observations.filter { $0.sign == .portClosedLater || $0.sign == .restarted }
         let losses = evidence.observations.filter { $0.sign == .pingsLost }.map(\.from)
-        let troubles = (evidence.breaks.filter { $0.link == nil }.map(\.onset.time) + stalls + losses).sorted()
+        let troubles = (evidence.breaks.filter { $0.link == nil }.map(\.onset.time) + stalls + losses + latePongs)
+            .sorted()
         var fences: [Fence] = []
         for sender in analysis.traffic.senders where roster.link(of: sender.address) == 0 {
             let host = roster[sender.address]
@@ -49,6 +50,12 @@ struct PresumedFences {
             }
         }
         return fences
+    }
+
+    /// When the pings were sent whose answers came after knet's timeout, which is half of the token's.
+    private var latePongs: [Int64] {
+        analysis.usableLinks(roster).flatMap(\.value.slowAnswers.all).filter { $0.delay >= timeouts.token / 2 }
+            .map { $0.moment.time - $0.delay }
     }
 
     private var stalls: [Int64] { evidence.consequences.filter { $0.kind == .ringStalled }.map(\.moment.time) }

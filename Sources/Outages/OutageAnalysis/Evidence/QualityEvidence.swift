@@ -212,7 +212,9 @@ struct QualityEvidence {
         let sign: Sign = !analysis.usesMulticast ? .largeMessagesStuck : hasLarge ? .messagesStuck : .multicastStuck
         let text = "\(tokens.count) tokens in a row were longer than usual, as they are while a node asks for messages"
         // A token that arrives short and leaves long has got the requests of this node.
-        let hosts = roster.recorders.contains(sender) ? [sender] : []
+        // Large messages may as well be stuck at their sender.
+        let isOnlySuspect = sign != .largeMessagesStuck || roster.members.count <= 2
+        let hosts = roster.recorders.contains(sender) && isOnlySuspect ? [sender] : []
         evidence.observations.append(Observation(sign, hosts, from: tokens.first, until: tokens.last, text))
     }
 

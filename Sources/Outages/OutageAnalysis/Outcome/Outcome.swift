@@ -65,8 +65,10 @@ struct Outcome {
                 case .running, .unknown: "and the input shows no recovery"
                 }
             let text = "\(loss) on \(outline.wording.host(outage.host)), \(sequel)"
-            let hasFailed = outage.beginning != .stopped || outage.lastFailure != nil
-            let isMissing = state == .unknown && (hasFailed || wouldShowStart(after: outage, analysis, outline))
+            let hasFailed = outage.beginning != .stopped || outage.lastFailure != nil || outage.missingAgent != nil
+            let isMissing =
+                state == .unknown
+                && (hasFailed || hasAllLogs && outage.hasStopped || wouldShowStart(after: outage, analysis, outline))
             let fate = Fate(state, text, Sighting(outage.from, outline.roster), isMissing: isMissing)
             services[outage.resource] = fate
             if fate.isMissing { lasting.append(outage) }

@@ -45,7 +45,7 @@ struct OutcomeFindings {
             let steps = fate.state == .down ? [step] : []
             if let own {
                 if !incidents[own].has(.nodeFenced) { incidents[own].add(steps) }
-            } else if owner(at: fate.time, where: { $0.explainsLoss(of: host) }) == nil {
+            } else if owner(at: fate.time, where: { $0.explainsLoss(of: host, fate) }) == nil {
                 let index = begin(.nodeDown, of: [host], wording.host(host), fate)
                 // Only its own log can show that nobody stopped the node.
                 if sighting.host == host { incidents[index].add(steps) }
@@ -87,8 +87,11 @@ struct OutcomeFindings {
 
 extension Incident {
     /// A fault of the ring can cost any node, and may know this one by another identity.
-    fileprivate func explainsLoss(of host: Host) -> Bool {
-        candidates != [.unknown]
+    fileprivate func explainsLoss(of host: Host, _ fate: Fate) -> Bool {
+        // Only packets are on one clock for certain.
+        let isCaptured = fate.sighting?.moment.frame ?? 0 > 0 && !frames.isEmpty
+        let isLaterFault = isCaptured && time > fate.time + Episode.slack && !hosts.isEmpty && !involved.contains(host)
+        return candidates != [.unknown] && !isLaterFault
             && (resource == nil
                 || involved.contains(host) && has(.nodeFenced, .fencingFailed, .fenceDecided, .fenceRequested))
     }

@@ -19,46 +19,13 @@ struct CrossCheck {
         blameRestartedRecorder(&evidence)
         allowForUnseenMembers(&evidence)
         preferOneWay(&evidence)
-        allowForDeadRing(&evidence)
         suspectLoneRecorder(&evidence)
         allowForUnseenRejections(&evidence)
         consultCapture(&evidence)
         comparePingSizes(&evidence)
         consultEarlierLines(&evidence)
-        allowForShortTimeouts(&evidence)
         findQuickRestarts(&evidence)
-        allowForBlockedMulticast(&evidence)
-    }
-
-    private func allowForBlockedMulticast(_ evidence: inout Evidence) {
-        let stuck = evidence.observations.filter { $0.suggests.contains(.multicastBlocked) }
-            .sorted { $0.until < $1.until }
-        evidence.refine(.silent, .groupSilent, .hearsNobody, .halfConnected, .pairApart) { seen in
-            seen.apply(
-                .lossAfterStuckMulticast,
-                when: stuck.from(seen.from - timeouts.onset, by: \.until).first?.from ?? .max < seen.from,
-                .adds([.multicastBlocked]),
-                "joins are multicast too, so a ring whose multicast fails falls apart at its next change",
-                also: .bystanders()
-            )
-        }
-    }
-
-    private func allowForShortTimeouts(_ evidence: inout Evidence) {
-        let mismatches = evidence.observations.filter { $0.sign == .timersDiffer && !$0.isFromPings }
-            .sorted { $0.until < $1.until }
-        evidence.refine(.logEnds, .silent) { seen in
-            let mismatch = mismatches.from(seen.from - Episode.slack, by: \.until).first
-            seen.apply(
-                .droppedByAShortTimeout,
-                when: seen.frames.isEmpty && !analysis.usesKnet && mismatch?.from ?? .max < seen.from
-                    && seen.until - seen.from < timeouts.onset,
-                seen.sign == .silent ? .adds([.configMismatch]) : .admits([.configMismatch]),
-                "a node with a short timeout can drop a healthy one, which is fenced before it notices",
-                also: .settings([.timeouts]),
-                .bystanders()
-            )
-        }
+        allowForOngoingFaults(&evidence)
     }
 
     /// A rotated log does not show that corosync had been running before its start. The logs of its peers do.
@@ -201,36 +168,6 @@ struct CrossCheck {
         evidence.refine(.absent) { seen in
             if rule.holds { seen.sign = .hearsNobody }
             seen.apply(rule)
-        }
-    }
-
-    /// corosync 2 can mark the wrong one of two rings as faulty. It then loses the node whose other ring is dead.
-    private func allowForDeadRing(_ evidence: inout Evidence) {
-        let usesKnet = analysis.usesKnet
-        let faults: [Int64] = analysis.log.events.compactMap { event in
-            guard case .ringFaulty = event.kind else { return nil }
-            return event.time
-        }
-        evidence.refine(.silent) { seen in
-            let fault = faults.from(seen.from - Threshold.nearby, by: \.self).first ?? .max
-            seen.apply(
-                .ringWasMarkedFaulty,
-                when: !usesKnet && seen.isOnlyLogged && fault < seen.from + timeouts.detection,
-                .adds([.linkDown]),
-                "corosync 2 can mark the wrong ring as faulty, and then loses the node whose other ring is dead"
-            )
-        }
-        evidence.refine(.halfConnected, .silent) { seen in
-            let addresses = seen.hosts.prefix(1).flatMap { roster.addresses[$0] ?? [] }
-            guard !seen.isOnlyLogged else { return }
-            let heard = addresses.count { analysis.traffic[$0]?.last?.time ?? 0 > seen.from }
-            seen.apply(
-                .heardOnOneRingOnly,
-                when: !usesKnet && heard <= 1 && roster.addresses.values.contains { $0.count > 1 }
-                    && (seen.sign == .halfConnected || seen.until - seen.from < timeouts.token),
-                seen.sign == .silent ? .admits([.linkDown]) : .adds([.linkDown]),
-                "redundant rings alternate, so a node with a dead ring is heard, but misses messages"
-            )
         }
     }
 

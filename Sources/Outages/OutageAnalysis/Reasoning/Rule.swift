@@ -51,10 +51,11 @@ struct Rule: Sendable, Hashable {
         case settingsAgree, sidesKeepReforming, logsShowNoICMPOrARP, knetGivesUpBothEnds, heardAndHearing
         case twoNodesHearEachOther, heardButNotHearing, hearingButNotHeard, hearingSomeNodes, stillGathering
         case neitherSideHears, pingsOutlastedTheToken
-        case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, ringOutlastedTheLoss, logsShowOneDirection
+        case linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, pingTimeoutIsShort, ringOutlastedTheLoss,
+            logsShowOneDirection
         // Cross-checks between observations
         case pingsHaveOneSize, pairHadWorkedTogether, stuckSinceAStart, stuckAsALinkFails
-        case breakEndsWithTheLosses, breakAmidLosses, lossAfterStuckMulticast, unseenMembers
+        case breakEndsWithTheLosses, breakAmidLosses, lossAfterStuckMulticast, lossOnASlowLink, unseenMembers
         case ringWasMarkedFaulty, quorumServerIsSilentToo, rejectionsWouldBeUnseen, captureShowsNoRejection
         case absenceBeganWithATimeout, heardOnOneRingOnly, droppedByAShortTimeout, startedWhileMissed
         // Captures from both ends

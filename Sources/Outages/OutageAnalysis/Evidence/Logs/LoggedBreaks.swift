@@ -59,6 +59,12 @@ struct LoggedBreaks {
             .adds([.packetLoss]),
             "pings were still answered after the token had been lost, which a broken path does not allow"
         )
+        seen.apply(
+            .pingTimeoutIsShort,
+            when: state.usesKnet && timeouts.token <= Threshold.shortToken,
+            .adds([.slowLink]),
+            "with this token timeout, a round trip of half a second keeps knet's link down"
+        )
         seen.apply(.linkCameBack, when: !seen.isOpen || cameBack, .adds([.packetLoss]), "a link came back by itself")
         seen.apply(
             .briefLossOfRunningNode,
@@ -170,6 +176,8 @@ extension Observation {
 }
 
 private enum Threshold {
+    /// knet's ping timeout is half of the token's. A congested network can exceed half of this.
+    static let shortToken = Span.second
     /// knet takes a link back within this time if only some pongs were lost or late.
     static let briefLoss = 10 * Span.second
     /// Token timeouts that are logged within this time of each other show no order.

@@ -29,7 +29,14 @@ struct LoggedOutsiders {
             && (outsiders + [main]).allSatisfy { state in
                 state.rejections.contains { $0.kind == .rejectedPacket(.authentication, address: nil) }
             }
-        let open = settings.filter { !agreed.contains($0) && !($0 == .crypto && allCheckDigests) }
+        // A value with which the node was a member before its restart is that of its peers.
+        func isUnchanged(_ setting: Setting) -> Bool {
+            guard outsiders.count == 1, settings.count > 1, let value = outsiders[0].settings[setting] else {
+                return false
+            }
+            return outsiders[0].former?.settings[setting] == value
+        }
+        let open = settings.filter { !agreed.contains($0) && !isUnchanged($0) && !($0 == .crypto && allCheckDigests) }
         for state in outsiders {
             let line = state.started.map { " (\(Citation($0).text))" } ?? ""
             let text =
