@@ -112,6 +112,7 @@ struct Outcome {
         if isShutDown, outage.beginning == .stopped, outage.lastFailure == nil {
             return hasAllLogs ? .stopped : .unknown
         }
-        return outage.isGivenUp || hasAllLogs && (!outage.isPending || outage.lastFailure != nil) ? .down : .unknown
+        let hasObstacle = outage.lastFailure != nil || outage.missingAgent != nil
+        return outage.isGivenUp || hasAllLogs && (!outage.isPending || hasObstacle) ? .down : .unknown
     }
 }

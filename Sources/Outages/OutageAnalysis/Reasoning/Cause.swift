@@ -179,7 +179,7 @@ enum Cause: String, CaseIterable {
         case .maintenance: "nothing, if it is intended; Pacemaker recovers no resource until `maintenance-mode` is off"
         case .nodeJoined, .plannedMove, .recording: "nothing"
         case .configRejected:
-            "correct corosync.conf or the authkey, test them with `corosync -t`, and start the cluster on that node"
+            "correct the file or setting in that error, test it with `corosync -t`, and start the cluster on that node"
         case .versionLockout:
             "upgrade Pacemaker on the node if it is older than the DC's; if it is newer and rejects the schema, "
                 + "run `cibadmin --upgrade` on a member, and remove the node's copy of the CIB"

@@ -39,11 +39,15 @@ extension CrossCheck {
     private func allowForShortTimeouts(_ evidence: inout Evidence) {
         let mismatches = evidence.observations.filter { $0.sign == .timersDiffer && !$0.isFromPings }
             .sorted { $0.until < $1.until }
+        // A daemon that crashed, or whose knet links went down, was not merely dropped.
+        let crashed = Set(evidence.observations.filter { $0.sign == .crashed }.flatMap(\.hosts))
+        let usesKnet = analysis.usesKnet || analysis.log.events.contains(where: NodeLogReader.isAboutLink)
         evidence.refine(.logEnds, .silent) { seen in
             let mismatch = mismatches.from(seen.from - Episode.slack, by: \.until).first
             seen.apply(
                 .droppedByAShortTimeout,
-                when: seen.frames.isEmpty && !analysis.usesKnet && mismatch?.from ?? .max < seen.from
+                when: seen.frames.isEmpty && !usesKnet && crashed.isDisjoint(with: seen.hosts)
+                    && mismatch?.from ?? .max < seen.from
                     && seen.until - seen.from < timeouts.onset,
                 seen.sign == .silent ? .adds([.configMismatch]) : .admits([.configMismatch]),
                 "a node with a short timeout can drop a healthy one, which is fenced before it notices",

@@ -34,7 +34,7 @@ struct NodeLogReader {
         hasAllLogs = Set(log.events.map { roster[$0] }).isSuperset(of: roster.members)
     }
 
-    private static func isAboutLink(_ event: LogEvent) -> Bool { if case .link = event.kind { true } else { false } }
+    static func isAboutLink(_ event: LogEvent) -> Bool { if case .link = event.kind { true } else { false } }
 
     func read(_ events: [LogEvent], of host: Host, into evidence: inout Evidence) -> NodeLogState {
         // A node whose links all stay up logs nothing about them.
