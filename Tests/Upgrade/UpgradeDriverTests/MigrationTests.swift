@@ -10,6 +10,7 @@ import Testing
         let cluster = TwoSidedCluster(method, size: size)
         let outcome = try cluster.driver().apply()
         try #require(outcome.reason == .firstNode, "\(outcome.text)")
+        #expect(all.allSatisfy { outcome.remedy?.contains($0) == true }, "\(outcome.text)")
         return cluster
     }
 

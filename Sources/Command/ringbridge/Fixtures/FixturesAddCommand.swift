@@ -97,7 +97,7 @@ struct FixturesAddCommand: ParsableCommand {
         )
         proposal.settings.provenance.versions = try answer(versions, "versions", "What ran, with versions")
         let written = try proposal.write(as: chosen, behaviourOnly: behaviour)
-        print(written, terminator: "")
+        print(options.completingCommands(in: written), terminator: "")
     }
 
     /// The option's value, or else the user's answer to a prompt.

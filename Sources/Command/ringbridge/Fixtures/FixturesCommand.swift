@@ -28,6 +28,12 @@ struct LibraryOptions: ParsableArguments {
 
     var catalogue: FixtureCatalogue { FixtureCatalogue(directory: library) }
 
+    /// Adds this library to the commands that `advice` suggests.
+    func completingCommands(in advice: String) -> String {
+        let command = "ringbridge fixtures verify"
+        return library == "." ? advice : advice.replacing(command, with: "\(command) --library \(Shell.word(library))")
+    }
+
     /// Commands that write nothing fall back on the library of the package.
     func catalogueForReading() -> FixtureCatalogue {
         // The parser does not tell `--library .` from the default.

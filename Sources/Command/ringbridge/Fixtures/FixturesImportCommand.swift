@@ -26,8 +26,7 @@ struct FixturesImportCommand: ParsableCommand {
 
     func run() throws {
         let fixture = try options.catalogue.importFixture(from: directory, as: name)
-        print(
-            "written: \(fixture.directory.visible)\ncheck it with: ringbridge fixtures verify \(fixture.name.visible)"
-        )
+        print("written: \(fixture.directory.visible)")
+        print(options.completingCommands(in: "check it with: ringbridge fixtures verify \(fixture.name.visible)"))
     }
 }

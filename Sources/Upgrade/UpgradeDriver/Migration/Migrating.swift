@@ -106,7 +106,7 @@ extension Driver {
         else { return nil }
         func held(_ reason: DriverOutcome.Reason, _ advice: String = "") -> DriverOutcome {
             let summary = "\(progress.upgraded.count) of \(plan.nodes.count) nodes are upgraded."
-            let remedy = "\(advice)Run `ringbridge upgrade apply` again, for \(state.nextTask)."
+            let remedy = "\(advice)Run `ringbridge upgrade apply` again, for \(state.nextTask).\(state.laterHandovers)"
             return .held(reason, summary, node: node.name, remedy: remedy)
         }
         if let first = state.newNodes.first, !progress.hasDone(.hold) {

@@ -138,6 +138,13 @@ extension MigrationState {
         return "the handover of \(Phrase.shortList(services(of: [index]).map(\.name)))"
     }
 
+    /// A line about the interruptions that follow `nextTask` without a hold; empty if there are none.
+    var laterHandovers: String {
+        let later = migration.handovers.indices.filter { $0 != nextHandover && !journal.released.contains($0) }
+        guard !later.isEmpty else { return "" }
+        return "\nUnless you limit it, that run also hands over \(Phrase.shortList(services(of: later).map(\.name)))."
+    }
+
     /// Throws unless each of `names` is a service or its group.
     func checkingNames(_ names: [String]) throws -> [String] {
         let known = Set(migration.services.flatMap { [$0.name, $0.group] })
