@@ -152,7 +152,7 @@ import WireFormat
         #expect(try alarms("duplicate-id", from: .logs).map(\.cause) == ["duplicate-node-id"])
     }
 
-    @Test(arguments: ["duplicate-id", "qdevice", "config-version"])
+    @Test(arguments: ["duplicate-id", "qdevice", "config-version", "transport", "cipher"])
     func theLastRingNeedNotBeInService(_ name: String) throws {
         var analysis = try Self.analysis(name, from: .packets)
         analysis.namesCauses = false
@@ -189,6 +189,10 @@ import WireFormat
     func anInexactClockDoesNotMakeTheResetItsOwnCause(_ name: String, _ cause: String) throws {
         let fenced = try alarms(name, from: .logs).first { $0.outcome?.contains("was fenced") == true }
         #expect(fenced?.cause == cause)
+    }
+
+    @Test func aLossThatIsLoggedLateIsNoBlockedPair() throws {
+        #expect(try alarms("hang-long-token", from: .both).first?.nodes == [2])
     }
 
     @Test func aLaterFenceDoesNotExplainAnEarlierOutage() throws {

@@ -99,6 +99,16 @@ struct CapturedFates {
         if let stall = finalStall(observations, end: end) {
             return ("its ring has stalled", Moment(time: stall.from, frame: stall.frames.first ?? 0))
         }
+        let start = outline.whole.evidence.start
+        let isAlone = analysis.traffic.senders.contains { $0.lastOwnToken ?? 0 > end - DaemonTime.reaction }
+        if running > 1, isAlone, analysis.tokens.count == 0, let last = analysis.recording.last {
+            return ("one node passes the token to itself", last)
+        }
+        if running > 1, analysis.tokens.count == 0, analysis.recording.encrypted == 0, analysis.log.events.isEmpty,
+            end - start.time >= outline.timeouts.idleRotation
+        {
+            return ("passes no token", start)
+        }
         // A recorder that has left sees no traffic either, and only readable packets rule that out.
         if running > 1, analysis.tokens.count > 0, analysis.membership.leaves.all.isEmpty,
             let last = analysis.traffic.senders.compactMap(\.last).max(by: { $0.time < $1.time }),

@@ -34,6 +34,12 @@ struct Assessor {
     }
 
     func confidence(in episode: Episode) -> Confidence {
+        // A silence that ended, with a ring change that no packet or line shows, may have been a clean restart.
+        if episode.topic == .presence, !episode.isOpen, episode.candidates.count > 1, !episode.consequences.isEmpty,
+            episode.consequences.allSatisfy({ $0.citation == nil })
+        {
+            return .unconfirmed
+        }
         guard isCircumstantial(episode) else { return .shown }
         // Stuck messages show a fault at work, whenever it began.
         return isOlderThanInput(episode.lead, margin: ClockTime.captureStart) && episode.topic != .quality

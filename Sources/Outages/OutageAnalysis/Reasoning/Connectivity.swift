@@ -148,7 +148,10 @@ struct Connectivity {
     }
 
     private func areTogether(_ first: Break, _ next: Break) -> Bool {
-        next.onset.time - first.onset.time <= timeouts.together && next.onset.time <= first.until.time
+        // Packets show a break at once, and logs only after a timeout.
+        let isLoggedLater = first.manner != .logged && next.manner == .logged && first.target == next.target
+        let window = max(timeouts.together, isLoggedLater ? timeouts.token + Episode.slack : 0)
+        return next.onset.time - first.onset.time <= window && next.onset.time <= first.until.time
     }
 
     private func rounds(_ breaks: [Break]) -> [[Break]] { breaks.runs { areTogether($0[0], $1) } }
@@ -218,7 +221,10 @@ struct Connectivity {
         }
         let apart = hosts.subtracting(main).sorted()
         // A writer whose id is unknown is one of the nodes that it still reaches.
-        let outside = apart.allSatisfy(\.isName) ? apart : apart.filter { !$0.isName }
+        // So is an address in the capture, if only logs show the break.
+        let isOnlyLogged = round.allSatisfy { $0.manner == .logged }
+        let known = apart.filter { isOnlyLogged ? $0.node != nil : !$0.isName }
+        let outside = known.isEmpty ? apart : known
         if outside.isEmpty {
             let ends = Set(askers).union(targets).sorted()
             return [

@@ -49,6 +49,7 @@ struct LoggedOutsiders {
                 text
             )
             apart.isOpen = true
+            let hasAllLinks = state.linked.isSuperset(of: roster.members.subtracting([state.host]))
             // Over multicast, any host with the key gets into the ring, whatever its nodelist.
             let traceless: [Setting] = state.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
             apart.apply(
@@ -65,7 +66,7 @@ struct LoggedOutsiders {
             )
             apart.apply(
                 .portOrNodelistUnknown,
-                when: rejecting.isEmpty && !agreed.isSuperset(of: traceless),
+                when: rejecting.isEmpty && !agreed.isSuperset(of: traceless) && !hasAllLinks,
                 .adds([.configMismatch]),
                 "another port or nodelist leaves no log line, and these settings could not be compared",
                 also: .settings(traceless.filter { !agreed.contains($0) })

@@ -103,6 +103,7 @@ struct NodeLogReader {
             state.started = event
             state.members = []
             state.met = []
+            state.linked = []
             state.settings = [:]
             if let major = version?.first(where: \.isNumber) { state.settings[.version] = String(major) }
             state.listed = []
@@ -387,6 +388,7 @@ struct NodeLogReader {
     ) {
         let now = Moment(time: event.time)
         if isUp {
+            state.linked.insert(peer)
             if state.openLinks[peer]?[link] != nil { state.recoveries.append(now) }
             if let ended = state.openLinks[peer]?.removeValue(forKey: link), ended.isFault(at: now, timeouts) {
                 evidence.breaks.append(ended.ended(at: now))

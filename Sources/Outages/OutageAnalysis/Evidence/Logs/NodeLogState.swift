@@ -10,6 +10,8 @@ struct NodeLogState {
     var members: Set<Host>?
     /// All hosts that it has shared a ring with since it started.
     var met: Set<Host> = []
+    /// The peers to which knet has brought up a link since the start.
+    var linked: Set<Host> = []
     var isQuorate = false
     var hasLostQuorum = false
     var tokenLost: Moment?
