@@ -8,6 +8,14 @@ let settings: [SwiftSetting] = [
     .unsafeFlags(["-warnings-as-errors"]),
 ]
 
+/// The targets call parsers with `package` access, so they are compiled as part of the main package. SwiftPM names that
+/// after its directory.
+let mainPackage: String = {
+    let directory = Context.packageDirectory.split(separator: "/").dropLast().last ?? ""
+    let characters = directory.lowercased().enumerated().map { $1.isLetter || $1.isNumber && $0 > 0 ? $1 : "_" }
+    return String(characters)
+}()
+
 let package = Package(
     name: "fuzzing",
     dependencies: [
@@ -23,7 +31,8 @@ let package = Package(
                 .product(name: "RingbridgeModules", package: "ringbridge"),
                 .product(name: "RingbridgeInternals", package: "ringbridge"),
             ],
-            swiftSettings: settings + [.unsafeFlags(["-parse-as-library"])]
+            packageAccess: false,
+            swiftSettings: settings + [.unsafeFlags(["-parse-as-library", "-package-name", mainPackage])]
         )
     ]
 )
