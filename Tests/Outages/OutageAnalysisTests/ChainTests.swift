@@ -172,6 +172,13 @@ import Testing
         #expect(alarm.summary.hasPrefix("the monitor of db failed on fir"))
     }
 
+    @Test func aLossThatIsLoggedTwiceIsNoCleanLeave() throws {
+        let ring = "[TOTEM ] A new membership (2.2c) was formed. Members left: 1"
+        let lines = ["notice \(ring)", "notice [TOTEM ] Failed to receive the leave message. failed: 1", ring]
+        let report = try Self.analysis(lines.map { "17 fir corosync[9]: \($0)" }).report()
+        #expect(report.end.nodes.first { $0.node == 1 }?.state == "down")
+    }
+
     @Test func warningsThatNoRuleKnowsAreNoProofOfHealth() throws {
         let report = try Self.analysis(["32 fir pacemaker-controld[5]: error: Something that no release logs"]).report()
         #expect(report.calm == "Cannot tell: no rule knows the errors below" && report.timeline.count == 1)

@@ -195,6 +195,21 @@ import WireFormat
         #expect(try alarms("hang-long-token", from: .both).first?.nodes == [2])
     }
 
+    @Test func rejectedPacketsCrashNoMember() throws {
+        let causes = try alarms("second-cluster-then-crash", from: .logs).map(\.cause)
+        #expect(Set(causes) == ["foreign-cluster", "daemon-died"])
+    }
+
+    @Test func theStopOfASecondCopyLeavesTheFirstRunning() throws {
+        let report = try Self.analysis("started-at-boot-two-nodes", from: .logs).report()
+        #expect(report.end.services.map(\.state) == ["running"])
+    }
+
+    @Test func theClockOfAMuteNodeIsAlignedByItsRing() throws {
+        let alarms = try alarms("mute-then-power-loss", from: .logs)
+        #expect(alarms.count == 2 && alarms[0].candidates.contains("one-way"), "\(alarms.map(\.summary))")
+    }
+
     @Test func aLaterFenceDoesNotExplainAnEarlierOutage() throws {
         #expect(try alarms("missing-agent-then-crash", from: .logs).map(\.cause) == ["agent-missing", "daemon-died"])
     }

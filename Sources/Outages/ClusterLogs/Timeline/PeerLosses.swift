@@ -5,6 +5,9 @@ struct PeerLosses {
         /// When the token last arrived, derived from the first warning.
         var lastToken: Int64?
         var timeout: Int64?
+        /// When the ring without the peer was formed, and its number.
+        var ring: Int64?
+        var sequence: UInt64 = 0
     }
 
     private var losses: [UInt32: [Loss]] = [:]
@@ -30,7 +33,9 @@ struct PeerLosses {
             switch event.kind {
             case .tokenLate(let delay): loss.lastToken = loss.lastToken ?? event.time - Int64(delay) * 1_000_000
             case .tokenLost: loss.timeout = loss.timeout ?? event.time
-            case .membership(_, _, _, let left):
+            case .membership(_, let sequence, _, let left):
+                loss.ring = event.time
+                loss.sequence = sequence
                 for peer in left { losses[peer, default: []].append(loss) }
                 for peer in left { departures[peer, default: []].append(loss.timeout ?? event.time) }
                 loss = Loss()
@@ -54,7 +59,10 @@ struct PeerLosses {
         guard let own = losses[peer], let other = theirs.losses[node], own.count == 1, other.count == 1 else {
             return nil
         }
-        for moment in [\Loss.lastToken, \Loss.timeout] {
+        // A node that still hears the joins of its peers logs no timeout, and forms its ring together with theirs.
+        let isSameRound = own[0].sequence == other[0].sequence && own[0].sequence > 0
+        let hasOneTimeout = (own[0].timeout == nil) != (other[0].timeout == nil)
+        for moment in [\Loss.lastToken, \Loss.timeout] + (isSameRound && hasOneTimeout ? [\Loss.ring] : []) {
             guard let here = own[0][keyPath: moment], let there = other[0][keyPath: moment] else { continue }
             let offset = here - there
             let isClock =

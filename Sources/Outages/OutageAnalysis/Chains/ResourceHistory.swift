@@ -339,7 +339,12 @@ struct ResourceHistory {
         )
         outages[outages.count - 1] = withAntecedents(outages[outages.count - 1])
         // The clocks of two nodes can put a start before the stop or the loss that made way for it.
-        if let run = latestRuns[resource].map({ runs[$0] }), let start = run.start, run.until == nil, run.host != host,
+        let elsewhere = runs.suffix(Incident.listLimit).last {
+            $0.resource == resource && $0.until == nil && $0.host != host
+                && event.time - ($0.from ?? 0) <= Episode.slack
+        }
+        if let run = elsewhere ?? latestRuns[resource].map({ runs[$0] }), let start = run.start, run.until == nil,
+            run.host != host,
             !clones.contains(resource),
             beginning == .stopped || beginning == .nodeLost && event.time - start.time <= Self.sameFailure
         {

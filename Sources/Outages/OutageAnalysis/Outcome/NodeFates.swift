@@ -214,6 +214,8 @@ struct NodeFates {
         func isRecent(_ time: Int64?) -> Bool { time.map { event.time - $0 < Self.sameDeparture } ?? false }
         func leave(_ host: Host, isClean: Bool) {
             guard host != writer else { return }
+            // The same ring, logged a second time.
+            if let report = nodes[host]?.report, report.state == .down, report.time == event.time, isClean { return }
             // A node whose Pacemaker gives up leaves cleanly too.
             if isClean, isRecent(nodes[host]?.rejoined), !isShuttingDown(host) {
                 nodes[host]?.report = Fate(.unknown, "left again soon after it had joined", sighting)

@@ -252,6 +252,8 @@ struct Episode {
         {
             return false
         }
+        // Packets that corosync rejects cost no member.
+        if lead.has(.rejectedSenderIsNoMember), other.has(.crashed) || other.has(.logEnds) { return false }
         // A node whose log ends may also have failed by itself.
         if other.has(.logEnds), other.lead.has(.droppedByAShortTimeout) { return false }
         let disturbsAll = !other.admitted(of: candidates).isDisjoint(with: [

@@ -274,6 +274,8 @@ struct NodeLogReader {
         guard case .membership(let representative, let sequence, let joinedIDs, let leftIDs) = event.kind else {
             return
         }
+        // corosync can log each line twice: to syslog, and to its standard error.
+        guard sequence == 0 || sequence != state.sequence || leftIDs.isEmpty else { return }
         let host = state.host
         let now = Moment(time: event.time)
         let joined = joinedIDs.map(Host.node)
