@@ -254,7 +254,7 @@ struct Episode {
         }
         // Packets that corosync rejects cost no member.
         if lead.has(.rejectedSenderIsNoMember), other.has(.crashed) || other.has(.logEnds) { return false }
-        // A node whose log ends may also have failed by itself.
+        // A node whose log ends may have had an independent failure.
         if other.has(.logEnds), other.lead.has(.droppedByAShortTimeout) { return false }
         let disturbsAll = !other.admitted(of: candidates).isDisjoint(with: [
             .foreignCluster, .duplicateNodeID, .multicastBlocked, .mtu, .duplicateAddress,

@@ -117,7 +117,7 @@ struct NodeLogReader {
         case .peerLeft(let name, _) where !hasRings: process(peer: name, isMember: false, event, &state, &evidence)
         case .crashed, .exited, .corosyncGone:
             if state.isRunning != false, event.kind != .exited(status: 0) {
-                // Until the next start, the crash explains the node's absence, also by a clock that is some seconds off.
+                // The crash explains the node's absence until the next start, even with some seconds of clock skew.
                 let next = following.prefix { $0.time - event.time < timeouts.pause }.first(where: \.kind.isStart)
                 note(.crashed, after: max(timeouts.crashNoticed, next.map { $0.time - event.time } ?? timeouts.onset))
             }
