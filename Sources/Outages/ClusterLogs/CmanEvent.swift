@@ -10,8 +10,6 @@ public enum CmanEvent: Sendable, Hashable {
         /// rgmanager names the resource that failed, but not its service.
         case failure(PacemakerEvent.Action, resource: String)
         case stopping(service: String)
-        /// rgmanager has stopped all resources, as it does at its start.
-        case initialized
     }
 
     /// The node no longer updates its block on the quorum disk.

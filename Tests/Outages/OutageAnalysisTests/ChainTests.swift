@@ -150,10 +150,13 @@ import Testing
         #expect(try onlyAlarm(Array(lines)).fired("loggedLossWasBrief"))
     }
 
-    @Test func theStopsAtTheStartOfRgmanagerFailNoService() throws {
-        let stop = "2 fir clurgmgrd[7]: <notice> stop on fs \"data\" returned 2 (invalid argument(s))"
-        #expect(try alarms([stop]).map(\.cause) == ["stop-failed"])
-        #expect(try alarms([stop, "3 fir clurgmgrd[7]: <info> Services Initialized"]).isEmpty)
+    /// The resource may still be active on this node.
+    @Test func aFailedStopAtTheStartOfRgmanagerIsReported() throws {
+        let alarm = try onlyAlarm([
+            "2 fir clurgmgrd[7]: <notice> stop on fs \"data\" returned 1 (generic error)",
+            "3 fir clurgmgrd[7]: <info> Services Initialized",
+        ])
+        #expect(alarm.cause == "stop-failed")
     }
 
     @Test func pacemakerEndsWithTheNewsOfItsOwnFencing() throws {

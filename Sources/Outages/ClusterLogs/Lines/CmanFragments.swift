@@ -43,11 +43,6 @@ struct CmanFragments {
         case .cman(.fragment(.address(let address))):
             let recent = lastLoss.flatMap { entry.time.ordinal - $0.time.ordinal <= Self.reaction ? [$0] : nil } ?? []
             return change(of: address, near: recent + Array(following))
-        // No service depends on the result of the stops at rgmanager's start.
-        case .cman(.fragment(.failure(.stop, _)))
-        where following.prefix(while: { $0.kind != .pacemaker(.started) })
-            .contains(where: { $0.kind == .cman(.fragment(.initialized)) }):
-            return [.unrecognised]
         case .cman(.fragment(.failure(let action, let resource))):
             let service = following.lazy.compactMap(\.kind.service).first ?? resource
             return [.pacemaker(.result(PacemakerEvent.Operation(service, action, on: nil, .failed(entry.text))))]

@@ -154,7 +154,6 @@ extension MessageRule {
         MessageRule("Quorum Regained", .quorum(true)),  // main.c:164@rg2
         MessageRule("#67: Shutting down uncleanly", .corosyncGone),  // main.c:623@rg2
         MessageRule("Resource Group Manager Starting", .pacemaker(.started)),  // main.c:966@rg2
-        MessageRule("Services Initialized", .cman(.fragment(.initialized))),  // groups.c:1561@rg2
         MessageRule("Shutting down", .pacemaker(.stopping)),  // main.c:1024@rg2
         MessageRule("Shutdown complete", .pacemaker(.stopped)),  // main.c:1031@rg2
         MessageRule("Disconnecting from CMAN", .pacemaker(.stopped)),  // main.c:1267@rg3
