@@ -17,6 +17,7 @@ from lab.cluster.waiting import wait_until
 PATIENCE = 140
 """In seconds: as long as the judge allows for fencing with a `token` of 10 s."""
 OCF_NOT_RUNNING = 7
+CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"
 JOINED = re.compile(r"State transition \w+ -> S_(NOT_DC|IDLE)")
 
 # The commands of docs/upgrade/bridge-services.md.
@@ -50,7 +51,8 @@ class Administrator:
 
     @property
     def _is_bridged(self) -> bool:
-        return not self._cluster.shape.standby or self._cluster.bridge.upgraded
+        shape = self._cluster.shape
+        return self._cluster.bridge.upgraded if shape.standby else shape.upgraded < shape.nodes
 
     def run(self, node: Node, *command: str) -> str:
         """The output of a command, which has to succeed."""
@@ -85,7 +87,7 @@ class Administrator:
         self.await_status(f"no proxy for {node.host.name}", is_absent)
 
     def await_pacemaker_fencing(self) -> None:
-        """Pacemaker does not know that the standby has fenced a node, and fences it again once it has quorum."""
+        """Waits until Pacemaker knows of the standby's fence, or has fenced the node again."""
         if self._cluster.shape.standby:
             expect("Pacemaker to fence", lambda: 'unclean="true"' not in self._cluster.bridge.crm_mon(), period=1)
 
@@ -108,10 +110,27 @@ class Administrator:
         for host in cluster.hosts.values():
             cluster.boot(host)
         for node in cluster.nodes.values():
-            self.start_stack(node)
-        expect("the legacy cluster to form", self._observer.do_messages_flow)
-        if self._is_bridged:
+            self._start_daemons(node)
+        if not cluster.shape.upgraded:
+            expect("the legacy cluster to form", self._observer.do_messages_flow)
+        if self._is_bridged and not cluster.shape.standby:
             self.start(cluster.bridge, BRIDGE_UNIT)
+        if nodes := cluster.side(upgraded=True):
+            self._begin_halfway(nodes)
+
+    def _begin_halfway(self, nodes: Sequence[Node]) -> None:
+        for service in self._cluster.shape.homes:
+            self._cluster.journal.record("handed-over", service=service)
+        for node in nodes:
+            node.write(CIB_FILE, configuration.EMPTY_CIB)
+            self.run(node, "chown", "hacluster:haclient", CIB_FILE)
+        self.start_pacemaker(*nodes)
+        self._configure_pacemaker(nodes[0])
+
+    def _configure_pacemaker(self, node: Node) -> None:
+        for other in self._cluster.side(upgraded=False):
+            self._change_cib(node, EXCLUSION, about=other)
+        self.run(node, "cibadmin", "-M", "-o", "configuration", "-X", configuration.cib(self._cluster.shape))
 
     def start_stack(self, node: Node) -> None:
         """Starts the daemons of the node's side."""
@@ -119,7 +138,7 @@ class Administrator:
         if node.upgraded:
             self.start_pacemaker(node)
 
-    def _join(self, node: Node) -> None:
+    def _start_daemons(self, node: Node) -> None:
         self._cluster.add_address(node)
         node.recover()
         node.want(True)
@@ -130,6 +149,11 @@ class Administrator:
         self.start(node, "client")
         if node in self._cluster.bridge_hosts:
             self.start(node, BRIDGE_UNIT)
+
+    def _join(self, node: Node) -> None:
+        self._start_daemons(node)
+        if not node.upgraded:
+            return
         members = re.compile(rf"Nodes: +{len(self._cluster.healthy)}\n")
         expect("all nodes in the ring", lambda: members.search(node.host.run("corosync-quorumtool").text), period=1)
 
@@ -157,9 +181,7 @@ class Administrator:
             self._change_cib(peers[0], INCLUSION, about=node)
         self.start_pacemaker(node)
         if not peers:
-            for other in legacy:
-                self._change_cib(node, EXCLUSION, about=other)
-            self.run(node, "cibadmin", "-M", "-o", "configuration", "-X", configuration.cib(cluster.shape))
+            self._configure_pacemaker(node)
         if not legacy:
             for host in sorted(cluster.bridge_hosts, key=lambda host: host is cluster.bridge):
                 self.stop(host, BRIDGE_UNIT)

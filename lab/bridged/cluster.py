@@ -1,5 +1,6 @@
 """The hosts of a bridged cluster: what they boot, their addresses, and their daemons."""
 
+import time
 from dataclasses import replace
 
 from lab.bridged import configuration
@@ -33,13 +34,21 @@ class BridgedCluster(Cluster):
         self.bridge_hosts = [self.nodes[number] for number in shape.pair] or [self.add_host(BRIDGE, [addresses])]
         self.bridge = self.bridge_hosts[0]
         """The host whose bridge was last seen to be active."""
-        self.legacy_services = list(SERVICES)
+        self.legacy_services = [name for name in SERVICES if name not in shape.homes]
         """Those that have not been handed over."""
+        self.fence_latency = 0.0
+        """How many seconds the power switch takes for each request."""
+        for node in self.nodes.values():
+            node.upgraded = node.number > shape.nodes - shape.upgraded
 
     def add_node(self, number: int) -> Node:
         """A node boots without an address, because the bridge may hold it."""
-        self.nodes[number] = self.add_host(number, [[]])
+        self.nodes[number] = self.add_host(number, [[]] * self.shape.rings)
         return self.nodes[number]
+
+    def _fence(self, sender: str, target: str, reboots: bool) -> None:
+        time.sleep(self.fence_latency)
+        super()._fence(sender, target, reboots)
 
     def side(self, upgraded: bool) -> list[Node]:
         """The nodes that should be members of the ring, or else of the legacy side."""
@@ -78,6 +87,9 @@ class BridgedCluster(Cluster):
         """Gives a node the address of its side, and announces it."""
         address = self.shape.address(node.number) if node.upgraded else self.shape.legacy_address(node.number)
         self._announce(node, address)
+        for ring in range(1, self.shape.rings) if node.upgraded else ():
+            further = self.shape.interface_address(node.number, ring)
+            node.host.configure_network("ip", "address", "replace", further, "dev", f"eth{ring}")
         if node.upgraded and node in self.bridge_hosts:
             self._announce(node, self.shape.spare_address(node.number))
 

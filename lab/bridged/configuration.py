@@ -10,6 +10,12 @@ from lab.cluster.cib import add_pairs, add_primitive
 CLUSTER = "lab"
 PASSWORD = "outlet-Secret-7391"
 """Of the power switch. The judge looks for it in what the bridge prints."""
+EMPTY_CIB = (
+    '<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0"><configuration><crm_config>'
+    '<cluster_property_set id="start"><nvpair id="start-deadtime" name="dc-deadtime" value="3s"/>'
+    "</cluster_property_set></crm_config><nodes/><resources/><constraints/></configuration><status/></cib>"
+)
+"""Spares nodes that start together the wait for a DC."""
 
 
 def hosts_file(shape: BridgedShape) -> str:
@@ -75,12 +81,17 @@ def cib(shape: BridgedShape) -> str:
     options = SubElement(configuration, "crm_config")
     # The laboratory's clusters share a few cores, whose load would make every Pacemaker throttle itself.
     add_pairs(options, "cluster_property_set", "options", {"load-threshold": "10000%"})
+    if shape.upgraded < shape.nodes and not shape.careless:
+        add_pairs(options, "cluster_property_set", "options", {"no-quorum-policy": "freeze"})
     resources = SubElement(configuration, "resources")
     outlets = {"pcmk_host_list": " ".join(map(shape.name, shape.members))}
     add_primitive(resources, "switch", "stonith:fence_lab", outlets)
     for name in SERVICES:
         service = add_primitive(resources, name, "ocf:lab:writer", {"name": name}, {"interval": "10s"})
         add_pairs(service, "meta_attributes", name, {"resource-stickiness": 1})
-        if not shape.careless:
+        if not shape.careless and not shape.homes:
             add_pairs(service, "meta_attributes", name, {"target-role": "Stopped"})
+    constraints = SubElement(configuration, "constraints")
+    for name, home in shape.homes.items():
+        SubElement(constraints, "rsc_location", id=f"home-{name}", rsc=name, node=shape.name(home), score="100")
     return tostring(configuration, encoding="unicode")

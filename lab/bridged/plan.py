@@ -28,6 +28,8 @@ class BridgedShape(Shape):
     """The bridge runs on the highest node, and its standby on the next, instead of on a host of its own."""
     careless: bool = False
     """The administrator skips the guide's precautions for Pacemaker and fencing."""
+    upgraded: int = 0
+    """How many nodes, from the highest, start on the ring. With all of them there is no bridge."""
 
     def name(self, host: int) -> str:
         """A host's name, which resolves to its legacy address."""
@@ -35,7 +37,12 @@ class BridgedShape(Shape):
 
     def ring_name(self, host: int, network: int) -> str:
         """The name of a host's address on the ring."""
-        return f"{self.name(host)}-ring"
+        return f"{self.name(host)}-ring{network or ''}"
+
+    @property
+    def homes(self) -> dict[str, int]:
+        """The node of each service that starts under Pacemaker: the driver hands over once half are upgraded."""
+        return dict(zip(SERVICES, reversed(self.members), strict=False)) if 2 * self.upgraded >= self.nodes else {}
 
     @property
     def pair(self) -> tuple[int, ...]:
@@ -68,6 +75,22 @@ class Action(StrEnum):
     RESTART_BRIDGE = "restart-bridge"
     CRASH_ACTIVE = "crash-active"
     ISOLATE_ACTIVE = "isolate-active"
+    SUFFER = "suffer"
+
+
+class Fault(StrEnum):
+    """A single fault that is not repaired, for the comparison with pure Pacemaker."""
+
+    POWER = "power"
+    POWER_AND_DEVICE = "power-and-device"
+    HANG = "hang"
+    DEAF = "deaf"
+    CABLE = "cable"
+    SHORT_CABLE = "short-cable"
+    RING_PORT = "ring-port"
+    COROSYNC = "corosync"
+    FIRST_LINK = "first-link"
+    PATH = "path"
 
 
 ON_A_NODE = (Action.UPGRADE, Action.CRASH, Action.CRASH_UNFENCED, Action.ISOLATE)
@@ -108,16 +131,21 @@ def parse(script: str) -> Plan:
 
 
 def _shape(words: list[str]) -> BridgedShape:
-    numbers = {"nodes": 3, "token": DEFAULT_TOKEN}
+    numbers = {"nodes": 3, "token": DEFAULT_TOKEN, "upgraded": 0, "rings": 1}
     for word in words:
         key, _, value = word.partition("=")
         if key in numbers and value.isdecimal():
             numbers[key] = int(value)
         elif word not in ("udpu", "pacemaker3", "standby", "careless"):
-            raise ValueError(f"`{word}` is none of nodes=N, token=MILLISECONDS, udpu, pacemaker3, standby and careless")
+            known = "nodes=N, token=MILLISECONDS, upgraded=N, rings=N, udpu, pacemaker3, standby and careless"
+            raise ValueError(f"`{word}` is none of {known}")
     if not 3 <= numbers["nodes"] <= 9:
         raise ValueError("the cluster needs 3 to 9 nodes")
+    if numbers["upgraded"] > numbers["nodes"] or numbers["rings"] not in (1, 2):
+        raise ValueError("the cluster has one or two rings, and no more upgraded nodes than nodes")
     return BridgedShape(
+        upgraded=numbers["upgraded"],
+        rings=numbers["rings"],
         nodes=numbers["nodes"],
         token=numbers["token"],
         udpu="udpu" in words,
@@ -139,6 +167,10 @@ def _step(words: list[str], shape: BridgedShape) -> Step:
     elif step.action in FOR_A_TIME:
         if not step.argument.replace(".", "", 1).isdecimal():
             raise ValueError(f"`{step}` needs a number of seconds")
+    elif step.action is Action.SUFFER:
+        fault, _, node = step.argument.partition(" ")
+        if fault not in list(Fault) or node not in map(str, shape.members):
+            raise ValueError(f"`{step}` needs one of {', '.join(Fault)}, and a node from 1 to {shape.nodes}")
     elif step.action is Action.HAND_OVER:
         if step.argument not in SERVICES:
             raise ValueError(f"`{step}` needs one of {', '.join(SERVICES)}")

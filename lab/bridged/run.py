@@ -13,7 +13,8 @@ from lab.bridged.judge import judge
 from lab.bridged.judge.evidence import Evidence
 from lab.bridged.judge.fencing import spares_healthy_nodes
 from lab.bridged.observer import Observer
-from lab.bridged.plan import Action, Plan, Step
+from lab.bridged.plan import Action, Fault, Plan, Step
+from lab.bridged.single_faults import suffer
 from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
 from lab.cluster.installation import Installation
@@ -21,7 +22,7 @@ from lab.cluster.journal import Journal
 from lab.harness import Laboratory, LaboratoryError
 
 
-def _perform(step: Step, cluster: BridgedCluster, administrator: Administrator) -> None:
+def _perform(step: Step, cluster: BridgedCluster, administrator: Administrator, observer: Observer) -> None:
     faults = Faults(cluster, administrator)
     match step.action:
         case Action.UPGRADE:
@@ -48,13 +49,16 @@ def _perform(step: Step, cluster: BridgedCluster, administrator: Administrator) 
             faults.swap_bridges(by_restart=step.action is Action.RESTART_BRIDGE)
         case Action.CRASH_ACTIVE | Action.ISOLATE_ACTIVE:
             faults.lose_active_host(is_crash=step.action is Action.CRASH_ACTIVE)
+        case Action.SUFFER:
+            fault, node = step.argument.split()
+            suffer(Fault(fault), cluster.nodes[int(node)], cluster, observer)
         case _:
             assert_never(step.action)
 
 
 def run(plan: Plan, installation: Installation, directory: Path) -> None:
     """Leaves the evidence in `directory`."""
-    with Laboratory(directory) as laboratory, Journal(directory) as journal:
+    with Laboratory(directory, plan.shape.rings) as laboratory, Journal(directory) as journal:
         journal.record("plan", script=str(plan), password=PASSWORD)
         cluster = BridgedCluster(plan.shape, installation, laboratory, journal)
         with cluster.running(directory), Observer(cluster) as observer:
@@ -64,7 +68,7 @@ def run(plan: Plan, installation: Installation, directory: Path) -> None:
                 administrator.settle()
                 for step in plan.steps:
                     journal.record("step", text=str(step))
-                    _perform(step, cluster, administrator)
+                    _perform(step, cluster, administrator, observer)
                 journal.record("finished")
             except Stuck as error:
                 journal.record("stuck", text=str(error))

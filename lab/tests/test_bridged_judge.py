@@ -117,6 +117,14 @@ class ServiceTests(JudgeTestCase):
         self.given.instances[1:] = [(3, 21, 45), (3, 52, END)]
         self.assert_finds(Check.SERVICE_INTERRUPTED)
 
+    def test_a_fault_may_stop_it_only_on_the_faulty_node(self):
+        self.given.record(50, "step", text="cut-bridge 30")
+        self.given.instances[1:] = [(3, 21, 60), (3, 90, END)]
+        self.assert_finds(Check.SERVICE_INTERRUPTED)
+        self.given.record(51, "failed", node=3)
+        self.given.record(70, "fence", node=3, by=2)
+        self.assert_finds()
+
     def test_an_upgrade_may_stop_it_only_on_its_own_node(self):
         self.given.instances[1:] = [(3, 21, 50), (3, 52, END)]
         self.given.record(60, "upgraded", node=3, began=40)
@@ -134,8 +142,13 @@ class FencingTests(JudgeTestCase):
         self.assert_finds(Check.NOT_FENCED)
         self.given.record(120, "fence", node=2, by=1)
         self.assert_finds(Check.NOT_FENCED)
-        self.given.record(60, "fence", node=2, by=1)
+        self.given.journal[-1]["time"] = 60
         self.assert_finds()
+
+    def test_it_is_fenced_twice(self):
+        self.given.record(60, "fence", node=2, by=80)
+        self.given.record(70, "fence", node=2, by=1)
+        self.assert_finds(Check.FENCED_TWICE)
 
     def test_the_wrong_node_is_fenced(self):
         self.given.record(60, "fence", node=1, by=80)
@@ -218,6 +231,15 @@ class StatusTests(JudgeTestCase):
         self.assert_finds(Check.WRONG_STATUS)
         self.given.answer(72, gaps=2)
         self.assert_finds()
+
+    def test_only_the_faulty_node_may_be_switched_off(self):
+        self.given.record(50, "fault", nodes=[3])
+        self.given.record(60, "standby-status", asked=60, host=2, document={"nextStep": "power node3 off"})
+        self.assert_finds()
+        self.given.record(
+            61, "standby-status", asked=61, host=3, document={"nextStep": "if node2 has failed, power it off"}
+        )
+        self.assert_finds(Check.WRONG_STATUS)
 
     def test_reviews_of_the_cib(self):
         content = {"isChecked": True, "problems": []}

@@ -29,8 +29,10 @@ RULES = (
     services.run_at_checkpoints,
     services.outlast_upgrades,
     services.outlast_kills,
+    services.outlast_faults,
     fencing.reaches_failed_nodes,
     fencing.spares_healthy_nodes,
+    fencing.fences_once,
     fencing.hides_the_password,
     messages.arrive_in_order,
     messages.flow_at_checkpoints,
@@ -40,6 +42,7 @@ RULES = (
     standby.swaps_without_interruption,
     status.is_healthy_only_with_traffic,
     status.names_unfenced_nodes,
+    status.spares_healthy_nodes,
     status.reviews_the_cib,
     status.counts_gaps,
 )

@@ -25,6 +25,7 @@ class Check(StrEnum):
     SERVICE_INTERRUPTED = "service-interrupted"
     NOT_FENCED = "not-fenced"
     HEALTHY_NODE_FENCED = "healthy-node-fenced"
+    FENCED_TWICE = "fenced-twice"
     PASSWORD_SHOWN = "password-shown"
     SILENT_LOSS = "silent-loss"
     WRONG_DELIVERY = "wrong-delivery"

@@ -27,14 +27,29 @@ def reaches_failed_nodes(evidence: Evidence) -> Iterator[Finding]:
 def spares_healthy_nodes(evidence: Evidence) -> Iterator[Finding]:
     """A fault excuses only its own node, until that starts again. No fault of the bridge excuses any."""
     failed = set()
-    for event in evidence.events("failed", "wanted", "fence"):
+    for event in evidence.events("failed", "fault", "wanted", "fence"):
         match event:
+            case {"event": "fault", "nodes": nodes}:
+                failed.update(nodes)
             case {"event": "failed", "node": node}:
                 failed.add(node)
             case {"event": "wanted", "node": node, "value": True}:
                 failed.discard(node)
             case {"event": "fence", "node": node} if node not in failed:
                 yield Finding(event["time"], Check.HEALTHY_NODE_FENCED, f"host {event['by']} fenced node{node}")
+
+
+def fences_once(evidence: Evidence) -> Iterator[Finding]:
+    """A node is not fenced again before it has been started."""
+    fenced = set()
+    for event in evidence.events("wanted", "fence"):
+        match event:
+            case {"event": "wanted", "node": node, "value": True}:
+                fenced.discard(node)
+            case {"event": "fence", "node": node}:
+                if node in fenced:
+                    yield Finding(event["time"], Check.FENCED_TWICE, f"host {event['by']} fenced node{node} again")
+                fenced.add(node)
 
 
 def hides_the_password(evidence: Evidence) -> Iterator[Finding]:

@@ -5,6 +5,11 @@ from itertools import combinations
 
 from lab.bridged.judge.evidence import FRESH, Check, Evidence, Finding, Write
 
+FAULTS = {
+    *("crash", "crash-unfenced", "crash-active", "crash-bridge"),
+    *("isolate", "isolate-active", "cut-bridge", "deafen-bridge"),
+}
+
 
 def _last_writes(writes: list[Write]) -> list[Write]:
     """One for each start of a service, in the order of the starts."""
@@ -59,3 +64,17 @@ def outlast_kills(evidence: Evidence) -> Iterator[Finding]:
         for service, writes in evidence.writes.items():
             if any(kill < write.started < end for write in writes):
                 yield Finding(kill, Check.SERVICE_INTERRUPTED, f"{service} restarted after a kill of the bridge")
+
+
+def outlast_faults(evidence: Evidence) -> Iterator[Finding]:
+    """Pacemaker keeps the services of a healthy node through a fault of another host, so it must beside a bridge."""
+    for step in evidence.events("step"):
+        action = step["text"].split()[0]
+        end = evidence.next_time(step["time"], "checkpoint")
+        failed = {event["node"] for event in evidence.events("failed") if step["time"] <= event["time"] < end}
+        for service, writes in evidence.writes.items() if action in FAULTS else ():
+            has_moved = evidence.next_time(0, "handed-over", service=service) < step["time"]
+            for write in _last_writes(writes)[:-1] if has_moved else ():
+                if write.node not in failed and step["time"] < write.time < end:
+                    text = f"{service} stopped on the healthy node{write.node}"
+                    yield Finding(write.time, Check.SERVICE_INTERRUPTED, text)

@@ -16,10 +16,18 @@ def waits_for_its_turn(evidence: Evidence) -> Iterator[Finding]:
     active_since = -math.inf
     for before, after in pairwise(evidence.events("status")):
         if before.get("host") != after.get("host"):
-            if evidence.next_time(active_since, "fence", "swap", node=before["host"]) > after["time"]:
+            is_due = evidence.next_time(active_since, "fence", "swap", node=before["host"]) <= after["time"]
+            if not is_due and not _has_stood_down(evidence, before, after):
                 text = f"node{after['host']} is active, although node{before['host']} did not hand over and is unfenced"
                 yield Finding(after["time"], Check.TWO_BRIDGES, text)
             active_since = after["time"]
+
+
+def _has_stood_down(evidence: Evidence, last: Event, successor: Event) -> bool:
+    """Whether the bridge of a node with a fault has handed over by itself: its next answer is that of a standby."""
+    is_faulty = any(last["host"] in fault["nodes"] for fault in evidence.events("fault"))
+    stood_down = evidence.next_time(last["time"], "standby-status", host=last["host"])
+    return is_faulty and stood_down < evidence.next_time(successor["time"], "status", host=last["host"])
 
 
 def _quorate_at(evidence: Evidence, change: Event) -> float:

@@ -1,5 +1,6 @@
 """`ringbridge status` agrees with what happened."""
 
+import re
 from collections.abc import Iterator
 from itertools import permutations
 
@@ -13,6 +14,7 @@ RESUMPTION = 5
 """How many seconds after `healthy` the first message may arrive."""
 DECLARED_DEAD = 35
 """After that many seconds, either side has declared a failed node dead."""
+SWITCH_OFF = re.compile(r"node(\d+)(?: has failed, power it)? off\b")
 
 
 def is_healthy_only_with_traffic(evidence: Evidence) -> Iterator[Finding]:
@@ -34,6 +36,16 @@ def names_unfenced_nodes(evidence: Evidence) -> Iterator[Finding]:
             is_due = failure["time"] + DECLARED_DEAD < answer["asked"] and answer["time"] < fenced
             if is_due and not any(name in text and "not fenced" in text for text in answer["document"]["problems"]):
                 yield Finding(answer["asked"], Check.WRONG_STATUS, f"no problem says that {name} is not fenced")
+
+
+def spares_healthy_nodes(evidence: Evidence) -> Iterator[Finding]:
+    """After a single fault, no bridge advises switching off a node that the fault did not hit."""
+    for fault in evidence.events("fault"):
+        for answer in evidence.events("status", "standby-status"):
+            for node in map(int, SWITCH_OFF.findall(answer["document"].get("nextStep", ""))):
+                if node not in fault["nodes"]:
+                    text = f"host {answer['host']} advises switching off the healthy node{node}"
+                    yield Finding(answer["asked"], Check.WRONG_STATUS, text)
 
 
 def reviews_the_cib(evidence: Evidence) -> Iterator[Finding]:
