@@ -195,12 +195,17 @@ Part.bridge.module(
     isHot: true
 )
 Part.bridge.module(
+    "BridgeDecisions",
+    ["BridgeStandby", "Bridging", "CmanNode", "EngineKit", "Sides", "TotemNode"],
+    isHot: true
+)
+Part.bridge.module(
     "BridgeProgram",
     [
-        "BridgeConfiguration", "BridgeStandby", "BridgeStatusAPI", "Bridging", "CLinuxNet", "ClusterServices",
-        "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime",
-        "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel",
-        "WireFormat", logging,
+        "BridgeConfiguration", "BridgeDecisions", "BridgeStandby", "BridgeStatusAPI", "Bridging", "CLinuxNet",
+        "ClusterServices", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "DaemonQueries", "EngineKit",
+        "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity",
+        "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
     isHot: true
 )
@@ -222,7 +227,7 @@ Part.bridge.tests(
         "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging",
         "Captures", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime",
         "PreflightKit", "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire",
-        "WireFormat", logging,
+        "WireFormat", "BridgeDecisions", logging,
     ]
 )
 Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit"])
@@ -302,8 +307,8 @@ Part.relay.tests(
 Part.simulator.module(
     "Simulation",
     [
-        "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "KnetNode",
-        "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeDecisions", "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire",
+        "EngineKit", "KnetNode", "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ],
     isHot: true
 )

@@ -60,6 +60,9 @@ extension BridgeSettings {
     /// healthy node needs the time to send a HELLO or to merge its ring, even if a packet is lost.
     package var fencingDelay: Interval {
         let ring = corosyncConf.timers
-        return max(fencing.delay ?? .zero, legacyTimers.hello * 3, (ring.token + ring.consensus) * 2)
+        return max(fencingDelayAfterRing, (ring.token + ring.consensus) * 2)
     }
+
+    /// The same for a node that corosync has already given up on.
+    package var fencingDelayAfterRing: Interval { max(fencing.delay ?? .zero, legacyTimers.hello * 3) }
 }

@@ -72,6 +72,13 @@ extension FencePlan {
         "brocade", "cisco_mds", "gnbd", "ifmib", "mcdata", "sanbox2", "vixel", "aws_vpc_net",
     ]
 
+    /// Whether the fence methods of `host` in cluster.conf, from which Pacemaker has its own, all stop its bridge.
+    package func alwaysCutsPower(of host: StandbySettings.Host, _ settings: BridgeSettings) -> Bool {
+        guard case .agents = settings.fencing.method else { return false }
+        let configured = settings.clusterConf.fencing.methods[host.name] ?? []
+        return !configured.isEmpty && powerMethods(of: host, settings.fencing).count == configured.count
+    }
+
     /// The methods that stop the bridge on `host`.
     package func powerMethods(of host: StandbySettings.Host, _ fencing: FencingSettings) -> [[Call]] {
         if case .hook(let path) = fencing.method { return [[.hook(path: path)]] }

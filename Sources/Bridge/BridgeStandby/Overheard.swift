@@ -5,6 +5,8 @@ import EngineKit
 /// sent them, so that takes the active bridge's records.
 struct Overheard {
     var times = PerSide<[UInt32: Instant]>(both: [:])
+    /// The number of members in the last HELLO of each legacy address.
+    var memberCounts: [UInt32: Int] = [:]
 
     /// The hosts of the ring are asked every second.
     private static let ringLifetime = Interval.milliseconds(3500)
@@ -24,6 +26,17 @@ struct Overheard {
             return now - time <= lifetime && (isMember || proxiesEnded.map { time > $0 } == true)
         }
         return Set(heard.keys)
+    }
+
+    /// Whether one of `natives` counts more members than there are legacy nodes, and so still hears a proxy.
+    func countsProxies(_ natives: Set<UInt32>, _ records: [UInt32: NodeRecord], helloPeriod: Interval, at now: Instant)
+        -> Bool
+    {
+        let recorded = records.filter { $0.value == NodeRecord(side: .legacy, standing: .member) }.keys
+        let newcomers = times.legacy.filter { records[$0.key]?.side != .totem && now - $0.value <= helloPeriod * 2 }
+            .keys
+        let nodes = Set(recorded).union(newcomers).count
+        return natives.contains { memberCounts[$0, default: 0] > nodes }
     }
 
     /// When a legacy proxy was last heard. A host answers for a Totem proxy's address even if its bridge is dead.

@@ -24,6 +24,13 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     package var canFence: Bool
     var briefing: Briefing?
     var parcel: Parcel?
+
+    // Release ccf11bb sends none of the rest.
+
+    /// The members that the sender's corosync reports; nil unless it answers, and its interface has a carrier.
+    var ring: [UInt32]?
+    /// Whether the active bridge has taken its proxies out of the ring, because of a fault of its host's network.
+    var isCutOff: Bool?
 }
 
 /// What the active bridge tells the standby, which has none of its files.

@@ -12,6 +12,7 @@ public struct StandbyMachine {
         var nextMethod = 0
         var failures = 0
         var notBefore = Instant.zero
+        var hasAskedForCheck = false
         /// When a method reported success.
         var succeeded: Instant?
     }
@@ -25,12 +26,20 @@ public struct StandbyMachine {
     private static let verification = Interval.seconds(1)
     private static let firstRetry = Interval.seconds(10)
     private static let mostDoublings = 5
+    private static let questionPeriod = Interval.seconds(1)
+    /// For how many HELLO periods of silence the legacy members are asked. They drop a proxy within six.
+    private static let questionLimit: Int64 = 8
 
     package var rules: StandbyRules
     package private(set) var tenure: Tenure
     package private(set) var state: StandbyState
     /// The caller keeps it current while this bridge is active.
     package var briefing: Briefing?
+    /// The members that the corosync of this host reports; nil unless it answers.
+    package var ring: Set<UInt32>?
+    package var hasRingLink = true
+    /// See `PairHeartbeat.isCutOff`.
+    package var isCutOff = false
 
     private let session: UInt64
     private var overheard = Overheard()
@@ -43,6 +52,13 @@ public struct StandbyMachine {
     private var earliestStart: Instant
     private var lastAdvance: Instant
     private var majoritySince: Instant?
+    /// Since when the other host's corosync has answered, in heartbeats without a gap.
+    private var peerRingSince: Instant?
+    /// Since when the active bridge has said that it is cut off.
+    private var peerCutOffSince: Instant?
+    /// Whether the other node has been in the ring of this host during this term.
+    private var hasSharedRing = false
+    private var nextQuestion = Instant.zero
     private var fence = Fence()
     /// The term that the running fence method is meant to end.
     private var fencedTerm: UInt64?
@@ -75,6 +91,15 @@ public struct StandbyMachine {
         contact.flatMap { now - $0.time <= Self.lifetime ? $0.heartbeat : nil }
     }
 
+    /// The ring of the other host's corosync, and since when that has answered.
+    package func peerRing(at now: Instant) -> (members: [UInt32], since: Instant)? {
+        guard let members = peer(at: now)?.ring, let peerRingSince else { return nil }
+        return (members, peerRingSince)
+    }
+
+    /// For how long neither the other bridge nor its proxies have been heard.
+    package func silence(at now: Instant) -> Interval { now - lastSignOfLife }
+
     /// Whether the other bridge would start at once if this one ended its term.
     package func canHandOver(at now: Instant) -> Bool {
         holdsTerm && fencedTerm == nil && peer(at: now).map { $0.state == .ready && $0.term == tenure.term } == true
@@ -102,15 +127,41 @@ public struct StandbyMachine {
             state: state,
             canFence: rules.methods > 0,
             briefing: isActive || outgoing != nil ? briefing : nil,
-            parcel: outgoing.map { .init(state: $0.state, ageMilliseconds: UInt16(clamping: $0.age.milliseconds)) }
+            parcel: outgoing.map { .init(state: $0.state, ageMilliseconds: UInt16(clamping: $0.age.milliseconds)) },
+            ring: hasRingLink ? ring?.sorted() : nil,
+            isCutOff: isActive && isCutOff ? true : nil
         )
+    }
+
+    /// The legacy members to ask for a HELLO now, because a fence waits for them to drop the proxies.
+    package mutating func takeWitnesses(at now: Instant) -> [UInt32] {
+        let isDue = (rules.delayAfterRing...rules.delayAfterRing + rules.helloPeriod * Self.questionLimit)
+            .contains(silence(at: now))
+        guard state == .stillHeard, isDue, hasPeerLeftRing, nextQuestion <= now else { return [] }
+        nextQuestion = now + Self.questionPeriod
+        return natives(.legacy, now).sorted()
+    }
+
+    /// The legacy member to ask for a CHECK transition now, which drops the proxies within seconds unless they answer.
+    /// Idle kernels would need up to 35 s. The moment is just before the first of them can start a transition itself.
+    package mutating func takeChecker(at now: Instant) -> UInt32? {
+        let end = rules.helloPeriod * 3
+        let isDue = (end - Self.questionPeriod..<end).contains(silence(at: now)) && rules.delayAfterRing <= end
+        guard state == .waiting, isDue, !fence.hasAskedForCheck, ring != nil, rules.peerNode != nil else { return nil }
+        fence.hasAskedForCheck = true
+        let members = natives(.legacy, now)
+        guard overheard.countsProxies(members, records, helloPeriod: rules.helloPeriod, at: now) else { return nil }
+        // A kernel that has rebooted would obey even while it starts.
+        let recent = now - rules.helloPeriod - Self.questionPeriod
+        return members.filter { overheard.times.legacy[$0, default: .zero] >= recent }.min()
     }
 
     // MARK: Inputs
 
-    /// The address of `node` on `side` has sent a packet.
-    package mutating func overhear(_ node: UInt32, on side: SideID, at now: Instant) {
+    /// The address of `node` on `side` has sent a packet. `members` is the count in a HELLO.
+    package mutating func overhear(_ node: UInt32, on side: SideID, members: Int? = nil, at now: Instant) {
         overheard.times[side][node] = now
+        if let members { overheard.memberCounts[node] = members }
     }
 
     /// Handles a heartbeat that has passed authentication.
@@ -119,9 +170,15 @@ public struct StandbyMachine {
         let stamp = heartbeat.stamp
         if let last = sign?.heartbeat.stamp, last.session == stamp.session, stamp.clock < last.clock { return }
         sign = (heartbeat, now)
+        // A deaf bridge echoes nothing. Its session and clock show that this is no replay from before the last contact.
+        let isNew = contact.map {
+            $0.heartbeat.stamp.session == stamp.session && $0.heartbeat.stamp.clock < stamp.clock
+        }
+        peerCutOffSince = heartbeat.isCutOff == true && isNew == true ? peerCutOffSince ?? now : nil
         guard let echo = heartbeat.echo, echo.session == session,
             ((now - Self.lifetime).nanoseconds...now.nanoseconds).contains(echo.clock)
         else { return }
+        if peer(at: now)?.ring == nil { peerRingSince = now }
         contact = (heartbeat, now)
         // The second host may act on the administrator's word once it is paired, so the first must know by then.
         if rules.seat == .first || heartbeat.isPaired { tenure.isPaired = true }
@@ -186,6 +243,8 @@ public struct StandbyMachine {
         earliestStart = now + Self.retransmissions
         parcel = nil
         majoritySince = nil
+        peerCutOffSince = nil
+        hasSharedRing = false
         fence = Fence()
     }
 
@@ -212,18 +271,31 @@ public struct StandbyMachine {
 
     private func natives(_ side: SideID, _ now: Instant) -> Set<UInt32> {
         let proxiesEnded = holdsTerm || peer(at: now)?.state == .noQuorum ? termBegan + Self.period : nil
-        return overheard.natives(on: side, records, proxiesEnded: proxiesEnded, helloPeriod: rules.helloPeriod, at: now)
+        let period = rules.helloPeriod
+        let heard = overheard.natives(on: side, records, proxiesEnded: proxiesEnded, helloPeriod: period, at: now)
+        // A host that hangs still answers pings.
+        return side == .totem ? heard.intersection(ring ?? heard) : heard
     }
 
     // MARK: Fencing
 
+    private var hasPeerLeftRing: Bool { rules.peerNode.flatMap { ring?.contains($0) } == false }
+
+    /// Whether the active bridge still sends, but has left it to this host to restore quorum. A bridge that has just
+    /// started hears a member within one HELLO period.
+    private func hasPeerYielded(at now: Instant) -> Bool {
+        guard let peerCutOffSince, let sign, now - sign.time <= Self.lifetime else { return false }
+        return hasSharedRing && hasPeerLeftRing && now - peerCutOffSince > rules.helloPeriod + Self.lifetime
+    }
+
     private mutating func watch(at now: Instant) -> Int? {
+        hasSharedRing = hasSharedRing || ring != nil && !hasPeerLeftRing
         let heard = PerSide(legacy: natives(.legacy, now), totem: natives(.totem, now))
         let all = heard.legacy.union(heard.totem)
         majoritySince = rules.isMajority(all.filter { $0 != rules.peerNode }) ? majoritySince ?? now : nil
         if fencedTerm != nil || fence.succeeded != nil {
             state = .fencing
-        } else if let peer = peer(at: now), peer.state != .stopped, tenure.isPaired {
+        } else if let peer = peer(at: now), peer.state != .stopped, tenure.isPaired, !hasPeerYielded(at: now) {
             // A firewall must show now, and not only when the other host's vote is gone.
             let hearsAll = records.allSatisfy { $0.value.standing != .member || all.contains($0.key) }
             let isReady = hearsAll ? rules.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
@@ -245,14 +317,20 @@ public struct StandbyMachine {
             sign?.heartbeat.state != .stopped
         else { return .noContact }
         guard contact.heartbeat.files == rules.files else { return .differentFiles }
-        let isSilent = now - lastSignOfLife >= rules.delay
-        if !isSilent, lastSignOfLife > contact.time + Self.lifetime { return .stillHeard }
+        let hasYielded = hasPeerYielded(at: now)
+        let isGone = hasYielded || silence(at: now) >= (hasPeerLeftRing ? rules.delayAfterRing : rules.delay)
+        if !isGone, lastSignOfLife > contact.time + Self.lifetime { return .stillHeard }
         guard rules.methods > 0 else { return .manual }
         guard let majoritySince else { return .noQuorum }
         // When a cut heals, the members may be heard before the other bridge is.
-        guard isSilent, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
-        let mayRunServices = rules.peerNode.map(heard.totem.contains) == true && rules.isMajority(heard.totem)
-        guard !heard.legacy.isEmpty, !mayRunServices else { return .spared }
+        guard isGone, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
+        let answers = rules.peerNode.map(heard.totem.contains) == true
+        let hasLostOneLink = !answers && rules.peerNode.flatMap { ring?.contains($0) } == true
+        let mayRunServices = answers && rules.isMajority(heard.totem)
+        guard !heard.legacy.isEmpty, !mayRunServices, !hasLostOneLink else { return .spared }
+        // If only the path between the two hosts has failed, the other has quorum, and its Pacemaker fences this one.
+        let isCounted = overheard.countsProxies(heard.legacy, records, helloPeriod: rules.helloPeriod, at: now)
+        guard hasYielded || !isCounted else { return .stillHeard }
         return now < fence.notBefore ? .failed : nil
     }
 

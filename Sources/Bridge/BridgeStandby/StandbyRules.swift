@@ -9,6 +9,8 @@ public struct StandbyRules: Sendable {
     var majority: UInt32
     /// How long the active bridge and its proxies must be silent before their host is fenced.
     var delay: Interval
+    /// The same, once the corosync of this host has a ring without that host.
+    package var delayAfterRing: Interval
     var helloPeriod: Interval
     /// The node on which the other bridge runs; nil for a separate host.
     package var peerNode: UInt32?
@@ -22,6 +24,7 @@ public struct StandbyRules: Sendable {
         self.votes = votes
         self.majority = majority
         self.delay = delay
+        delayAfterRing = delay
         self.helloPeriod = helloPeriod
     }
 

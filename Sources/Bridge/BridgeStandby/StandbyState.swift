@@ -12,7 +12,7 @@ package enum StandbyState: String, Codable, Sendable, CaseIterable {
     case noQuorum
     /// The active bridge is silent, and the delay is running.
     case waiting
-    /// The active bridge is silent, but its proxies are not.
+    /// The active bridge is silent, but its proxies are not, or the legacy members still count them.
     case stillHeard
     /// The active bridge is silent, but fencing its host would do more harm than good.
     case spared

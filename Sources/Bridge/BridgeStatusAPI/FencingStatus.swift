@@ -1,13 +1,12 @@
+import BridgeStandby
+
 /// The failed nodes of a bridged cluster, and whether they are fenced (docs/upgrade/bridge-fencing.md#status).
 package struct FencingStatus: Codable, Sendable, Equatable {
     package enum Method: String, Codable, Sendable {
         case manual, agents, hook
     }
 
-    package enum State: String, Codable, Sendable, CaseIterable {
-        case leftToPeers, manual, unobserved, noQuorum, notListening, stillHeard, waiting, running, failed
-        case fenced, confirmed
-    }
+    package typealias State = FencingState
 
     package struct Node: Codable, Sendable, Equatable {
         package let id: UInt32

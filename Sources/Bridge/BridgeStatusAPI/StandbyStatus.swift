@@ -33,7 +33,7 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var summary: String {
         let standby = "the standby on \(role == .active ? peer : host)"
         let other = role == .active ? host : peer
-        let silent = "the bridge on \(other) is silent"
+        let silent = "the bridge on \(other) is silent or cut off"
         return switch state {
         case .ready: "\(standby) is ready\(isAutomatic ? "" : ", but cannot fence \(other)")"
         case .active, .starting: "\(standby) is about to become active"
@@ -43,8 +43,10 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
         case .differentFiles: "\(standby) has other nodes or ports in its files than \(other)"
         case .noQuorum: "\(standby) does not hear enough members to take over"
         case .waiting: "\(silent): \(other) is not fenced yet, but will be if that lasts"
-        case .stillHeard: "\(standby) has lost contact with \(other), whose bridge is still running"
-        case .spared: "\(silent), and \(other) is not fenced: the ring has a majority without a bridge"
+        case .stillHeard:
+            "\(standby) has lost contact with \(other), whose bridge is still running, or still counted by the legacy nodes"
+        case .spared:
+            "\(silent), and \(other) is not fenced: it may still run services in the ring, or no legacy node is left"
         case .manual: "\(silent), and \(other) is not fenced: the standby has no method that cuts its power"
         case .fencing: "\(silent), and \(other) is not fenced yet: the standby is fencing it"
         case .failed: "\(silent), and \(other) is not fenced: all methods failed, and the standby will try again"

@@ -26,8 +26,10 @@ public struct Bridge: Sendable {
     var witnesses = PerSide<UInt32?>(both: nil)
     /// By the side that admits no proxy.
     var exclusions = PerSide<Exclusion?>(both: nil)
-    /// Native members that get no proxy until they answer again.
+    /// Nodes that get no proxy until they answer again, even if they leave and return meanwhile.
     var unreachable = PerSide<Set<UInt32>>(both: [])
+    /// The sides that get no proxies at all for now.
+    var isSuspended = PerSide(both: false)
     /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)

@@ -94,7 +94,6 @@ extension Bridge {
     ) {
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
-        unreachable[side].remove(node)
         if natives[side].isEmpty { exclusions[side] = nil }
         actions.append(.note(.memberDown(node, departure, side: side)))
         noteGaps(after: departure, of: node, from: side)
@@ -115,20 +114,39 @@ extension Bridge {
         at now: Instant,
         into actions: inout [BridgeAction]
     ) {
-        guard natives[side][node] != nil else { return }
         if isReachable {
             unreachable[side].remove(node)
         } else {
             unreachable[side].insert(node)
             raise(.unreachable(node: node, side: side), at: now, into: &actions)
-            if let proxy = proxies[side.other][node], proxy.isMember || proxy.state == .joining {
-                // A clean leave would wait for the next ring, which must not count its votes.
-                leave(node, .died, on: side.other, at: now, into: &actions)
-                actions.append(.order(.drop(node), on: side.other))
-            }
+            revokeVotes(of: node, on: side.other, at: now, into: &actions)
         }
         reconcile(node, at: now, into: &actions)
         noteProxyDeadline()
+    }
+
+    /// Removes all proxies from `side` at once, or lets them return.
+    package mutating func suspend(_ suspends: Bool, _ side: SideID, at now: Instant, into actions: inout [BridgeAction])
+    {
+        guard isSuspended[side] != suspends else { return }
+        isSuspended[side] = suspends
+        for node in proxies[side].keys.sorted() where suspends {
+            revokeVotes(of: node, on: side, at: now, into: &actions)
+        }
+        reconcileAll(at: now, into: &actions)
+    }
+
+    private mutating func revokeVotes(
+        of node: UInt32,
+        on side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        guard let proxy = proxies[side][node], proxy.isMember || proxy.state == .joining else { return }
+        leave(node, .died, on: side, at: now, into: &actions)
+        // A clean leave would wait for the next ring, which must not count its votes. An intact ring, however, would
+        // need the token timeout to miss a proxy that vanishes.
+        if !isOperational[side] { actions.append(.order(.drop(node), on: side)) }
     }
 
     mutating func listening(
@@ -191,8 +209,9 @@ extension Bridge {
 
     /// Whether `node` has to have a proxy on `side`.
     func isWanted(_ node: UInt32, on side: SideID) -> Bool {
-        guard !isStopping, nodes[node] != nil, natives[side][node] == nil, !unreachable[side.other].contains(node),
-            natives[side.other][node] != nil || witnesses[side] == node
+        let isReached = natives[side.other][node] != nil && !unreachable[side.other].contains(node)
+        guard !isStopping, !isSuspended[side], nodes[node] != nil, natives[side][node] == nil,
+            isReached || witnesses[side] == node
         else { return false }
         return configuration.traits[side].proxiesFormAlone || !natives[side].isEmpty || proxies[side][node] != nil
     }

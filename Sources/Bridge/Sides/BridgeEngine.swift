@@ -164,6 +164,29 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
+    /// Keeps all proxies out of the ring, or lets them return.
+    package mutating func setYielding(_ isYielding: Bool, at now: Instant, into effects: inout BridgeEffects) {
+        bridge.suspend(isYielding, .totem, at: now, into: &actions)
+        settle(at: now, into: &effects)
+    }
+
+    /// Whether no legacy member is heard, and the ring has none of their votes.
+    package func hasLostLegacySide(at now: Instant) -> Bool {
+        (sides.legacy[0] as? LegacySide)?.isCutOff(at: now) ?? false
+    }
+
+    /// Asks legacy members for a HELLO, from the host's own address. The engine need not have started.
+    package func askForHellos(of nodes: [UInt32], into effects: inout BridgeEffects) {
+        for node in nodes {
+            (sides.legacy[0] as? LegacySide)?.transmitFromHost(CmanNode.helloRequest, to: node, into: &effects)
+        }
+    }
+
+    /// The same for a CHECK transition.
+    package func askForCheck(from node: UInt32, into effects: inout BridgeEffects) {
+        (sides.legacy[0] as? LegacySide)?.transmitFromHost(LegacySide.checkRequest, to: node, into: &effects)
+    }
+
     /// Withdraws every proxy cleanly.
     public mutating func stop(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].endSuccession(at: now) }

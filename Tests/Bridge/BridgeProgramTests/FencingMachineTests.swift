@@ -4,7 +4,7 @@ import Bridging
 import EngineKit
 import Testing
 
-@testable import BridgeProgram
+@testable import BridgeDecisions
 
 /// Nodes of one vote and two fence methods each, with a delay of 15 s. At first the bridge hears them all.
 private final class Bench {

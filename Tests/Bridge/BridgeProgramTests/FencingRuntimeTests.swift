@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import BridgeStandby
 import Bridging
 import ClusterTransport
@@ -74,10 +75,8 @@ import Testing
         let now = Instant.zero + .seconds(100)
         func evidence(after reports: [SideReport]) -> FencingMachine.Evidence {
             for report in reports { bridge.take(report, from: .legacy, at: now, into: &actions) }
-            return .init(bridge.status(at: now), lastHeard: [1: now, 2: .zero], helloPeriod: .seconds(5), at: now) {
-                _ in
-                true
-            }
+            let surroundings = Surroundings(ring: nil, lastHeard: [1: now, 2: .zero], hasLink: PerSide(both: true))
+            return .init(bridge.status(at: now), surroundings, helloPeriod: .seconds(5), at: now)
         }
         let quorum = SideQuorum(quorum: 2, totalVotes: 2, expectedVotes: 3, isQuorate: true)
         let passive = evidence(after: [

@@ -83,6 +83,32 @@ import WireFormat
         #expect(StatusTests.advice(status).nextStep.hasPrefix("start the bridge on node1"))
     }
 
+    @Test func onlyAFenceSinceTheLastSignOfLifeCounts() {
+        var fence = PacemakerFence()
+        func tolerance(silence: Int64, wall: Int64) -> String {
+            let nanoseconds = Interval.seconds(wall).nanoseconds
+            return fence.arguments(
+                toFence: "node3",
+                silentFor: .seconds(silence),
+                timeout: .seconds(120),
+                wall: nanoseconds,
+                at: .zero
+            )[1]
+        }
+        #expect(tolerance(silence: 30, wall: 1000) == "--tolerance=28")
+        #expect(tolerance(silence: 0, wall: 1000) == "--tolerance=0")
+        // The clock has been set back.
+        #expect(tolerance(silence: 30, wall: 990) == "--tolerance=18")
+        #expect(tolerance(silence: 30, wall: 100) == "--tolerance=0")
+    }
+
+    @Test(arguments: [StandbyState.noContact, .spared, .manual, .stillHeard, .noQuorum])
+    func aStandbyThatCannotTellAdvisesNoPowerCut(state: StandbyState) {
+        var pair = StandbyStatus(role: .standby, host: "node2", peer: "node3", state: state)
+        pair.awaitsConfirmation = true
+        #expect(!pair.remedy(config: "bridge.yaml").contains("power"))
+    }
+
     @Test func uncheckedServicesAreInTheVerdict() {
         var status = StatusTests.document(legacy: [1, 2], totem: [3])
         status.services = .notChecked("no CIB")

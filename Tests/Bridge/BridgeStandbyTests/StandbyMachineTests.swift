@@ -12,6 +12,8 @@ private struct Pair {
     var audible: Set<Seat> = [.first, .second]
     var heard = PerSide<[UInt32]>(legacy: [1, 2, 3, 4], totem: [1, 2, 3, 4])
     var fences: [Seat] = []
+    /// The count in the legacy members' HELLOs.
+    var members: Int?
 
     static func rules(_ seat: Seat) -> StandbyRules {
         let votes: [UInt32: UInt32] = [1: 1, 2: 1, 3: 1, 4: 1]
@@ -36,7 +38,7 @@ private struct Pair {
             for side in SideID.allCases {
                 for node in heard[side] {
                     first.overhear(node, on: side, at: now)
-                    second.overhear(node, on: side, at: now)
+                    second.overhear(node, on: side, members: members, at: now)
                 }
             }
             if first.advance(to: now) != nil { fences.append(.second) }
@@ -126,6 +128,70 @@ private struct Pair {
         var pair = Pair(legacy: legacyNodes)
         pair.cut(legacy: legacy, totem: totem, for: 60)
         #expect(pair.second.state == state && pair.fences.isEmpty)
+    }
+
+    @Test func aHostThatHangsIsFencedAlthoughItAnswersPings() {
+        var pair = Pair(legacy: 1)
+        pair.second.ring = [2, 3]
+        pair.cut(legacy: [1], totem: [2, 3, 4], for: 16)
+        #expect(pair.fences == [.first])
+    }
+
+    @Test func aHostThatIsStillInTheRingThroughAnotherLinkIsSpared() {
+        var pair = Pair()
+        pair.second.ring = [3, 4]
+        pair.cut(for: 60)
+        #expect(pair.second.state == .spared && pair.fences.isEmpty)
+    }
+
+    @Test func aBridgeThatTheKernelsStillCountIsNotFenced() {
+        var pair = Pair()
+        pair.second.ring = [3]
+        pair.members = 3
+        pair.cut(for: 60)
+        #expect(pair.second.state == .stillHeard && pair.fences.isEmpty)
+        pair.members = 2
+        pair.run(1)
+        #expect(pair.fences == [.first])
+    }
+
+    @Test(arguments: [true, false]) func aDeafBridgeIsFencedOnceItsNodeHasLeftTheRing(hasLeft: Bool) {
+        var pair = Pair()
+        pair.second.ring = [1, 2, 3, 4]
+        pair.run(1)
+        pair.audible = [.first]
+        pair.first.isCutOff = true
+        pair.second.ring = hasLeft ? [3] : [3, 4]
+        pair.run(20)
+        #expect(pair.fences == (hasLeft ? [.first] : []))
+    }
+
+    @Test func oneKernelIsAskedOnceToCheckItsMembers() {
+        var pair = Pair()
+        pair.second.ring = [1, 2, 3, 4]
+        pair.members = 4
+        var checkers: [Int: UInt32] = [:]
+        for second in 1...20 {
+            pair.cut(for: 1)
+            checkers[second] = pair.second.takeChecker(at: pair.now)
+        }
+        #expect(checkers == [14: 1])
+    }
+
+    @Test func aReplayedSurrenderFencesNothing() {
+        var pair = Pair()
+        pair.first.isCutOff = true
+        let recorded = pair.first.heartbeat(at: pair.now)
+        pair.restartFirst(reboots: false)
+        pair.second.ring = [1, 2, 3, 4]
+        pair.run(2)
+        pair.audible = []
+        pair.second.ring = [3]
+        for _ in 0..<20 {
+            pair.second.receive(recorded, at: pair.now)
+            pair.run(1)
+        }
+        #expect(pair.fences.isEmpty)
     }
 
     @Test func aPausedStandbyListensBeforeItFences() {

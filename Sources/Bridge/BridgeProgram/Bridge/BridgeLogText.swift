@@ -50,10 +50,15 @@ enum BridgeLogText {
             \(side.other.name) side see that sender leave, and must resynchronise
             """
         case .unreachable(let node, _):
-            "the ring broke, and \(name(of: node, nodes)) does not answer: it has no proxy until it does"
+            "\(name(of: node, nodes)) does not answer the bridge: it has no proxy until it does"
         case .rivalMasters(let masters, _): describeRivalMasters(masters.map { name(of: $0, nodes) })
         }
     }
+
+    static let yielding = """
+        this host receives nothing from the ring's other members, although the standby's corosync runs: \
+        the ring gets no proxies, so that the standby can fence this node; check its firewall and its ring network
+        """
 
     static let withheldVotes = """
         the ring does not get the legacy nodes' votes, because they have quorum and admit no proxy: \

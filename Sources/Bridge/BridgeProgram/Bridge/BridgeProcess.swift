@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import BridgeStandby
 import BridgeStatusAPI
 import Bridging
@@ -36,6 +37,7 @@ public struct BridgeProcess: LoopParticipant {
     var resumeRecord: ResumeRecord
     private var hasLoggedResumption = false
     private var hasLoggedExclusion = false
+    private var hasLoggedYielding = false
     private var watchdog = ServiceWatchdog()
     let admin: AdminEndpoint
     let flight: FlightRecorder?
@@ -53,14 +55,11 @@ public struct BridgeProcess: LoopParticipant {
     private var control: ControlSocket?
 
     let standby: Standby?
-    /// False while this bridge is the standby.
-    var isActive: Bool
-    /// Set while a handover waits for the proxies to settle.
-    var handOverDeadline: Instant?
+    /// Nil on a separate host.
+    let corosync: CorosyncWatch?
 
-    var engine: BridgeEngine
+    var machine: BridgeMachine
     var effects = BridgeEffects()
-    var hasStopped = false
     /// The reload in progress.
     var reload: SettingsReload?
     /// Whether another reload must follow the current one.
@@ -154,26 +153,32 @@ public struct BridgeProcess: LoopParticipant {
         let local = LocalHost(settings)
         hostNode = local.node?.id
         standby = try Standby(settings, on: local, registry: registry, logger: logger)
-        isActive = standby?.machine.isActive ?? true
+        let pair = try standby?.restoredMachine(settings)
+        corosync = local.node == nil || settings.totemClusterConf != nil ? nil : try CorosyncWatch()
         resumeRecord = ResumeRecord(in: state)
         var configuration = settings.engineConfiguration(state: state)
-        if isActive, let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
+        if pair?.isActive ?? true, let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
             configuration.resumeMembers(of: stored, age: age)
         }
-        engine = BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max))
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
         fencer = try Fencer(settings, logger: logger)
+        machine = BridgeMachine(
+            engine: BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max)),
+            fencing: fencer.restoredMachine(settings),
+            standby: pair,
+            rules: BridgeMachine.Rules(configuration, hostNode: hostNode)
+        )
         admin = try AdminEndpoint(path: settings.adminSocket)
         do { control = try ControlSocket(beside: settings.adminSocket) } catch {
             logger.warning("\(error); --confirm-fenced and --hand-over will not work")
         }
     }
 
-    /// Forgets the engine, and everything that was observed through it.
-    mutating func replaceEngine(_ configuration: BridgeEngineConfiguration) {
-        engine = BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max))
+    /// Forgets everything that was observed through an engine that has been replaced.
+    mutating func forgetEngine() {
+        fencer.save(machine.fencing.records)
         resumeRecord = ResumeRecord(in: state)
         resumeRecord.discard()
         hasLoggedResumption = false
@@ -195,12 +200,16 @@ public struct BridgeProcess: LoopParticipant {
             totem on \(interfaces.totem.name)
             """
         )
-        if isActive { engine.start(at: now, into: &effects) }
-        if engine.isResuming { logger.notice("resuming with the members that the previous bridge process knew") }
+        if machine.isActive { machine.engine.start(at: now, into: &effects) }
+        if machine.engine.isResuming {
+            logger.notice("resuming with the members that the previous bridge process knew")
+        }
         for side in SideID.allCases {
             for node in settings.nodes {
                 for (address, interface) in sockets.addresses(of: node.id, on: side) where !inUse.contains(address) {
-                    if engine.heirs[side].contains(node.id), addresses.keepLeftover(address, on: interface, at: now) {
+                    if machine.engine.heirs[side].contains(node.id),
+                        addresses.keepLeftover(address, on: interface, at: now)
+                    {
                         logger.warning(
                             """
                             the previous bridge was killed while a \(side) proxy was joining: \
@@ -228,7 +237,8 @@ public struct BridgeProcess: LoopParticipant {
     public var nextDeadline: Instant? {
         var earliest = snapshots.nextDeadline
         for deadline in [
-            sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, flight?.nextDeadline,
+            sockets.nextDeadline, machine.engine.nextDeadline, addresses.nextDeadline, deadlineOfStop,
+            flight?.nextDeadline,
             reload.map { _ in nextReloadPoll }, watchdog?.nextDeadline, standby?.nextDeadline,
         ] {
             if let deadline, deadline < earliest { earliest = deadline }
@@ -239,10 +249,9 @@ public struct BridgeProcess: LoopParticipant {
     /// A fence method that was cut short could leave its node powered off.
     public var isFinished: Bool {
         isInterrupted
-            || hasStopped && !addresses.isReleasing && fencer.machine.running == nil && standby?.isDone != false
+            || machine.hasStopped && !addresses.isReleasing && machine.fencing.running == nil
+                && standby?.isDone != false
     }
-
-    var isStopping: Bool { deadlineOfStop != nil }
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         if token == Self.inputToken {
@@ -251,14 +260,15 @@ public struct BridgeProcess: LoopParticipant {
             registry.forgetStandardInput()
             if deadlineOfStop == nil { stopRequested(at: now) }
         } else if token == PairLink.token {
-            standby?.receive(at: now)
+            for heartbeat in standby?.receive(at: now) ?? [] { updateStandby { $0.receive(heartbeat, at: now) } }
             advanceStandby(to: now)
         } else if token.rawValue > Self.firstAddressToken {
             addresses.ready(token)
             settle(at: now)
-        } else if !isActive {
-            sockets.receive(token, at: now, refused: { _, _ in }) { _, source, _ in
-                standby?.overhear(legacy: source.address, at: now)
+        } else if !machine.isActive {
+            sockets.receive(token, at: now, refused: { _, _ in }) { datagram, source, _ in
+                guard let (node, members) = standby?.sender(of: datagram, from: source.address) else { return }
+                machine.overhear(node, on: .legacy, members: members, at: now)
             }
         } else {
             sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) {
@@ -268,7 +278,7 @@ public struct BridgeProcess: LoopParticipant {
                 sightings.observe(datagram, from: source, on: arrival.side, at: now) { [sockets] in
                     sockets.isOpen($0, on: $1)
                 }
-                engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
+                machine.engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
                 settle(at: now)
             }
         }
@@ -277,13 +287,13 @@ public struct BridgeProcess: LoopParticipant {
     public mutating func advance(to now: Instant) {
         advanceStandby(to: now)
         sockets.deliver { datagram, source, arrival in
-            guard isActive else { return }
-            engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
+            guard machine.isActive else { return }
+            machine.engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
             settle(at: now)
         }
         sockets.advance(to: now)
         addresses.advance(to: now)
-        engine.advance(to: now, into: &effects)
+        machine.engine.advance(to: now, into: &effects)
         settle(at: now)
         flight?.advance(to: now)
         watchdog?.advance(to: now)
@@ -291,12 +301,12 @@ public struct BridgeProcess: LoopParticipant {
             followResumption(at: now)
             followExclusion()
             obeyCommands(at: now)
-            advanceFencing(to: now)
+            review(at: now)
             publish(at: now)
         }
         if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
-        if isActive, let rival = addresses.rival, !isInterrupted,
+        if machine.isActive, let rival = addresses.rival, !isInterrupted,
             Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1
         {
             logger.error(
@@ -309,7 +319,7 @@ public struct BridgeProcess: LoopParticipant {
             isInterrupted = true
         }
         if let deadlineOfStop, deadlineOfStop <= now, !isFinished {
-            let task = fencer.machine.running == nil ? "withdraw all proxies and addresses" : "finish fencing"
+            let task = machine.fencing.running == nil ? "withdraw all proxies and addresses" : "finish fencing"
             logger.error("could not \(task) within \(stopLimit)")
             isInterrupted = true
         }
@@ -321,19 +331,11 @@ public struct BridgeProcess: LoopParticipant {
             return
         }
         deadlineOfStop = now + stopLimit
-        if !isActive {
-            hasStopped = true
-        } else if requestHandOver(at: now) {
+        if machine.stop(at: now, into: &effects) {
             logger.info("stopping: handing over to the standby")
-        } else {
-            withdrawProxies(at: now)
+        } else if machine.isActive {
+            logger.info("stopping: withdrawing the proxies cleanly")
         }
-    }
-
-    mutating func withdrawProxies(at now: Instant) {
-        logger.info("stopping: withdrawing the proxies cleanly")
-        handOverDeadline = nil
-        engine.stop(at: now, into: &effects)
         settle(at: now)
     }
 
@@ -347,15 +349,15 @@ public struct BridgeProcess: LoopParticipant {
 
     private mutating func followResumption(at now: Instant) {
         // Otherwise a bridge that keeps crashing would vote for members that no process has seen for a long time.
-        if !engine.isResuming { resumeRecord.confirm(at: now) }
-        guard !hasLoggedResumption, let outcome = engine.resumeOutcome else { return }
+        if !machine.engine.isResuming { resumeRecord.confirm(at: now) }
+        guard !hasLoggedResumption, let outcome = machine.engine.resumeOutcome else { return }
         hasLoggedResumption = true
         logger.log(level: outcome == .resumed ? .notice : .warning, "\(BridgeLogText.describe(outcome))")
     }
 
     private mutating func followExclusion() {
-        defer { hasLoggedExclusion = engine.withholdsLegacyVotes }
-        guard engine.withholdsLegacyVotes, !hasLoggedExclusion else { return }
+        defer { hasLoggedExclusion = machine.engine.withholdsLegacyVotes }
+        guard machine.engine.withholdsLegacyVotes, !hasLoggedExclusion else { return }
         logger.warning("\(BridgeLogText.withheldVotes)")
         events.add(.alarm, side: SideID.totem.name, BridgeLogText.withheldVotes, at: WallClock.now())
     }
@@ -363,28 +365,31 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func obeyCommands(at now: Instant) {
         for command in control?.take(at: now) ?? [] {
             switch command {
-            case .confirmFenced(let node): fencer.confirm(node)
-            case .confirmPeerFenced: standby?.update { $0.confirm(at: now) }
-            case .handOver: if !isStopping { requestHandOver(at: now) }
+            case .confirmFenced(let node): machine.fencing.confirm(node)
+            case .confirmPeerFenced: updateStandby { $0.confirm(at: now) }
+            case .handOver: if !machine.isStopping { machine.requestHandOver(at: now) }
             }
         }
     }
 
-    private mutating func advanceFencing(to now: Instant) {
-        guard isActive || fencer.machine.running != nil else { return }
-        let evidence = FencingMachine.Evidence(
-            engine.status(at: now),
+    private mutating func review(at now: Instant) {
+        let surroundings = Surroundings(
+            ring: corosync?.answer(at: now)?.members,
             lastHeard: sightings.lastDatagrams.merging(sockets.lastKnetDatagrams, uniquingKeysWith: max),
-            helloPeriod: settings.legacyTimers.hello,
-            at: now
-        ) { interfaces[$0].hasLink }
-        for node in fencer.advance(to: now, evidence) {
+            hasLink: PerSide(legacy: interfaces.legacy.hasLink, totem: interfaces.totem.hasLink)
+        )
+        fencer.collect(for: &machine.fencing, at: now)
+        if let attempt = machine.review(surroundings, at: now, into: &effects) { fencer.start(attempt) }
+        fencer.save(machine.fencing.records)
+        for node in machine.isActive ? fencer.changes(in: machine.fencing) : [] {
             logger.log(level: node.isFenced ? .notice : .warning, "\(node.summary)")
             events.add(.alarm, side: node.side, node: node.id, node.summary, at: WallClock.now())
         }
-        for side in SideID.allCases {
-            engine.setWitness(fencer.machine.witness(on: side), on: side, at: now, into: &effects)
+        if machine.isYielding, !hasLoggedYielding {
+            logger.warning("\(BridgeLogText.yielding)")
+            events.add(.alarm, side: SideID.totem.name, BridgeLogText.yielding, at: WallClock.now())
         }
+        hasLoggedYielding = machine.isYielding
         settle(at: now)
     }
 }

@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import BridgeStatusAPI
 import Bridging
 import ClusterTransport
@@ -24,13 +25,13 @@ extension BridgeProcess {
     }
 
     private mutating func carryOut(at now: Instant) {
-        resumeRecord.store(engine.resumeState, revision: engine.resumeRevision)
+        resumeRecord.store(machine.engine.resumeState, revision: machine.engine.resumeRevision)
         guard !effects.isEmpty else { return }
         for effect in effects.effects {
             switch effect {
             case .transmit(let range, let destination):
                 effects.withBytes(range) { datagram in
-                    sockets.send(datagram, to: destination) { engine.ringMembers(of: $0) }
+                    sockets.send(datagram, to: destination) { machine.engine.ringMembers(of: $0) }
                 }
             case .event(let event): handle(event, at: now)
             }
@@ -55,7 +56,7 @@ extension BridgeProcess {
         case .acquireAddress(let node, let side):
             for (address, interface) in sockets.addresses(of: node, on: side) {
                 awaitedAddresses.insert(address)
-                addresses.acquire(address, on: interface, isUrgent: engine.isResuming, at: now)
+                addresses.acquire(address, on: interface, isUrgent: machine.engine.isResuming, at: now)
             }
         case .releaseAddress(let node, let side):
             sockets.close(node, on: side)
@@ -72,10 +73,11 @@ extension BridgeProcess {
             snapshots.hasChanges = true
         case .note(let note):
             history.record(note, at: now)
-            fencer.record(note)
+            machine.record(note, at: now)
+            fencer.save(machine.fencing.records)
             let text = BridgeLogText.describe(note, nodes: settings.nodes)
             logger.info("\(text)", metadata: BridgeLogText.fields(of: note))
-            let change = members.apply(note) { [engine] in engine.bootTime(of: $0, on: $1) }
+            let change = members.apply(note) { [engine = machine.engine] in engine.bootTime(of: $0, on: $1) }
             events.add(note, clm: change, text, at: WallClock.now())
             snapshots.hasChanges = true
         case .reloadOrdered(let node):
@@ -90,7 +92,7 @@ extension BridgeProcess {
                 """
             logger.warning("\(text)", metadata: BridgeLogText.fields(node: proxy, side: side))
             events.add(.refused, side: side.name, text, at: WallClock.now())
-        case .stopped: hasStopped = true
+        case .stopped: break
         }
     }
 }

@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import Bridging
 import ClusterTransport
 import EngineKit
@@ -64,15 +65,15 @@ extension BridgeProcess {
             do {
                 try sockets.open(node, on: side)
                 logAddresses(of: node, on: side, are: "held")
-                engine.addressHeld(node, on: side, at: now, into: &effects)
+                machine.engine.addressHeld(node, on: side, at: now, into: &effects)
             } catch {
                 releaseAddresses(of: node, on: side, at: now)
-                engine.addressRefused(node, on: side, holder: "\(error)", at: now, into: &effects)
+                machine.engine.addressRefused(node, on: side, holder: "\(error)", at: now, into: &effects)
             }
         case .refused(let holder):
             releaseAddresses(of: node, on: side, at: now)
-            engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
-        case .lost(let holder): engine.addressLost(node, on: side, holder: holder, at: now, into: &effects)
+            machine.engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
+        case .lost(let holder): machine.engine.addressLost(node, on: side, holder: holder, at: now, into: &effects)
         case .stuck(let reason): reportStuck(address, reason)
         case .missing(let reason):
             logger.error("\(reason)")

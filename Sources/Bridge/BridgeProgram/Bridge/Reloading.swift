@@ -1,4 +1,6 @@
 import BridgeConfiguration
+import BridgeDecisions
+import BridgeStandby
 import ClusterTransport
 import Configuration
 import EngineKit
@@ -6,6 +8,7 @@ import LinuxRuntime
 import Logging
 import Reporting
 import Sides
+import TotemNode
 import WireFormat
 
 /// Reloads the configuration, without blocking the loop.
@@ -51,8 +54,10 @@ extension BridgeProcess {
             }
             settings.fencing = new.fencing
             settings.clusterConf.fencing = new.clusterConf.fencing
-            fencer.reconfigure(settings)
-            standby?.reconfigure(settings)
+            fencer.reconfigure(&machine.fencing, settings)
+            if let rules = standby?.reconfigure(settings) { updateStandby { $0.rules = rules } }
+            machine.rules.token = settings.corosyncConf.timers.token
+            machine.rules.consensus = settings.corosyncConf.timers.consensus
             if new.standby != settings.standby {
                 logger.error("\(new.place.file): standby has changed; restart the bridge to apply the change")
             }
@@ -62,7 +67,7 @@ extension BridgeProcess {
             sockets.setFurtherNodes(settings.furtherNodes)
             sockets.second?.add(new.secondAddresses)
             settings.secondAddresses = sockets.second?.addresses ?? [:]
-            engine.reconfigure(settings.totemSettings, at: now, into: &effects)
+            machine.engine.reconfigure(settings.totemSettings, at: now, into: &effects)
         } catch {
             logger.error("reload failed, keeping the current configuration: \(error)")
         }

@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import BridgeStatusAPI
 import Bridging
 import ClusterTransport
@@ -12,16 +13,16 @@ import WireFormat
 extension BridgeProcess {
     mutating func publish(at now: Instant) {
         snapshots.published(at: now)
-        let status = engine.status(at: now)
+        let status = machine.engine.status(at: now)
         let document = StatusDocument(
             status,
             settings: settings,
-            refusedPackets: engine.refusedPackets,
-            tokenRotations: engine.tokenRotations,
+            refusedPackets: machine.engine.refusedPackets,
+            tokenRotations: machine.engine.tokenRotations,
             events: events.list,
             sockets: sockets.counters,
             circumstances: circumstances(of: status, at: now),
-            fencing: isActive ? fencer.status : nil,
+            fencing: machine.isActive ? fencer.status : nil,
             view: members.view,
             recording: flight?.latestFile,
             process: admin.process,
@@ -40,17 +41,26 @@ extension BridgeProcess {
             status.sides[side].natives.contains { $0.id == node }
         }
         circumstances.hostNode = hostNode
-        circumstances.configVersion = engine.legacyConfigVersion
+        circumstances.configVersion = machine.engine.legacyConfigVersion
         circumstances.isDriven = isDriven
-        circumstances.standby = standby?.status(at: now)
-        circumstances.hostProblems += standby?.problems(at: now) ?? []
-        circumstances.ring = engine.ringDoubts(at: now)
+        if let standby, let pair = machine.standby {
+            circumstances.standby = standby.status(of: pair, at: now)
+            circumstances.hostProblems += standby.problems(of: pair, at: now)
+        }
+        if machine.isYielding { circumstances.hostProblems.append(BridgeLogText.yielding) }
+        if let own = corosync?.answer(at: now), !own.isQuorate {
+            let members = own.members.sorted().map { id in settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
+            circumstances.hostProblems.append(
+                "corosync on this host has no quorum: its ring has only \(members.joined(separator: ", "))"
+            )
+        }
+        circumstances.ring = machine.engine.ringDoubts(at: now)
         if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
             circumstances.hostProblems.append(SendFailureWatch.describe(error))
         }
         circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
-        if engine.withholdsLegacyVotes { circumstances.hostProblems.append(BridgeLogText.withheldVotes) }
-        if engine.isResuming {
+        if machine.engine.withholdsLegacyVotes { circumstances.hostProblems.append(BridgeLogText.withheldVotes) }
+        if machine.engine.isResuming {
             circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
         }
         return circumstances

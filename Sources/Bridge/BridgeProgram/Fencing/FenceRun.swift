@@ -17,20 +17,35 @@ final class FenceRun: Sendable {
     private static let pollMicroseconds: UInt32 = 20_000
 
     /// Starts `calls` in order, until one fails or exceeds `timeout`. A bridge's separate host has no `side`.
-    init(_ calls: [FencePlan.Call], node: String, side: SideID?, timeout: Interval) {
+    convenience init(_ calls: [FencePlan.Call], node: String, side: SideID?, timeout: Interval) {
+        self.init {
+            var outcome = Outcome.succeeded
+            for call in calls where outcome == .succeeded {
+                switch call {
+                case .agent(let path, let device, let input):
+                    outcome = Self.run(path, [], input: input, as: "\(path) (device \(device))", timeout: timeout)
+                case .hook(let path):
+                    let arguments = ["fence", node, side?.name ?? "bridge"]
+                    outcome = Self.run(path, arguments, input: "", as: path, timeout: timeout)
+                }
+            }
+            return outcome
+        }
+    }
+
+    /// Starts one of the cluster's own tools.
+    convenience init(tool: String, _ arguments: [String], timeout: Interval) {
+        self.init {
+            guard let path = ClusterTool.path(of: tool) else { return .failed("\(tool) is not installed") }
+            return Self.run(path, arguments, input: "", as: tool, timeout: timeout)
+        }
+    }
+
+    private init(_ work: @escaping @Sendable () -> Outcome) {
         do throws(SystemCallError) {
             try BackgroundThread.start { [self] in
-                var outcome = Outcome.succeeded
-                for call in calls where outcome == .succeeded {
-                    switch call {
-                    case .agent(let path, let device, let input):
-                        outcome = Self.run(path, [], input: input, as: "\(path) (device \(device))", timeout: timeout)
-                    case .hook(let path):
-                        let arguments = ["fence", node, side?.name ?? "bridge"]
-                        outcome = Self.run(path, arguments, input: "", as: path, timeout: timeout)
-                    }
-                }
-                result.withLock { [outcome] in $0 = outcome }
+                let outcome = work()
+                result.withLock { $0 = outcome }
             }
         } catch {
             result.withLock { $0 = .failed("\(error)") }

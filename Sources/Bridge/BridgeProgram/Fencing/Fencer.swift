@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeDecisions
 import BridgeStandby
 import BridgeStatusAPI
 import Bridging
@@ -10,8 +11,7 @@ import Reporting
 
 /// Connects `FencingMachine` to the fence programs and the disk.
 struct Fencer {
-    private(set) var machine: FencingMachine
-    /// The failed nodes as of the last `advance`.
+    /// The failed nodes as of the last `changes`.
     private var reported: [FencingStatus.Node] = []
     private var plan: FencePlan
     private let names: [UInt32: String]
@@ -28,7 +28,11 @@ struct Fencer {
         names = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.name) })
         file = FencingFile(besideState: settings.stateFile, logger: logger)
         saved = file.read()
-        machine = FencingMachine(FencingMachine.Rules(settings, plan: plan), records: saved)
+    }
+
+    /// A machine with the records of the previous process.
+    func restoredMachine(_ settings: BridgeSettings) -> FencingMachine {
+        FencingMachine(FencingMachine.Rules(settings, plan: plan), records: saved)
     }
 
     /// Throws if fencing is enabled, but some node cannot be fenced.
@@ -52,16 +56,8 @@ struct Fencer {
 
     func shutDown() { file.flush() }
 
-    mutating func confirm(_ node: UInt32) { machine.confirm(node) }
-
-    /// Replaces the records when the bridge changes its role.
-    mutating func adopt(_ records: FencingFile.Records) {
-        machine.adopt(records)
-        saveChanges()
-    }
-
     /// Applies reloaded settings, so that a wrong device can be corrected without the partition of a restart.
-    mutating func reconfigure(_ new: BridgeSettings) {
+    mutating func reconfigure(_ machine: inout FencingMachine, _ new: BridgeSettings) {
         do {
             plan = try Self.plan(new, logger)
             settings = new.fencing
@@ -71,37 +67,27 @@ struct Fencer {
         machine.reconfigure(FencingMachine.Rules(new, plan: plan))
     }
 
-    mutating func record(_ note: BridgeNote) {
-        switch note {
-        case .memberUp(let member, let side): machine.memberUp(member.id, on: side)
-        case .memberDown(let node, let departure, let side): machine.memberDown(node, departure, on: side)
-        default: return
-        }
-        saveChanges()
+    /// Tells `machine` the result of a method that has ended.
+    mutating func collect(for machine: inout FencingMachine, at now: Instant) {
+        guard let outcome = run?.outcome, let attempt = machine.running else { return }
+        log(outcome, of: attempt)
+        machine.finish(succeeded: outcome == .succeeded, at: now)
+        run = nil
     }
 
-    /// Returns the nodes whose state has changed.
-    mutating func advance(to now: Instant, _ evidence: FencingMachine.Evidence) -> [FencingStatus.Node] {
-        if let outcome = run?.outcome, let attempt = machine.running {
-            log(outcome, of: attempt)
-            machine.finish(succeeded: outcome == .succeeded, at: now)
-            run = nil
-        }
-        if let attempt = machine.advance(to: now, evidence), let methods = plan.methods[attempt.node] {
-            run = FenceRun(
-                methods[attempt.method],
-                node: name(attempt.node),
-                side: attempt.side,
-                timeout: settings.timeout
-            )
-        }
-        saveChanges()
+    mutating func start(_ attempt: FencingMachine.Attempt) {
+        guard let calls = plan.methods[attempt.node]?[attempt.method] else { return }
+        run = FenceRun(calls, node: name(attempt.node), side: attempt.side, timeout: settings.timeout)
+    }
+
+    /// The nodes whose state has changed since the last call.
+    mutating func changes(in machine: FencingMachine) -> [FencingStatus.Node] {
         let previous = reported
-        reported = failedNodes
+        reported = failedNodes(of: machine)
         return reported.filter { !previous.contains($0) }
     }
 
-    private var failedNodes: [FencingStatus.Node] {
+    private func failedNodes(of machine: FencingMachine) -> [FencingStatus.Node] {
         machine.records.sorted { $0.key < $1.key }.compactMap { id, record in
             guard let state = machine.state(of: id) else { return nil }
             let failures = machine.failures(of: id)
@@ -109,9 +95,9 @@ struct Fencer {
         }
     }
 
-    private mutating func saveChanges() {
-        guard machine.records != saved else { return }
-        saved = machine.records
+    mutating func save(_ records: FencingFile.Records) {
+        guard records != saved else { return }
+        saved = records
         file.save(saved)
     }
 

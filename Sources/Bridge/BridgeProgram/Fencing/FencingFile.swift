@@ -1,3 +1,4 @@
+import BridgeDecisions
 import BridgeStandby
 import Bridging
 import Glibc

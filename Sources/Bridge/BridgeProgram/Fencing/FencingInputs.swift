@@ -1,8 +1,7 @@
 import BridgeConfiguration
-import Bridging
+import BridgeDecisions
 import ClusterTransport
 import Configuration
-import EngineKit
 import Glibc
 
 /// Where the files differ, a node counts with its lower votes and the cluster with its higher total. `two_node` is
@@ -30,30 +29,6 @@ extension FencingMachine.Rules {
             methods: plan.methods.mapValues(\.count),
             delay: settings.fencingDelay
         )
-    }
-}
-
-extension FencingMachine.Evidence {
-    init(
-        _ status: BridgeStatus,
-        lastHeard: [UInt32: Instant],
-        helloPeriod: Interval,
-        at now: Instant,
-        hasLink: (SideID) -> Bool
-    ) {
-        self.init(lastHeard: lastHeard)
-        guard !status.isStopping else { return }
-        for id in SideID.allCases {
-            let side = status.sides[id]
-            let hasProxy = side.proxies.contains { $0.phase == .member }
-            // HELLOs are broadcast, but a ring's packets reach only its members.
-            isListening[id] = (id == .legacy || hasProxy) && hasLink(id)
-            guard hasProxy, side.isOperational, let needed = side.quorum?.quorum else { continue }
-            quorum[id] = needed
-            answering[id] = Set(side.natives.map(\.id))
-        }
-        // The token vouches for a ring's members, but cman keeps a silent member for longer than the delay.
-        answering.legacy = answering.legacy.filter { lastHeard[$0].map { now - $0 <= helloPeriod * 3 / 2 } ?? false }
     }
 }
 

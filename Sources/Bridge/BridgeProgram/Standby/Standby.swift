@@ -4,6 +4,7 @@ import BridgeStatusAPI
 import Bridging
 import ClusterTransport
 import CmanNode
+import CmanWire
 import Configuration
 import EngineKit
 import LinuxRuntime
@@ -13,8 +14,8 @@ import WireFormat
 /// Connects `StandbyMachine` to the other bridge, the nodes, the fence programs and the disk. Both bridges of a pair
 /// have one.
 final class Standby {
-    private(set) var machine: StandbyMachine
-    private(set) var nextDeadline = Instant.zero
+    var nextDeadline = Instant.zero
+    private let seat: Seat
     private let host: StandbySettings.Host
     private let peer: StandbySettings.Host
     private let logger: Logger
@@ -27,6 +28,9 @@ final class Standby {
     private let corosync: PortWatch?
     private let legacyNodes: [IPAddress: UInt32]
     private var methods: [[FencePlan.Call]] = []
+    /// The other node's name in Pacemaker, if that is asked to fence it before `methods` are tried.
+    private var pacemakerName: String?
+    private var pacemaker = PacemakerFence()
     private var timeout = Interval.zero
     private var run: FenceRun?
     private var lastSummary = ""
@@ -38,7 +42,7 @@ final class Standby {
     /// Nil if bridge.yaml has no standby.
     init?(_ settings: BridgeSettings, on local: LocalHost, registry: EventLoop.Registry, logger: Logger) throws {
         guard let pair = settings.standby else { return nil }
-        let seat = try local.seat(in: pair, at: settings.place)
+        seat = try local.seat(in: pair, at: settings.place)
         host = pair[seat]
         peer = pair[seat.other]
         self.logger = logger
@@ -48,92 +52,105 @@ final class Standby {
         corosync = local.node.map { PortWatch(Endpoint($0.totemAddress, settings.corosyncConf.port)) }
         legacyNodes = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.legacyAddress, $0.id) })
         file = try TenureFile(besideState: settings.stateFile, adminSocket: settings.adminSocket)
-        let rules = StandbyRules(settings, seat: seat)
+    }
+
+    /// A machine with the term of the previous process.
+    func restoredMachine(_ settings: BridgeSettings) throws -> StandbyMachine {
+        let rules = reconfigure(settings)
         let session = UInt64.random(in: 0 ... .max)
         let now = MonotonicClock.now()
-        let stored = try file.read()
-        machine =
-            stored.map {
+        let machine =
+            try file.read().map {
                 StandbyMachine(rules, stored: $0.tenure, hasRebooted: $0.hasRebooted, session: session, at: now)
             } ?? StandbyMachine(rules, session: session, at: now)
         // The previous process may have been killed before its last write reached the disk.
         if !machine.isActive { try file.write(machine.tenure) }
-        reconfigure(settings)
+        return machine
     }
 
-    /// Applies reloaded timers and fence methods.
-    func reconfigure(_ settings: BridgeSettings) {
-        methods = FencePlan(settings).powerMethods(of: peer, settings.fencing)
+    /// Applies reloaded fence methods, and returns the machine's new rules.
+    func reconfigure(_ settings: BridgeSettings) -> StandbyRules {
+        let plan = FencePlan(settings)
+        methods = plan.powerMethods(of: peer, settings.fencing)
+        let asksPacemaker =
+            host.node != nil && settings.totemClusterConf == nil && plan.alwaysCutsPower(of: peer, settings)
+        pacemakerName = settings.nodes.first { asksPacemaker && $0.id == peer.node }.map(settings.ringName)
         timeout = settings.fencing.timeout
-        machine.rules = StandbyRules(settings, seat: machine.rules.seat)
-        machine.rules.methods = methods.count
+        var rules = StandbyRules(settings, seat: seat)
+        rules.methods = methods.count + (pacemakerName == nil ? 0 : 1)
+        return rules
     }
 
     /// Whether the process may exit: it has said so often enough for one heartbeat to arrive, and cuts no fence short.
     var isDone: Bool { farewells >= Self.farewellCount && run == nil }
 
-    /// Applies `change`, unless its result cannot be stored. The disk is written only when the term or the role
-    /// changes, and at the first contact.
-    func update(_ change: (inout StandbyMachine) -> Void) {
-        var changed = machine
-        change(&changed)
-        if changed.tenure != machine.tenure {
-            do { try file.write(changed.tenure) } catch {
-                if storeFailure == nil { logger.error("\(error)") }
-                storeFailure = "the bridge \(error): it cannot change its role until that is fixed"
-                return
-            }
-            storeFailure = nil
-            nextDeadline = .zero
+    func store(_ tenure: Tenure) -> Bool {
+        do { try file.write(tenure) } catch {
+            if storeFailure == nil { logger.error("\(error)") }
+            storeFailure = "the bridge \(error): it cannot change its role until that is fixed"
+            return false
         }
-        machine = changed
+        storeFailure = nil
+        return true
     }
 
-    func overhear(legacy source: IPAddress, at now: Instant) {
-        if let node = legacyNodes[source] { machine.overhear(node, on: .legacy, at: now) }
+    /// The node whose legacy address has sent `datagram`, with its count of the members if that is a HELLO.
+    func sender(of datagram: UnsafeRawBufferPointer, from source: IPAddress) -> (node: UInt32, members: Int?)? {
+        guard let node = legacyNodes[source] else { return nil }
+        guard case .hello = CmanPacket(shapeOf: datagram).body,
+            case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body
+        else { return (node, nil) }
+        return (node, Int(hello.members))
     }
 
-    func receive(at now: Instant) {
-        for heartbeat in link.receive(at: now) { update { $0.receive(heartbeat, at: now) } }
-    }
+    func receive(at now: Instant) -> [PairHeartbeat] { link.receive(at: now) }
 
-    /// Call it at `nextDeadline`, and `sendHeartbeat` once the proxies agree with the machine.
-    func advance(to now: Instant) {
-        surveyRing(at: now)
-        if let outcome = run?.outcome {
-            switch outcome {
-            case .succeeded: logger.notice("fencing \(peer.name) succeeded")
-            case .failed(let reason): logger.error("fencing \(peer.name) failed: \(reason)")
-            }
-            machine.finishFencing(succeeded: outcome == .succeeded, at: now)
-            run = nil
+    /// Nil unless a fence method has ended since the last call.
+    func takeFenceResult() -> Bool? {
+        guard let outcome = run?.outcome else { return nil }
+        switch outcome {
+        case .succeeded: logger.notice("fencing \(peer.name) succeeded")
+        case .failed(let reason): logger.error("fencing \(peer.name) failed: \(reason)")
         }
-        var method: Int?
-        update { method = $0.advance(to: now) }
-        if let method {
-            run = FenceRun(methods[method], node: peer.name, side: peer.node == nil ? nil : .totem, timeout: timeout)
-        }
-        nextDeadline = now + StandbyMachine.period
+        run = nil
+        return outcome == .succeeded
     }
 
-    func sendHeartbeat() {
+    func fence(with method: Int, silentFor silence: Interval) {
+        if method == 0, let node = pacemakerName {
+            logger.notice("asking Pacemaker to fence \(peer.name)")
+            let now = MonotonicClock.now()
+            let arguments = pacemaker.arguments(toFence: node, silentFor: silence, timeout: timeout, at: now)
+            // Pacemaker's own timeout comes first.
+            run = FenceRun(tool: "stonith_admin", arguments, timeout: timeout * 2)
+        } else {
+            let calls = methods[pacemakerName == nil ? method : method - 1]
+            run = FenceRun(calls, node: peer.name, side: peer.node == nil ? nil : .totem, timeout: timeout)
+        }
+    }
+
+    /// Call it once the proxies agree with `machine`.
+    func sendHeartbeat(of machine: StandbyMachine) {
         if machine.state == .stopped { farewells += 1 }
         do { try link.send(machine.heartbeat(at: MonotonicClock.now())) } catch {
             logger.error("cannot send a heartbeat to \(peer.name): \(error)")
         }
     }
 
-    private func surveyRing(at now: Instant) {
-        for node in pings.answers() { machine.overhear(node, on: .totem, at: now) }
-        guard !machine.isActive, nextPing <= now else { return }
+    /// The upgraded nodes whose hosts have answered since the last call.
+    func surveyRing(isActive: Bool, at now: Instant) -> Set<UInt32> {
+        pacemaker.noteClocks(at: MonotonicClock.now())
+        var nodes = pings.answers()
+        guard !isActive, nextPing <= now else { return nodes }
         nextPing = now + Self.pingPeriod
         pings.ask()
-        if let node = host.node, corosync?.isTaken == true { machine.overhear(node, on: .totem, at: now) }
+        if let node = host.node, corosync?.isTaken == true { nodes.insert(node) }
+        return nodes
     }
 
     // MARK: Reporting
 
-    func status(at now: Instant) -> StandbyStatus {
+    func status(of machine: StandbyMachine, at now: Instant) -> StandbyStatus {
         let other = machine.peer(at: now)
         var status = StandbyStatus(
             role: machine.isActive ? .active : .standby,
@@ -149,15 +166,15 @@ final class Standby {
     }
 
     /// The summary of the status, if it has changed since the last call.
-    func news(at now: Instant) -> String? {
+    func news(of machine: StandbyMachine, at now: Instant) -> String? {
         guard machine.state != .stopped else { return nil }
-        let summary = status(at: now).summary
+        let summary = status(of: machine, at: now).summary
         defer { lastSummary = summary }
         return summary == lastSummary || !machine.tenure.isPaired && machine.rules.seat == .first ? nil : summary
     }
 
     /// The problems that the status does not imply.
-    func problems(at now: Instant) -> [String] {
+    func problems(of machine: StandbyMachine, at now: Instant) -> [String] {
         var problems = storeFailure.map { [$0] } ?? []
         if let refusal = link.lastRefusal, now - refusal < StandbyMachine.lifetime {
             problems.append(
@@ -180,6 +197,7 @@ extension StandbyRules {
             delay: settings.fencingDelay,
             helloPeriod: settings.legacyTimers.hello
         )
+        delayAfterRing = settings.fencingDelayAfterRing
         peerNode = settings.standby?[seat.other].node
         let nodes = settings.nodes.map {
             "\($0.id) \($0.name) \($0.legacyAddress) \($0.totemAddress) \($0.legacyVotes)"

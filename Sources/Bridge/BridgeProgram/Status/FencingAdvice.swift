@@ -1,3 +1,4 @@
+import BridgeStandby
 import BridgeStatusAPI
 import Reporting
 
@@ -12,8 +13,13 @@ extension FencingStatus.Node {
         case .leftToPeers: "check that the \(side) side has fenced \(name); then start it again, or run \(confirm)"
         case .failed: "fix the error in the bridge's log, or \(byHand)"
         case .unobserved: "check \(name); if it has failed, \(byHand)"
-        case .manual, .noQuorum, .notListening, .stillHeard:
+        case .manual:
             "check the network of the bridge's host first; if \(name) has failed and this persists, \(byHand)"
+        case .noQuorum, .notListening, .stillHeard:
+            """
+            check the network of the bridge's host first, because \(name) may be healthy; only if you find that it is \
+            already off, run \(confirm)
+            """
         }
     }
 }

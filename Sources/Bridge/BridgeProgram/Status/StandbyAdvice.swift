@@ -7,12 +7,14 @@ extension StandbyStatus {
     func remedy(config: String) -> String {
         let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", peer]))`"
         let byHand = awaitsConfirmation ? "; if \(peer) has failed, power it off and run \(confirm)" : ""
+        // This host may be the one that is cut off.
+        let ifOff = awaitsConfirmation ? "; only if you find that \(peer) is already off, run \(confirm)" : ""
         return switch state {
         case .ready: "run `ringbridge status` on \(peer), where the bridge is active"
         case .active, .starting: "wait a few seconds"
         case .waiting, .fencing: "wait until the standby has taken over"
         case .noContact, .stopped:
-            "start the bridge on \(peer), or check the network and the firewalls between \(host) and \(peer)\(byHand)"
+            "start the bridge on \(peer), or check the network and the firewalls between \(host) and \(peer)\(ifOff)"
         case .stillHeard: "check the network and the firewalls between \(host) and \(peer)"
         case .differentFiles: "give both hosts the same files, and restart the standby"
         case .noQuorum:
@@ -20,7 +22,7 @@ extension StandbyStatus {
             if this lasts, start the nodes that are down, and check that \(role == .active ? peer : host) receives \
             cman's broadcasts and can ping the upgraded nodes
             """
-        case .spared, .manual: "start the bridge on \(peer)\(byHand)"
+        case .spared, .manual: "start the bridge on \(peer), or check its network\(ifOff)"
         case .failed: "fix the error in the bridge's log\(byHand)"
         }
     }

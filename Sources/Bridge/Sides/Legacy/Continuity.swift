@@ -43,10 +43,11 @@ struct Continuity: Sendable {
 
 extension LegacySide {
     /// Follows the numbers of the packets that native members send to the group address.
-    mutating func followSequence(of datagram: UnsafeRawBufferPointer, from source: Endpoint) {
+    mutating func followSequence(of datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
         guard let header = try? CmanHeader(reading: datagram), header.cluster == clusterNumber, header.sequence != 0,
             let sender = UInt32(exactly: header.sourceID), observer.addresses[sender]?.contains(source) == true
         else { return }
+        rollCall.hear(isMessage: PortMap.mappablePorts.contains(header.targetPort), at: now)
         let isNewest = continuity[sender, default: Continuity()].advance(to: header.sequence)
         if PortMap.mappablePorts.contains(header.targetPort) {
             guard let target = UInt32(exactly: header.targetID), target != 0, natives[target] == nil,

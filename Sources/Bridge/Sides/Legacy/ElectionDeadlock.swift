@@ -69,8 +69,12 @@ extension LegacySide {
 
     /// Nominates `node` as the master of a CHECK transition. Returns false if it has been silent.
     func requestCheck(from node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
+        sendFromHost(Self.checkRequest, to: node, at: now, into: &effects)
+    }
+
+    static var checkRequest: CmanBody {
         var check = CmanTransitionStart()
         check.reason = CmanTransitionReason.check.rawValue
-        return sendFromHost(.nominate(check), to: node, at: now, into: &effects)
+        return .nominate(check)
     }
 }

@@ -27,6 +27,9 @@ package struct LegacyObserver: Sendable {
     /// Whether `node` has sent HELLO at `time` or later.
     func hasHeard(_ node: UInt32, since time: Instant) -> Bool { lastHello[node].map { $0 >= time } ?? false }
 
+    /// Whether `node` has sent HELLO, but not at `time` or later.
+    func hasMissedHello(_ node: UInt32, since time: Instant) -> Bool { lastHello[node].map { $0 < time } ?? false }
+
     /// When the next member counts as dead.
     package var nextDeadline: Instant? { lastHello.values.min().map { $0 + deadNode } }
 

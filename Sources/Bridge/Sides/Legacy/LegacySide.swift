@@ -118,7 +118,7 @@ struct LegacySide: EngineSide {
         } else {
             let shape = CmanPacket(shapeOf: datagram).body
             if !proxies.indices.contains(where: { proxies[$0].addresses.contains(source) }) {
-                followSequence(of: datagram, from: source)
+                followSequence(of: datagram, from: source, at: now)
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
             } else if case .listenResp = shape {
                 // Proxies do not probe each other, so this is a ping or an answer to a native member.
@@ -294,7 +294,7 @@ struct LegacySide: EngineSide {
         if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
-        if let round = rollCall.deadline { earliest = earliest.map { min($0, round) } ?? round }
+        if let round = rollCallDeadline { earliest = earliest.map { min($0, round) } ?? round }
         if let rivals = rivalry.deadline { earliest = earliest.map { min($0, rivals) } ?? rivals }
         if let resumption = resumptionDeadline { earliest = earliest.map { min($0, resumption) } ?? resumption }
         if let succession, succession.isWaiting {

@@ -1,3 +1,5 @@
+import BridgeDecisions
+import BridgeStandby
 import Bridging
 import CmanNode
 import CmanWire
@@ -16,7 +18,9 @@ package final class BridgeHost: SimulatedHost {
     /// Its number on the network.
     package let number: Int
     /// The bridge while its process runs.
-    package private(set) var engine: BridgeEngine?
+    private(set) var machine: BridgeMachine?
+    /// When this process last received a datagram of each node itself.
+    private(set) var lastHeard: [UInt32: Instant] = [:]
     /// Addresses that are held.
     package private(set) var held: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
     /// The last HELLO that this process has received from each address.
@@ -65,16 +69,32 @@ package final class BridgeHost: SimulatedHost {
 
     package var nextDeadline: Instant? { standIns?.nextDeadline ?? engineDeadline }
 
-    /// Starts a process of the bridge.
+    /// The engine of a process that runs, and is no standby.
+    package var engine: BridgeEngine? { isActive ? machine?.engine : nil }
+
+    var isActive: Bool { machine?.isActive == true }
+
+    /// Starts a process of a bridge that neither fences nor has a standby.
     package func start(seed: UInt64) {
+        let fencing = FencingMachine(.init(votes: [:], majority: 1, methods: [:], delay: .zero))
+        start(seed: seed, fencing: fencing, standby: nil, hostNode: nil)
+    }
+
+    func start(seed: UInt64, fencing: FencingMachine, standby: StandbyMachine?, hostNode: UInt32?) {
         guard standIns == nil else { return }
         var configuration = configuration
-        if let state = ResumeState(bytes: resumeBytes) {
+        if standby?.isActive != false, let state = ResumeState(bytes: resumeBytes) {
             configuration.resumeMembers(of: state, age: network.now - resumeTime)
         }
         resumeRevision = nil
-        engine = BridgeEngine(configuration: configuration, seed: seed)
+        machine = BridgeMachine(
+            engine: BridgeEngine(configuration: configuration, seed: seed),
+            fencing: fencing,
+            standby: standby,
+            rules: BridgeMachine.Rules(configuration, hostNode: hostNode)
+        )
         lastHellos = [:]
+        lastHeard = [:]
         network.bringUp(number)
         command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
@@ -82,21 +102,33 @@ package final class BridgeHost: SimulatedHost {
     /// Stops the bridge, and replaces `proxies` with kernel nodes.
     func replace(with proxies: [CmanNode], isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
         standIns = StandIns(for: proxies, host: number, on: network, isAccusation: isAccusation)
-        engine = nil
+        machine = nil
         engineDeadline = nil
         network.rearm(number)
     }
 
     /// Kills the process. The next one starts without addresses.
     package func crash() {
+        releaseAddresses()
+        machine = nil
+        engineDeadline = nil
+        network.takeDown(number)
+    }
+
+    /// The bridge is about to change its role.
+    func forgetEngine() {
+        releaseAddresses()
+        forgetResumeState()
+        resumeRevision = nil
+        lastHeard = [:]
+    }
+
+    private func releaseAddresses() {
         for side in [SideID.legacy, .totem] {
             for node in held[side] ?? [] { network.release(endpoint(node, side), of: number) }
             held[side] = []
             pending[side] = []
         }
-        engine = nil
-        engineDeadline = nil
-        network.takeDown(number)
     }
 
     /// The end of probing for the address of `node` on `side`.
@@ -119,13 +151,20 @@ package final class BridgeHost: SimulatedHost {
 
     /// Gives the bridge a command and carries out its effects. Does nothing while the process is not running.
     package func command(_ body: (inout BridgeEngine, Instant, inout BridgeEffects) -> Void) {
-        guard var engine else { return }
-        self.engine = nil
-        body(&engine, network.now, &effects)
-        if keepsResumeState { storeResumeState(of: engine) }
-        guard carryOut(by: engine) else { return crash() }
-        engineDeadline = ask(&engine) { $0.nextDeadline }
-        self.engine = engine
+        decide { machine, now, effects in
+            if machine.isActive { body(&machine.engine, now, &effects) }
+        }
+    }
+
+    /// The same for all of the bridge's decisions.
+    func decide(_ body: (inout BridgeMachine, Instant, inout BridgeEffects) -> Void) {
+        guard var machine = self.machine.take() else { return }
+        body(&machine, network.now, &effects)
+        for case .event(.note(let note)) in effects.effects { machine.record(note, at: network.now) }
+        if keepsResumeState, machine.isActive { storeResumeState(of: machine.engine) }
+        guard carryOut(by: machine.engine) else { return crash() }
+        engineDeadline = machine.isActive ? ask(&machine.engine) { $0.nextDeadline } : nil
+        self.machine = machine
         network.rearm(number)
     }
 
@@ -150,6 +189,9 @@ package final class BridgeHost: SimulatedHost {
             case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body
         {
             lastHellos[source.address] = (hello, network.now)
+        }
+        if let node = source.address.ipv4Number.map({ $0 & 0xFFFF }), held[side]?.contains(node) == false {
+            lastHeard[node] = network.now
         }
         // With two bridges, each proxy's address is a group of the network too.
         let isForAll = destination == BridgedCluster.legacyGroup || destination == RingTransport.group

@@ -1,72 +1,91 @@
+import BridgeDecisions
 import BridgeStandby
 import Bridging
 import CmanNode
+import CmanWire
 import EngineKit
 import Sides
+import TotemNode
 import VirtualNetworking
 import WireFormat
 
-/// One bridge of a pair: the product's `StandbyMachine`, which starts and ends the proxies of a `BridgeHost`.
-final class PairedBridge: SimulatedHost {
+/// One bridge of a pair. It gives the product's `BridgeMachine`, which a `BridgeHost` runs, what the process gives it:
+/// heartbeats, pings, the answers of its host's corosync, fence devices and a disk.
+final class PairedBridge: SimulatedHost, BridgeStorage {
     let seat: Seat
     let number: Int
     let proxies: BridgeHost
     private(set) var nextDeadline: Instant?
-    /// Nil while the process does not run.
-    private var machine: StandbyMachine?
     private unowned let cluster: PairedCluster
-    private let pristine: BridgeEngineConfiguration
     private var stored: (tenure: Tenure, hasRebooted: Bool)?
+    private var records: [UInt32: NodeRecord] = [:]
+    /// 0 while the process does not run.
     private var session: UInt64 = 0
     private var nextPing = Instant.zero
-    private var records: [UInt32: NodeRecord] = [:]
+    private var nextReview = Instant.zero
     /// A datagram carries only its heartbeat's index in this list.
     private var sent: [PairHeartbeat] = []
-    /// The result of the fence method, until the process reads it.
-    private var fenceResult: Bool?
+    /// The results of fence methods, until the process reads them.
+    private var peerFenceResult: Bool?
+    private var nodeFenceResult: Bool?
+
+    private static let reviewPeriod = Interval.milliseconds(500)
 
     private var endpoint: Endpoint { Endpoint(IPAddress(ipv4: seat == .first ? 0x0A09_0001 : 0x0A09_0002), 5410) }
+    private var hostNode: UInt32? { cluster.shape.node(of: seat) }
 
     init(_ seat: Seat, proxies: BridgeHost, in cluster: PairedCluster) {
         self.seat = seat
         self.proxies = proxies
         self.cluster = cluster
         proxies.configuration.mayShareHostWithNode = true
-        pristine = proxies.configuration
         number = cluster.network.hostCount
         cluster.network.bind(endpoint, to: cluster.network.attach(self))
         cluster.network.join(BridgedCluster.legacyGroup, host: number)
         proxies.keepsResumeState = true
-        proxies.observer = { [unowned self] in note($0) }
+    }
+
+    var engineConfiguration: BridgeEngineConfiguration { proxies.configuration }
+    var ringSequences: [UInt32: UInt64] { proxies.configuration.totem.storedRingSequences }
+
+    func store(_ tenure: Tenure) -> Bool {
+        stored = (tenure, false)
+        return true
     }
 
     func start() {
-        guard machine == nil else { return }
+        guard session == 0 else { return }
         let now = cluster.network.now
-        let ids = pristine.nodes.map(\.id)
-        var rules = StandbyRules(
-            seat: seat,
-            votes: Dictionary(uniqueKeysWithValues: ids.map { ($0, 1) }),
-            majority: UInt32(ids.count / 2 + 1),
-            delay: pristine.legacy.timers.hello * 3,
-            helloPeriod: pristine.legacy.timers.hello
-        )
+        let configuration = proxies.configuration
+        let votes = Dictionary(uniqueKeysWithValues: configuration.nodes.map { ($0.id, UInt32(1)) })
+        let majority = UInt32(votes.count / 2 + 1)
+        let hello = configuration.legacy.timers.hello
+        let delay = max(hello * 3, (configuration.totem.timers.token + configuration.totem.timers.consensus) * 2)
+        var rules = StandbyRules(seat: seat, votes: votes, majority: majority, delay: delay, helloPeriod: hello)
+        rules.delayAfterRing = hello * 3
         rules.peerNode = cluster.shape.node(of: seat.other)
         rules.methods = 1
-        session = cluster.random.next()
-        machine =
+        session = cluster.random.next() | 1
+        let standby =
             stored.map {
                 StandbyMachine(rules, stored: $0.tenure, hasRebooted: $0.hasRebooted, session: session, at: now)
             } ?? StandbyMachine(rules, session: session, at: now)
+        _ = store(standby.tenure)
+        let fencing = FencingMachine(
+            .init(votes: votes, majority: majority, methods: votes.mapValues { _ in 1 }, delay: delay),
+            records: records
+        )
         cluster.network.bringUp(number)
-        if machine?.isActive == true { cluster.startProxies(of: self, "restarts") }
+        if standby.isActive { cluster.noteStart(of: self, "restarts") }
+        proxies.start(seed: cluster.random.next(), fencing: fencing, standby: standby, hostNode: hostNode)
         advance(on: cluster.network)
         cluster.network.rearm(number)
     }
 
     func kill(withHost: Bool) {
-        machine = nil
-        fenceResult = nil
+        records = proxies.machine?.fencing.records ?? records
+        peerFenceResult = nil
+        nodeFenceResult = nil
         session = 0
         if withHost {
             stored?.hasRebooted = true
@@ -77,9 +96,8 @@ final class PairedBridge: SimulatedHost {
     }
 
     func handOver() {
-        guard !cluster.network.isPaused(number), let engine = proxies.engine else { return }
-        machine?.handOver(engine.resumeState.bytes, at: cluster.network.now)
-        advance(on: cluster.network)
+        guard !cluster.network.isPaused(number) else { return }
+        proxies.decide { machine, now, _ in machine.requestHandOver(at: now) }
     }
 
     func receive(
@@ -91,69 +109,86 @@ final class PairedBridge: SimulatedHost {
     ) {
         let peer = cluster.bridge(seat.other)
         if source == peer.endpoint {
-            machine?.receive(peer.sent[datagram.loadUnaligned(as: Int.self)], at: network.now)
-            if machine?.tenure != stored?.tenure { advance(on: network) }
-        } else if machine?.isActive == false, let address = source.address.ipv4Number {
-            machine?.overhear(address & 0xFFFF, on: viaGroup ? .legacy : .totem, at: network.now)
+            let heartbeat = peer.sent[datagram.loadUnaligned(as: Int.self)]
+            var isNews = false
+            proxies.decide { machine, now, _ in
+                isNews = machine.updateStandby(on: self) { $0.receive(heartbeat, at: now) }
+            }
+            if isNews { advance(on: network) }
+        } else if !proxies.isActive, let address = source.address.ipv4Number {
+            var members: Int?
+            if viaGroup, cluster.isSound, case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body {
+                members = Int(hello.members)
+            }
+            proxies.decide { machine, now, _ in
+                machine.overhear(address & 0xFFFF, on: viaGroup ? .legacy : .totem, members: members, at: now)
+            }
         }
     }
 
     func advance(on network: VirtualNetwork) {
-        guard var machine else { return }
+        guard session != 0 else { return }
         let now = network.now
         nextDeadline = now + StandbyMachine.period
-        if let result = fenceResult.take() { machine.finishFencing(succeeded: result, at: now) }
-        if machine.advance(to: now) != nil {
-            cluster.fence(seat.other) { [unowned self, asker = session] in if session == asker { fenceResult = $0 } }
-        }
-        if machine.tenure != stored?.tenure { stored = (machine.tenure, false) }
-        follow(machine, at: now)
-        if machine.isActive {
-            machine.briefing = Briefing(
-                nodes: records,
-                configVersion: pristine.legacy.configVersion,
-                ringSequences: proxies.configuration.totem.storedRingSequences,
-                isHealthy: true
-            )
-        } else if nextPing <= now {
+        if nextReview <= now { review(at: now) }
+        advancePair()
+        followRole()
+        if !proxies.isActive, nextPing <= now {
             nextPing = now + .seconds(1)
             for host in cluster.responders { transmit(0, to: host.endpoint) }
         }
-        self.machine = machine
-        sent.append(machine.heartbeat(at: now))
+        proxies.decide { machine, now, _ in
+            machine.brief(from: self, isHealthy: true)
+            if let heartbeat = machine.standby?.heartbeat(at: now) { sent.append(heartbeat) }
+        }
         transmit(sent.count - 1, to: cluster.bridge(seat.other).endpoint)
     }
 
-    private func follow(_ machine: StandbyMachine, at now: Instant) {
-        guard machine.isActive != (proxies.engine != nil) else { return }
-        proxies.forgetResumeState()
-        guard machine.isActive else { return proxies.crash() }
-        records = machine.briefing?.nodes ?? [:]
-        let own = proxies.configuration.totem.storedRingSequences
-        proxies.configuration = pristine
-        proxies.configuration.totem.storedRingSequences = own.merging(machine.briefing?.ringSequences ?? [:]) {
-            max($0, $1)
+    private func review(at now: Instant) {
+        nextReview = now + Self.reviewPeriod
+        let ring = hostNode.flatMap { cluster.ring(of: Int($0) - 1) }
+        let surroundings = Surroundings(ring: ring?.members, lastHeard: proxies.lastHeard, hasLink: PerSide(both: true))
+        var attempt: FencingMachine.Attempt?
+        proxies.decide { machine, now, effects in
+            if let result = nodeFenceResult.take() { machine.fencing.finish(succeeded: result, at: now) }
+            attempt = machine.review(surroundings, at: now, into: &effects)
         }
-        guard let (bytes, age) = machine.handedOver(at: now), let state = ResumeState(bytes: bytes) else {
-            return cluster.startProxies(of: self, machine.tenure.term == 0 ? "starts" : "takes over")
+        guard let attempt else { return }
+        cluster.fence(Int(attempt.node) - 1, by: "the \(seat) bridge") { [unowned self, asker = session] in
+            if session == asker { nodeFenceResult = $0 }
         }
-        proxies.configuration.resume(from: state, age: age)
-        cluster.startProxies(of: self, "resumes a handover")
-        // A later process must not resume from the same state.
-        proxies.configuration.resumeMembers(of: state, age: ResumeState.lifetime * 2)
+    }
+
+    private func advancePair() {
+        var silence: Interval?
+        proxies.decide { machine, now, effects in
+            if let result = peerFenceResult.take() {
+                machine.updateStandby(on: self) { $0.finishFencing(succeeded: result, at: now) }
+            }
+            let orders = machine.advancePair(to: now, holdsAddresses: false, on: self, into: &effects)
+            if orders.fenceMethod != nil { silence = machine.standby?.silence(at: now) }
+        }
+        guard let silence else { return }
+        cluster.fencePeer(of: seat, silentFor: silence) { [unowned self, asker = session] in
+            if session == asker { peerFenceResult = $0 }
+        }
+    }
+
+    private func followRole() {
+        guard let standby = proxies.machine?.standby, standby.isActive != proxies.isActive else { return }
+        if standby.isActive {
+            let isResuming = standby.handedOver(at: cluster.network.now) != nil
+            let occasion = isResuming ? "resumes a handover" : standby.tenure.term == 0 ? "starts" : "takes over"
+            cluster.noteStart(of: self, occasion)
+        }
+        proxies.forgetEngine()
+        let seed = cluster.random.next()
+        proxies.decide { machine, now, effects in _ = machine.followRole(at: now, on: self, seed: seed, into: &effects)
+        }
     }
 
     private func transmit(_ value: Int, to target: Endpoint) {
         withUnsafeBytes(of: value) { cluster.network.transmit($0, from: endpoint, host: number, to: target) }
-    }
-
-    private func note(_ event: BridgeEvent) {
-        switch event {
-        case .note(.memberUp(let member, let side)): records[member.id] = NodeRecord(side: side, standing: .member)
-        case .note(.memberDown(let node, let departure, _)) where departure != .unobserved:
-            records[node]?.standing = .failed
-        default: break
-        }
     }
 }
 

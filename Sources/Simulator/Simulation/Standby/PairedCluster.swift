@@ -3,6 +3,7 @@ import Bridging
 import CmanNode
 import EngineKit
 import Sides
+import TotemNode
 import TotemWire
 import VirtualNetworking
 import WireFormat
@@ -17,6 +18,9 @@ final class PairedCluster {
 
         var machines: Range<Int> { 0..<legacy + totem + separateHosts }
 
+        var upgraded: Range<Int> { legacy..<legacy + totem }
+        var ringHasServices: Bool { totem >= legacy }
+
         func machine(of seat: Seat) -> Int { machines.count - (seat == .first ? 1 : 2) }
 
         func node(of seat: Seat) -> UInt32? { machine(of: seat) < legacy + totem ? UInt32(machine(of: seat) + 1) : nil }
@@ -27,7 +31,16 @@ final class PairedCluster {
     var random: RandomSource
     private(set) var responders: [PingResponder] = []
     private(set) var log: [String] = []
-    private var bridges: [PairedBridge] = []
+    private(set) var bridges: [PairedBridge] = []
+    var harm = HarmCheck()
+    /// Whether a standby learns how many members the kernels count.
+    var isSound: Bool
+    /// With a fixed latency, a fenced machine stays off.
+    var fenceLatency: Interval?
+    private lazy var pacemaker = SimulatedPacemaker(in: self)
+    private var deadDevices: Set<Int> = []
+    /// How many faults block each pair of hosts.
+    private var blocks: [[Int]: Int] = [:]
     private let waitsForFence: Bool
     private var fenceDevicesReturn = Instant.zero
     private var poweredOn: Set<Int> = []
@@ -39,12 +52,16 @@ final class PairedCluster {
     private static let firstTask = 1 << 24
     /// The fence devices may be in their longest pause, and a kernel may have to reboot.
     private static let recoverySeconds = 300
+    /// knet needs three pongs for a link, and sends four pings per token timeout.
+    private var linkDelay: Interval { ringTimers.token * 3 / 4 }
+    private var ringTimers: TotemTimers { bridges[0].proxies.configuration.totem.timers }
 
     var network: VirtualNetwork { nodes.network }
 
-    init(_ shape: Shape, waitsForFence: Bool, seed: UInt64) {
+    init(_ shape: Shape, waitsForFence: Bool = true, token: Interval? = nil, seed: UInt64) {
         self.shape = shape
         self.waitsForFence = waitsForFence
+        isSound = waitsForFence
         random = RandomSource(seed: seed)
         nodes = BridgedCluster(
             legacy: shape.legacy,
@@ -54,6 +71,7 @@ final class PairedCluster {
             profile: .kernel,
             seed: random.next()
         )
+        if let token { nodes.bridgeHost?.configuration.totem.timers = TotemTimers(token: token) }
         nodes.quietenRing()
         responders = (shape.legacy..<nodes.count).map { PingResponder(machine: $0, on: network) }
         bridges = Seat.allCases.compactMap { seat in addProxyHost().map { PairedBridge(seat, proxies: $0, in: self) } }
@@ -89,10 +107,24 @@ final class PairedCluster {
 
     func bridge(_ seat: Seat) -> PairedBridge { bridges[seat == .first ? 0 : 1] }
 
+    /// What the corosync of `machine` answers.
+    func ring(of machine: Int) -> (members: Set<UInt32>, isQuorate: Bool)? {
+        let host = nodes.totemHosts[machine]
+        guard !network.isPaused(host.number), let engine = host.engine, let program = nodes.parts?.totem.program else {
+            return nil
+        }
+        return (Set(program.members(of: engine)), program.quorum(of: engine)?.isQuorate == true)
+    }
+
+    /// The cman of `machine`, while it is a member.
+    func kernel(of machine: Int) -> CmanNode? {
+        nodes.legacyHosts[machine].engine.flatMap { $0.members.isEmpty ? nil : $0 }
+    }
+
     // MARK: Running
 
-    /// Runs `script`, repairs everything at `end`, and returns what went wrong.
-    func play(_ script: Script<StandbyCommand>, until end: Instant) -> [Violation] {
+    /// Runs `script` until `end`, and returns what went wrong. With `repairs`, a bridge must be active after that.
+    func play(_ script: Script<StandbyCommand>, until end: Instant, repairs: Bool) -> [Violation] {
         for machine in shape.machines { after(random.interval(upTo: .seconds(3))) { $0.powerOn(machine) } }
         for step in script.steps {
             after(step.time - network.now) {
@@ -103,14 +135,9 @@ final class PairedCluster {
             }
         }
         while network.now < end { runOneSecond() }
-        network.apply(.heal)
-        for machine in shape.machines {
-            apply(.resume(host: machine))
-            powerOn(machine)
-        }
-        if !isBridged { nodes.fence() }
-        for _ in 0..<Self.recoverySeconds where !isBridged { runOneSecond() }
-        if !isBridged { violations.append(Violation("a bridge is active in the end", "neither is")) }
+        let limit = ringTimers.token + ringTimers.consensus + (fenceLatency ?? .zero)
+        violations += harm.violations(recoveries: pacemaker.recoveries, limit: limit, in: shape)
+        if repairs { repair() }
         if let host = network.stalledHost { violations.append(Violation("time goes on", "host \(host) stalls")) }
         let duplicates = nodes.messageViolations(expectsDelivery: false).filter {
             $0.exception == nil
@@ -119,13 +146,26 @@ final class PairedCluster {
         return violations + [partitions.violation].compactMap { $0 } + duplicates
     }
 
-    private var isBridged: Bool { bridges.contains { $0.proxies.engine != nil } }
+    private func repair() {
+        network.apply(.heal)
+        for machine in shape.machines {
+            apply(.resume(host: machine))
+            powerOn(machine)
+        }
+        if !isBridged { nodes.fence() }
+        for _ in 0..<Self.recoverySeconds where !isBridged { runOneSecond() }
+        if !isBridged { violations.append(Violation("a bridge is active in the end", "neither is")) }
+    }
+
+    private var isBridged: Bool { bridges.contains(where: \.proxies.isActive) }
 
     private func runOneSecond() {
         network.run(until: network.now + .seconds(1)) {
             if $0 < Self.firstTask { nodes.perform($0) } else { tasks[$0 - Self.firstTask](self) }
         }
         partitions.sample(nodes)
+        harm.sample(self)
+        if waitsForFence { pacemaker.schedule() }
     }
 
     private func after(_ delay: Interval, _ task: @escaping (PairedCluster) -> Void) {
@@ -136,24 +176,37 @@ final class PairedCluster {
     // MARK: The bridges
 
     /// A paused bridge counts as running, because it goes on where it was.
-    func startProxies(of bridge: PairedBridge, _ occasion: String) {
+    func noteStart(of bridge: PairedBridge, _ occasion: String) {
         log.append("\(network.now.seconds) \(bridge.seat): \(occasion)")
         if isBridged { violations.append(Violation("one bridge at a time", "both run at \(network.now.seconds)")) }
-        bridge.proxies.start(seed: random.next())
+    }
+
+    /// A standby on a node asks its Pacemaker.
+    func fencePeer(of seat: Seat, silentFor silence: Interval, report: @escaping (Bool) -> Void) {
+        guard waitsForFence else { return report(true) }
+        let own = shape.machine(of: seat)
+        let target = shape.machine(of: seat.other)
+        guard shape.upgraded.contains(own), shape.upgraded.contains(target), ring(of: own) != nil else {
+            return fence(target, by: "the \(seat) bridge", report: report)
+        }
+        pacemaker.request(target, from: own, tolerance: silence, report: report)
     }
 
     /// The host may be up again before the device answers, and a broken device may cut the power all the same.
-    func fence(_ seat: Seat, report: @escaping (Bool) -> Void) {
-        guard waitsForFence else { return report(true) }
-        let works = network.now >= fenceDevicesReturn
-        let machine = shape.machine(of: seat)
-        log.append("\(network.now.seconds) \(seat): \(works ? "is fenced" : "cannot be fenced")")
-        let cut = random.interval(upTo: .seconds(5))
-        if works || random.chance(0.2) {
-            after(cut) { $0.powerOff(machine) }
-            after(cut + random.interval(upTo: random.choice([.seconds(3), .seconds(60)]))) { $0.powerOn(machine) }
+    func fence(_ machine: Int, by fencer: String, report: @escaping (Bool) -> Void) {
+        let works = network.now >= fenceDevicesReturn && !deadDevices.contains(machine)
+        if works { log.append("\(network.now.seconds) machine \(machine): is fenced by \(fencer)") }
+        let cut = fenceLatency ?? random.interval(upTo: .seconds(5))
+        if works || fenceLatency == nil && random.chance(0.2) {
+            after(cut) {
+                $0.harm.noteFence(of: machine, by: fencer, at: $0.network.now)
+                $0.powerOff(machine)
+            }
+            let boot = cut + random.interval(upTo: random.choice([.seconds(3), .seconds(60)]))
+            if fenceLatency == nil { after(boot) { $0.powerOn(machine) } }
         }
-        after(cut + random.interval(upTo: .seconds(5))) { _ in report(works) }
+        let answer = fenceLatency == nil ? random.interval(upTo: .seconds(5)) : .milliseconds(100)
+        after(cut + answer) { _ in report(works) }
     }
 
     private func perform(_ command: StandbyCommand) {
@@ -167,6 +220,7 @@ final class PairedCluster {
                 network.pause(host)
                 after(time) { $0.network.resume(host) }
             }
+        case .suffer(let fault, let machine, let time): inflict(fault, on: machine, for: time)
         case .breakFenceDevices(let time): fenceDevicesReturn = network.now + time
         case .traffic(let time):
             var script = Script<BridgedCommand>()
@@ -194,14 +248,67 @@ final class PairedCluster {
         guard poweredOn.insert(machine).inserted else { return }
         if machine < nodes.count { nodes.start(machine) }
         for host in responders where host.machine == machine { network.bringUp(host.number) }
-        for bridge in bridges(on: machine) { bridge.start() }
+        // A legacy node has no standby yet.
+        for bridge in bridges(on: machine) where machine >= shape.legacy { bridge.start() }
     }
 
     private func powerOff(_ machine: Int) {
         poweredOn.remove(machine)
+        pacemaker.stop(machine)
         if machine < nodes.count { nodes.crash(machine) }
         for host in responders where host.machine == machine { network.takeDown(host.number) }
         for bridge in bridges(on: machine) { bridge.kill(withHost: true) }
+    }
+
+    private func inflict(_ fault: HostFault, on machine: Int, for time: Interval?) {
+        harm.note(
+            fault,
+            on: fault == .path ? [machine, machine - 1] : [machine],
+            isLasting: time == nil,
+            at: network.now
+        )
+        let own = hosts(of: machine)
+        let processes = own.filter { host in !responders.contains { $0.number == host } }
+        let others = (fault == .path ? [machine - 1] : shape.machines.filter { $0 != machine }).flatMap(hosts)
+        let inbound = others.flatMap { source in own.map { [source, $0] } }
+        let both = inbound + inbound.map { [$0[1], $0[0]] }
+        switch fault {
+        case .power: powerOff(machine)
+        case .powerAndDevice:
+            deadDevices.insert(machine)
+            powerOff(machine)
+        case .corosyncCrash:
+            nodes.crash(machine)
+            pacemaker.stop(machine)
+        case .hang:
+            for host in processes { network.pause(host) }
+            guard let time else { return }
+            after(time) { for host in processes { $0.network.resume(host) } }
+        case .deaf: block(inbound.filter { processes.contains($0[1]) }, for: time)
+        case .cable, .path: block(both, for: time)
+        case .ringPort: block(inbound.filter(isOfRing), for: time)
+        case .firstLink: block(both.filter { !$0.allSatisfy(isCorosync) }, for: time)
+        }
+    }
+
+    private func isCorosync(_ host: Int) -> Bool { (nodes.count..<2 * nodes.count).contains(host) }
+
+    private func isOfRing(_ link: [Int]) -> Bool {
+        link.contains(where: isCorosync)
+            && link.allSatisfy { host in isCorosync(host) || bridges.contains { $0.proxies.number == host } }
+    }
+
+    /// After a fault that knet has noticed, the ring's packets flow again later than the others.
+    private func block(_ links: [[Int]], for time: Interval?) {
+        for link in links {
+            blocks[link, default: 0] += 1
+            network.setBlocked(true, from: link[0], to: link[1])
+            guard let time else { continue }
+            after(time + (isOfRing(link) && time > ringTimers.token / 2 ? linkDelay : .zero)) {
+                $0.blocks[link, default: 0] -= 1
+                if $0.blocks[link] == 0 { $0.network.setBlocked(false, from: link[0], to: link[1]) }
+            }
+        }
     }
 
     private func apply(_ fault: Fault) {

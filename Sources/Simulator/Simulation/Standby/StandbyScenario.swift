@@ -10,6 +10,8 @@ package enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
     case breakFenceDevices(for: Interval)
     /// Every node broadcasts once a second.
     case traffic(for: Interval)
+    /// For good, unless it has a length.
+    case suffer(HostFault, machine: Int, for: Interval?)
 
     package var description: String {
         switch self {
@@ -18,6 +20,8 @@ package enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
         case .pause(let seat, let time): "the \(seat) bridge is paused for \(time)"
         case .breakFenceDevices(let time): "the fence devices fail for \(time)"
         case .traffic(let time): "all nodes send for \(time)"
+        case .suffer(let fault, let machine, let time):
+            "machine \(machine): \(fault) for \(time.map { "\($0)" } ?? "good")"
         }
     }
 }
@@ -77,7 +81,11 @@ package struct StandbyScenario: Scenario {
     package func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = PairedCluster(shape(seed: seed), waitsForFence: waitsForFence, seed: seed)
         cluster.network.tap = tap
-        let violations = cluster.play(script, until: .zero + Self.formation + Self.span + Self.longestFault)
+        let violations = cluster.play(
+            script,
+            until: .zero + Self.formation + Self.span + Self.longestFault,
+            repairs: true
+        )
         return RunResult(
             violations: violations,
             digest: cluster.network.digest,

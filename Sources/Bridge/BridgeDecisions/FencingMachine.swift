@@ -1,5 +1,4 @@
 import BridgeStandby
-import BridgeStatusAPI
 import Bridging
 import EngineKit
 
@@ -8,42 +7,53 @@ import EngineKit
 /// A value without I/O. The caller passes in every membership change, calls `advance` at least once per `longestGap`,
 /// runs the attempt that it returns, and reports the result to `finish`. One attempt runs at a time, because many
 /// power switches accept only one session.
-struct FencingMachine {
-    struct Rules {
+package struct FencingMachine {
+    package struct Rules {
         /// The configured votes of each node.
-        var votes: [UInt32: UInt32]
+        package var votes: [UInt32: UInt32]
         /// More than half of all configured votes, so that no other partition can have as many.
-        var majority: UInt32
+        package var majority: UInt32
         /// The number of fence methods of each node that has any.
-        var methods: [UInt32: Int]
-        var delay: Interval
+        package var methods: [UInt32: Int]
+        package var delay: Interval
+
+        package init(votes: [UInt32: UInt32], majority: UInt32, methods: [UInt32: Int], delay: Interval) {
+            self.votes = votes
+            self.majority = majority
+            self.methods = methods
+            self.delay = delay
+        }
     }
 
     /// What the bridge observes at one moment.
-    struct Evidence {
+    package struct Evidence {
         /// The native members that share a working membership with a proxy, and therefore hear the bridge too.
-        var answering = PerSide<Set<UInt32>>(both: [])
+        package var answering = PerSide<Set<UInt32>>(both: [])
         /// The votes that each side requires, which an administrator may have raised.
-        var quorum = PerSide<UInt32>(both: 0)
+        package var quorum = PerSide<UInt32>(both: 0)
         /// Whether a live node on a side would be heard.
-        var isListening = PerSide(both: false)
+        package var isListening = PerSide(both: false)
         /// When the last datagram of each node arrived, on either side.
-        var lastHeard: [UInt32: Instant] = [:]
+        package var lastHeard: [UInt32: Instant] = [:]
+        /// Whether the bridge's own host is a member of a ring, whatever the proxies see of it.
+        package var hostRunsCorosync = false
+
+        package init() {}
     }
 
-    typealias Record = NodeRecord
+    package typealias Record = NodeRecord
 
     /// One fence method to run.
-    struct Attempt: Equatable {
-        var node: UInt32
-        var side: SideID
-        var method: Int
+    package struct Attempt: Equatable {
+        package var node: UInt32
+        package var side: SideID
+        package var method: Int
     }
 
     /// The work on one failure of a node.
     private struct Progress {
         /// The condition that did not hold at the last `advance`.
-        var obstacle: FencingStatus.State? = .noQuorum
+        var obstacle: FencingState? = .noQuorum
         var began: Instant?
         var unobstructedSince: Instant?
         var isRunning = false
@@ -57,16 +67,16 @@ struct FencingMachine {
     private static let firstRetry = Interval.seconds(10)
     private static let longestRetry = Interval.seconds(300)
 
-    private(set) var rules: Rules
-    private(set) var records: [UInt32: Record]
-    private(set) var running: Attempt?
+    package private(set) var rules: Rules
+    package private(set) var records: [UInt32: Record]
+    package private(set) var running: Attempt?
     private var natives = PerSide<Set<UInt32>>(both: [])
     private var progress: [UInt32: Progress] = [:]
     private var listeningSince = PerSide<Instant?>(both: nil)
     private var lastAdvance = Instant.zero
 
     /// `records` are those of the previous process.
-    init(_ rules: Rules, records: [UInt32: Record] = [:]) {
+    package init(_ rules: Rules, records: [UInt32: Record] = [:]) {
         self.rules = rules
         self.records = records.filter { rules.votes[$0.key] != nil }
         progress = self.records.filter { $0.value.standing == .failed }.mapValues { _ in Progress() }
@@ -75,18 +85,18 @@ struct FencingMachine {
     // MARK: Inputs
 
     /// Starts over with the records of another bridge. A running attempt still has to `finish`.
-    mutating func adopt(_ records: [UInt32: Record]) {
+    package mutating func adopt(_ records: [UInt32: Record]) {
         let attempt = running
         self = FencingMachine(rules, records: records)
         running = attempt
     }
 
-    mutating func memberUp(_ node: UInt32, on side: SideID) {
+    package mutating func memberUp(_ node: UInt32, on side: SideID) {
         natives[side].insert(node)
         set(Record(side: side, standing: .member), of: node)
     }
 
-    mutating func memberDown(_ node: UInt32, _ departure: Departure, on side: SideID) {
+    package mutating func memberDown(_ node: UInt32, _ departure: Departure, on side: SideID) {
         guard natives[side].remove(node) != nil else { return }
         guard !natives[side.other].contains(node) else { return memberUp(node, on: side.other) }
         switch departure {
@@ -97,13 +107,13 @@ struct FencingMachine {
     }
 
     /// The administrator states that `node` is off. This has no effect unless the node waits to be fenced.
-    mutating func confirm(_ node: UInt32) {
+    package mutating func confirm(_ node: UInt32) {
         guard let record = records[node], record.standing == .failed || state(of: node) == .unobserved else { return }
         set(Record(side: record.side, standing: .confirmed), of: node)
     }
 
     /// The methods may have changed, so each node starts again with its first, and without a pause.
-    mutating func reconfigure(_ rules: Rules) {
+    package mutating func reconfigure(_ rules: Rules) {
         self.rules = rules
         for node in progress.keys {
             progress[node]?.nextMethod = 0
@@ -112,7 +122,7 @@ struct FencingMachine {
     }
 
     /// Returns the attempt to start now, if any.
-    mutating func advance(to now: Instant, _ evidence: Evidence) -> Attempt? {
+    package mutating func advance(to now: Instant, _ evidence: Evidence) -> Attempt? {
         let wasPaused = now - lastAdvance > Self.longestGap
         lastAdvance = now
         for side in SideID.allCases {
@@ -146,7 +156,7 @@ struct FencingMachine {
     }
 
     /// The running attempt has ended. If its node has returned meanwhile, the result says nothing about that node.
-    mutating func finish(succeeded: Bool, at now: Instant) {
+    package mutating func finish(succeeded: Bool, at now: Instant) {
         defer { running = nil }
         guard let attempt = running, var work = progress[attempt.node], work.isRunning else { return }
         guard !succeeded else { return set(Record(side: attempt.side, standing: .fenced), of: attempt.node) }
@@ -165,8 +175,8 @@ struct FencingMachine {
         progress[node] = record?.standing == .failed ? Progress() : nil
     }
 
-    private func obstacle(toFencing node: UInt32, on side: SideID, _ evidence: Evidence) -> FencingStatus.State? {
-        guard natives[side].isEmpty else { return .leftToPeers }
+    private func obstacle(toFencing node: UInt32, on side: SideID, _ evidence: Evidence) -> FencingState? {
+        guard natives[side].isEmpty, side == .legacy || !evidence.hostRunsCorosync else { return .leftToPeers }
         guard rules.methods[node] != nil else { return .manual }
         let heard = votes(of: evidence.answering[side.other].intersection(natives[side.other]))
         guard heard >= max(rules.majority, evidence.quorum[side.other]) else { return .noQuorum }
@@ -180,7 +190,7 @@ struct FencingMachine {
     // MARK: Outputs
 
     /// The failed node whose proxy must join `side` to count its members; nil if they could not be a majority anyway.
-    func witness(on side: SideID) -> UInt32? {
+    package func witness(on side: SideID) -> UInt32? {
         let possible = rules.votes.keys.filter { records[$0]?.side != side.other }
         guard natives[side.other].isEmpty, votes(of: possible) >= rules.majority else { return nil }
         // Nodes are fenced in ascending order, so this one stays the witness until the end.
@@ -188,7 +198,7 @@ struct FencingMachine {
     }
 
     /// Nil unless `node` has failed or is missing.
-    func state(of node: UInt32) -> FencingStatus.State? {
+    package func state(of node: UInt32) -> FencingState? {
         guard let record = records[node] else { return nil }
         switch record.standing {
         case .fenced: return .fenced
@@ -204,5 +214,5 @@ struct FencingMachine {
     }
 
     /// How often all methods of `node` have failed.
-    func failures(of node: UInt32) -> Int { progress[node]?.failures ?? 0 }
+    package func failures(of node: UInt32) -> Int { progress[node]?.failures ?? 0 }
 }

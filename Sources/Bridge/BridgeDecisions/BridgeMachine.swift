@@ -1,0 +1,103 @@
+import BridgeStandby
+import Bridging
+import CmanNode
+import EngineKit
+import Sides
+import TotemNode
+
+/// What a host keeps for its bridge across restarts.
+package protocol BridgeStorage {
+    /// The configuration of a new engine, with the values that earlier ones have stored.
+    var engineConfiguration: BridgeEngineConfiguration { get }
+    var ringSequences: [UInt32: UInt64] { get }
+    /// Returns whether `tenure` is on disk.
+    func store(_ tenure: Tenure) -> Bool
+}
+
+/// All decisions of a bridge, as one value without I/O: its engine, its fencing, and its turns with a standby. Both the
+/// process and the simulator run it (docs/internals/standby-design.md).
+///
+/// Besides running `engine`, the caller
+/// - passes each of its notes to `record`;
+/// - calls `review` twice a second;
+/// - with a standby, calls `advancePair` and then `followRole` once per `StandbyMachine.period`, and only then sends
+///   a heartbeat.
+package struct BridgeMachine {
+    package struct Rules {
+        /// The upgraded node on which this bridge runs; nil for a separate host.
+        package var hostNode: UInt32?
+        package var helloPeriod: Interval
+        package var token: Interval
+        package var consensus: Interval
+
+        package init(_ configuration: BridgeEngineConfiguration, hostNode: UInt32?) {
+            self.hostNode = hostNode
+            helloPeriod = configuration.legacy.timers.hello
+            token = configuration.totem.timers.token
+            consensus = configuration.totem.timers.consensus
+        }
+    }
+
+    /// A standby's engine gets no input.
+    package var engine: BridgeEngine
+    package var fencing: FencingMachine
+    package var rules: Rules
+    package internal(set) var standby: StandbyMachine?
+    /// False while this bridge is the standby.
+    package internal(set) var isActive: Bool
+    package private(set) var isStopping = false
+    /// Whether the ring gets no proxies, because this host hears none of its other members while they run.
+    package internal(set) var isYielding = false
+    /// Set while a handover waits for the proxies to settle.
+    var handOverDeadline: Instant?
+    var ringBrokenSince: Instant?
+    /// Whether the corosync of this host has ever answered.
+    var hasSeenCorosync = false
+
+    package init(engine: BridgeEngine, fencing: FencingMachine, standby: StandbyMachine?, rules: Rules) {
+        self.engine = engine
+        self.fencing = fencing
+        self.standby = standby
+        self.rules = rules
+        isActive = standby?.isActive ?? true
+    }
+
+    /// Whether `stop` was called, and no proxy is left.
+    package var hasStopped: Bool { isStopping && (!isActive || engine.isStopped) }
+
+    package mutating func record(_ note: BridgeNote, at now: Instant) {
+        switch note {
+        case .memberUp(let member, let side): fencing.memberUp(member.id, on: side)
+        case .memberDown(let node, let departure, let side): fencing.memberDown(node, departure, on: side)
+        case .operational(let isOperational, side: .totem): ringBrokenSince = isOperational ? nil : now
+        default: break
+        }
+    }
+
+    /// Returns the fence method to start now, if any. Report its result to `fencing`.
+    package mutating func review(_ surroundings: Surroundings, at now: Instant, into effects: inout BridgeEffects)
+        -> FencingMachine.Attempt?
+    {
+        // Without a carrier, this host must not let the other believe that the fault is there.
+        standby?.ring = surroundings.ring
+        standby?.hasRingLink = surroundings.hasLink.totem
+        hasSeenCorosync = hasSeenCorosync || surroundings.ring != nil
+        guard isActive else { return nil }
+        let status = engine.status(at: now)
+        reviewOwnNode(status, surroundings, at: now, into: &effects)
+        let evidence = FencingMachine.Evidence(status, surroundings, helloPeriod: rules.helloPeriod, at: now)
+        let attempt = fencing.advance(to: now, evidence)
+        for side in SideID.allCases { engine.setWitness(fencing.witness(on: side), on: side, at: now, into: &effects) }
+        return attempt
+    }
+
+    /// Returns whether the proxies are being handed over, and not withdrawn.
+    package mutating func stop(at now: Instant, into effects: inout BridgeEffects) -> Bool {
+        isStopping = true
+        guard isActive else { return false }
+        if requestHandOver(at: now) { return true }
+        handOverDeadline = nil
+        engine.stop(at: now, into: &effects)
+        return false
+    }
+}

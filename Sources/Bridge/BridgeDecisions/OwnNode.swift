@@ -1,0 +1,38 @@
+import BridgeStandby
+import Bridging
+import EngineKit
+import Sides
+
+/// What the active bridge does about a fault of its own node (docs/internals/standby-design.md#who-fences). It acts
+/// while the ring is broken, because the votes of its proxies decide which part of the next ring may fence.
+extension BridgeMachine {
+    mutating func reviewOwnNode(
+        _ status: BridgeStatus,
+        _ surroundings: Surroundings,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        guard let host = rules.hostNode, let peer = standby?.rules.peerNode else { return }
+        let peerRing = standby?.peerRing(at: now)
+        let broken = ringBrokenSince.map { now - $0 } ?? .zero
+        let natives = status.sides.totem.natives.map(\.id)
+        if isYielding {
+            isYielding = peerRing?.members.contains(host) == false || peerRing != nil && broken < settlingTime
+        } else if let peerRing, natives.contains(host), natives.contains(peer), !isStopping {
+            if hasSeenCorosync, surroundings.ring == nil {
+                // Pacemaker is about to fence this node, which would break the ring a second time.
+                if broken >= rules.consensus / 10, handOverDeadline == nil { requestHandOver(at: now) }
+            } else if broken >= rules.consensus / 2, now - peerRing.since >= rules.token + broken {
+                let lastOther = natives.filter { $0 != host }.compactMap { surroundings.lastHeard[$0] }.max()
+                let isDeaf = lastOther.map { now - $0 >= broken } ?? true
+                isYielding = isDeaf && standby?.peer(at: now)?.canFence == true && standby?.canHandOver(at: now) == true
+            }
+        }
+        engine.setYielding(isYielding, at: now, into: &effects)
+        let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
+        standby?.isCutOff = isCutOff
+    }
+
+    /// For that long after a break, the standby's corosync may still report the former ring.
+    private var settlingTime: Interval { rules.consensus * 2 }
+}

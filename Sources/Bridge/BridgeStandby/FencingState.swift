@@ -1,0 +1,5 @@
+/// How far the fencing of a failed node has come (docs/upgrade/bridge-fencing.md#status).
+package enum FencingState: String, Codable, Sendable, CaseIterable {
+    case leftToPeers, manual, unobserved, noQuorum, notListening, stillHeard, waiting, running, failed
+    case fenced, confirmed
+}
