@@ -7,7 +7,7 @@ from typing import assert_never
 
 from lab.bridged.cluster import BridgedCluster
 from lab.bridged.faults import FAILING_AGENT
-from lab.bridged.observer import Observer
+from lab.bridged.observer import RECENT, Observer
 from lab.bridged.plan import Fault
 from lab.cluster.node import Excuse, Node
 from lab.cluster.waiting import wait_until
@@ -32,11 +32,11 @@ def suffer(fault: Fault, node: Node, cluster: BridgedCluster, observer: Observer
     deadline = time.time() + RECOVERY
     _inject(fault, faulty, cluster)
 
-    def has_recovered() -> bool:
-        return any(host.times_fenced for host in faulty) and observer.do_services_run()
-
-    if wait_until(has_recovered, deadline - time.time(), period=0.5):
-        time.sleep(AFTERMATH)
+    if wait_until(lambda: any(host.times_fenced for host in faulty), deadline - time.time(), period=0.5):
+        # A service on the faulty node writes until its fence.
+        time.sleep(RECENT)
+        if wait_until(observer.do_services_run, deadline - time.time(), period=0.5):
+            time.sleep(AFTERMATH)
     requests = cluster.laboratory.shared / "power"
     wait_until(lambda: not any(requests.iterdir()), 2 * SLOW_DEVICE, period=0.5)
     cluster.journal.record("watched")

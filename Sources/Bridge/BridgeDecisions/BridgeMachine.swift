@@ -78,8 +78,8 @@ package struct BridgeMachine {
     package mutating func review(_ surroundings: Surroundings, at now: Instant, into effects: inout BridgeEffects)
         -> FencingMachine.Attempt?
     {
-        // Without a carrier, this host must not let the other believe that the fault is there.
         standby?.ring = surroundings.ring
+        // Without a carrier, this host must not let the other believe that the fault is there.
         standby?.hasRingLink = surroundings.hasLink.totem
         hasSeenCorosync = hasSeenCorosync || surroundings.ring != nil
         guard isActive else { return nil }

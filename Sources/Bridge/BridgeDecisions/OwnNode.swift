@@ -17,7 +17,9 @@ extension BridgeMachine {
         let broken = ringBrokenSince.map { now - $0 } ?? .zero
         let natives = status.sides.totem.natives.map(\.id)
         if isYielding {
-            isYielding = peerRing?.members.contains(host) == false || peerRing != nil && broken < settlingTime
+            // A ring that still lists a proxy is the former one.
+            let proxies = Set(status.sides.legacy.natives.map(\.id))
+            isYielding = peerRing.map { !$0.members.contains(host) || !proxies.isDisjoint(with: $0.members) } ?? false
         } else if let peerRing, natives.contains(host), natives.contains(peer), !isStopping {
             if hasSeenCorosync, surroundings.ring == nil {
                 // Pacemaker is about to fence this node, which would break the ring a second time.
@@ -32,7 +34,4 @@ extension BridgeMachine {
         let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
         standby?.isCutOff = isCutOff
     }
-
-    /// For that long after a break, the standby's corosync may still report the former ring.
-    private var settlingTime: Interval { rules.consensus * 2 }
 }

@@ -249,7 +249,8 @@ public struct StandbyMachine {
     }
 
     private mutating func seize(_ standing: NodeRecord.Standing, at now: Instant) {
-        let silentSince = lastSignOfLife
+        // A bridge that is cut off carries no messages.
+        let silentSince = min(lastSignOfLife, peerCutOffSince ?? now)
         begin(tenure.term + 1, at: now)
         earliestStart = silentSince + Self.retransmissions
         if let node = rules.peerNode { briefing?.nodes[node]?.standing = standing }

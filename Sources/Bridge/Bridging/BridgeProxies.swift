@@ -144,6 +144,11 @@ extension Bridge {
     ) {
         guard let proxy = proxies[side][node], proxy.isMember || proxy.state == .joining else { return }
         leave(node, .died, on: side, at: now, into: &actions)
+        if proxy.isMember { noteGaps(ofLostProxy: node, on: side, at: now, into: &actions) }
+        // Without a proxy, the bridge receives nothing from that side.
+        for sender in natives[side].keys.sorted() where !proxies[side].values.contains(where: \.isMember) {
+            interrupt(sender, ports: configuration.ports, from: side, at: now, into: &actions)
+        }
         // A clean leave would wait for the next ring, which must not count its votes. An intact ring, however, would
         // need the token timeout to miss a proxy that vanishes.
         if !isOperational[side] { actions.append(.order(.drop(node), on: side)) }

@@ -34,7 +34,8 @@ import Testing
         let lab = KilledBridgeTests.joined(.kernel)
         lab.cutLegacy(true)
         lab.sendFromLegacy(1, numbers: 1...1)
-        lab.run(for: .seconds(10))
+        // After a longer cut, the ring would have seen the kernels leave.
+        lab.run(for: .seconds(6))
         lab.sendFromTotem(4, numbers: 1...70)
         lab.run(for: .seconds(2))
         lab.cutLegacy(false)

@@ -61,7 +61,8 @@ import TotemWire
         streams.run(seconds: 50)
         #expect(try streams.holes(from: 1, at: 5) > 0)
         try streams.holes(from: 4, at: 2)
-        #expect(streams.lab.totem[5]?.lost == [], "the votes stay in the ring")
+        let lost = Set(streams.lab.totem[5]?.lost ?? [])
+        #expect(lost == (generation == .corosync3 ? [1, 2, 3] : []), "only a ring without a roll call keeps the votes")
     }
 
     @Test func legacyNodesStayOutOfTheGroupUntilAProxyIsBack() {

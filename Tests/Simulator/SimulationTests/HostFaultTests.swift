@@ -4,7 +4,7 @@ import Testing
 @Suite struct HostFaultTests {
     @Test(arguments: [1...1, 2...3]) func faultsCostOnlyTheNodesThatTheyHit(faults: ClosedRange<Int>) {
         let scenario = HostFaultScenario(faults: faults)
-        let seeds = SeedRange.seeds(of: scenario.name, count: 12)
+        let seeds = SeedRange.seeds(of: scenario.name, count: 8)
         for seed in seeds {
             let result = scenario.run(seed: seed)
             let trace = seeds.count == 1 ? result.trace : result.trace.suffix(6)

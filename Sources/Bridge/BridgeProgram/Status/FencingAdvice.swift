@@ -12,10 +12,9 @@ extension FencingStatus.Node {
         case .waiting, .running: "wait until \(name) is fenced, and do not start its services elsewhere before that"
         case .leftToPeers: "check that the \(side) side has fenced \(name); then start it again, or run \(confirm)"
         case .failed: "fix the error in the bridge's log, or \(byHand)"
-        case .unobserved: "check \(name); if it has failed, \(byHand)"
-        case .manual:
-            "check the network of the bridge's host first; if \(name) has failed and this persists, \(byHand)"
-        case .noQuorum, .notListening, .stillHeard:
+        case .unobserved:
+            "check \(name), which may be healthy; only if you find that it is already off, run \(confirm)"
+        case .manual, .noQuorum, .notListening, .stillHeard:
             """
             check the network of the bridge's host first, because \(name) may be healthy; only if you find that it is \
             already off, run \(confirm)

@@ -66,14 +66,23 @@ struct HarmCheck {
         }
     }
 
-    /// `limit` is what the ring and the fence device need.
-    func violations(recoveries: [Int: Instant], limit: Interval, in shape: PairedCluster.Shape) -> [Violation] {
+    /// A ring needs `reforming` to lose a silent node, and the fence device needs `fencing`.
+    func violations(
+        recoveries: [Int: ClosedRange<Instant>],
+        reforming: Interval,
+        fencing: Interval,
+        in shape: PairedCluster.Shape
+    ) -> [Violation] {
         guard injuries.count == 1, let injury = injuries.first, injury.isLasting, shape.ringHasServices,
             ![.powerAndDevice, .firstLink].contains(injury.fault), injury.machines.allSatisfy(shape.upgraded.contains)
         else { return found }
-        let time = injury.machines.compactMap { recoveries[$0] }.min().map { $0 - injury.time }
-        if let time, time <= limit + Self.failoverGrace { return found }
-        return found + [Violation("a service fails over in time", time.map { "it takes \($0)" } ?? "it never does")]
+        // Over udpu, a node that only sends stalls the ring for longer, with or without a bridge.
+        let isOneWay = [.deaf, .ringPort].contains(injury.fault)
+        let time = injury.machines.compactMap { recoveries[$0] }.map {
+            $0.upperBound - (isOneWay ? $0.lowerBound : injury.time + reforming) - fencing
+        }.min()
+        if let time, time <= Self.failoverGrace { return found }
+        return found + [Violation("a service fails over in time", time.map { "it is \($0) late" } ?? "it never does")]
     }
 
     /// Whether the kernels have quorum without any proxy, while the ring still has their votes from a bridge that
@@ -84,8 +93,12 @@ struct HarmCheck {
             let kernel = cluster.kernel(of: 0), kernel.quorum.isQuorate,
             kernel.members.count(where: { $0.state == .member }) <= cluster.shape.legacy
         else { return false }
-        let proxies = bridge.proxies.engine?.status(at: cluster.network.now).sides.totem.proxies ?? []
-        return proxies.contains { $0.phase == .member }
+        // A witness has no votes.
+        guard let engine = bridge.proxies.engine else { return false }
+        let sides = engine.status(at: cluster.network.now).sides
+        return sides.totem.proxies.contains { proxy in
+            proxy.phase == .member && sides.legacy.natives.contains { $0.id == proxy.node }
+        }
     }
 
     private mutating func add(_ invariant: String, _ detail: String) {

@@ -135,8 +135,12 @@ final class PairedCluster {
             }
         }
         while network.now < end { runOneSecond() }
-        let limit = ringTimers.token + ringTimers.consensus + (fenceLatency ?? .zero)
-        violations += harm.violations(recoveries: pacemaker.recoveries, limit: limit, in: shape)
+        violations += harm.violations(
+            recoveries: pacemaker.recoveries,
+            reforming: ringTimers.token + ringTimers.consensus,
+            fencing: fenceLatency ?? .zero,
+            in: shape
+        )
         if repairs { repair() }
         if let host = network.stalledHost { violations.append(Violation("time goes on", "host \(host) stalls")) }
         let duplicates = nodes.messageViolations(expectsDelivery: false).filter {

@@ -24,8 +24,8 @@ final class SimulatedPacemaker {
 
     init(in cluster: PairedCluster) { self.cluster = cluster }
 
-    /// When a quorate partition learned that `machine` was fenced, and so could start its services.
-    private(set) var recoveries: [Int: Instant] = [:]
+    /// When a ring lost each machine, and when it had quorum and a fence, and so could start that machine's services.
+    private(set) var recoveries: [Int: ClosedRange<Instant>] = [:]
 
     func stop(_ machine: Int) {
         daemons[machine] = nil
@@ -46,11 +46,11 @@ final class SimulatedPacemaker {
             daemon.peers = present
             daemons[machine] = daemon
             guard ring.isQuorate, machine == present.min() else { continue }
-            for peer in daemon.lost.keys.sorted() {
+            for (peer, lost) in daemon.lost.sorted(by: { $0.key < $1.key }) {
                 if daemon.history[peer] == nil {
                     request(peer, from: machine, tolerance: .zero) { _ in }
                 } else if recoveries[peer] == nil {
-                    recoveries[peer] = now
+                    recoveries[peer] = lost...now
                 }
             }
         }
