@@ -58,6 +58,19 @@ import WireFormat
         #expect(network.changes == changes && network.refusals.isEmpty)
     }
 
+    @Test(arguments: [true, false]) func aHastenedLinkComesUpWithOnePing(isHastened: Bool) throws {
+        let network = try KnetNetwork(2)
+        network.startAll()
+        network.run(.seconds(1))
+        network.remove(2)
+        network.run(.seconds(3))
+        try network.add(KnetNetwork.configuration(2, of: 2))
+        if isHastened { network.hastenLinks(of: 2) }
+        network.start(2)
+        network.run(KnetNetwork.timers.pingInterval + KnetNetwork.latency * 2)
+        #expect(try #require(network.hosts[1]).status.map(\.isUp) == [isHastened])
+    }
+
     @Test func aHostThatPingsAheadNeedsNoTimerAndPingsAtMostTwiceAsOften() throws {
         let network = try KnetNetwork(2)
         network.startAll()

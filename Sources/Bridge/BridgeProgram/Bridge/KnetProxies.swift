@@ -91,6 +91,8 @@ final class KnetProxies {
             recorder: recorder
         )
         try host.watch(with: registry) { _ in token }
+        // After a takeover, the ring has no quorum until the links are up.
+        host.hastenLinks()
         hosts[node] = host
         setPeers()
     }

@@ -88,6 +88,9 @@ package final class KnetHost {
         try node.setPeers(peers)
     }
 
+    /// See `KnetNode.hastenLinks`.
+    package func hastenLinks() { node.hastenLinks() }
+
     // MARK: Receiving
 
     /// Reads the pending datagrams of `link`.
