@@ -19,7 +19,8 @@ import Testing
                     let last = first + UInt32.random(in: 0..<8, using: &random)
                     let target =
                         Int.random(in: 0..<4, using: &random) == 0 ? lab.nodes.randomElement(using: &random) ?? 0 : 0
-                    if target == id { continue }
+                    // Between two kernels, the network may reorder unicasts.
+                    if target == id || lab.legacy[id] != nil && lab.legacy[target] != nil { continue }
                     next[id] = last + 1
                     lab.sendFromLegacy(id, to: target, numbers: first...last)
                     lab.sendFromTotem(id, to: target, numbers: first...last)

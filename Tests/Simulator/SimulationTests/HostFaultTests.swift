@@ -15,6 +15,11 @@ import Testing
         }
     }
 
+    /// The cable of the bridge's node fails, returns, and fails again before the next ring has formed.
+    @Test func aCableThatFlapsGetsNoHealthyNodeFenced() {
+        #expect(HostFaultScenario(faults: 2...3).run(seed: 34).violations.isEmpty)
+    }
+
     private func isCaught(_ scenario: HostFaultScenario, by invariant: String, fault: String) -> Bool {
         (UInt64(1)...400).filter { "\(scenario.script(seed: $0))".contains(fault) }.contains { seed in
             scenario.run(seed: seed).violations.contains { $0.invariant == invariant }

@@ -11,7 +11,11 @@ package struct LegacyObserver: Sendable {
     /// Addresses of every configured node.
     package let addresses: [UInt32: [Endpoint]]
     private let deadNode: Interval
+    /// A member that is silent for longer has missed a HELLO.
+    let longestSilence: Interval
     private var lastHello: [UInt32: Instant] = [:]
+    /// When each member was first heard again after a HELLO that it had missed.
+    private var lastReturn: [UInt32: Instant] = [:]
     /// The last known departure of each member.
     package private(set) var departures: [UInt32: Departure] = [:]
 
@@ -19,6 +23,7 @@ package struct LegacyObserver: Sendable {
         self.addresses = addresses
         // Members check for silent nodes once per HELLO period (docs/protocol/cman.md#timers).
         deadNode = timers.deadNode + timers.hello
+        longestSilence = timers.hello + timers.retransmit
     }
 
     /// Ids of the members it has heard of.
@@ -27,8 +32,11 @@ package struct LegacyObserver: Sendable {
     /// Whether `node` has sent HELLO at `time` or later.
     func hasHeard(_ node: UInt32, since time: Instant) -> Bool { lastHello[node].map { $0 >= time } ?? false }
 
-    /// Whether `node` has sent HELLO, but not at `time` or later.
-    func hasMissedHello(_ node: UInt32, since time: Instant) -> Bool { lastHello[node].map { $0 < time } ?? false }
+    /// Whether a HELLO of `node` has been overdue at any moment of `period`, which ends now.
+    func hasMissedHello(_ node: UInt32, in period: ClosedRange<Instant>) -> Bool {
+        guard let last = lastHello[node] else { return false }
+        return period.upperBound - last > longestSilence || lastReturn[node].map(period.contains) == true
+    }
 
     /// When the next member counts as dead.
     package var nextDeadline: Instant? { lastHello.values.min().map { $0 + deadNode } }
@@ -38,7 +46,9 @@ package struct LegacyObserver: Sendable {
         switch message {
         case .hello:
             departures[sender] = nil
-            return lastHello.updateValue(now, forKey: sender) == nil
+            guard let previous = lastHello.updateValue(now, forKey: sender) else { return true }
+            if now - previous > longestSilence { lastReturn[sender] = now }
+            return false
         case .leave(let message): return depart(sender, message.reason)
         case .nodeDown(let message): return depart(message.nodeID, message.reason)
         default: return false

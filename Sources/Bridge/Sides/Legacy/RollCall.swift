@@ -54,9 +54,6 @@ extension LegacySide {
     /// The rings of cman have short timeouts, and do not all readmit a proxy that has vanished.
     private var callsRoll: Bool { configuration.mayShareHostWithNode || configuration.totem.generation >= .corosync2 }
 
-    /// A member that is silent for longer has missed a HELLO.
-    private var idleSilence: Interval { configuration.legacy.timers.hello + configuration.legacy.timers.retransmit }
-
     /// Kernels drop a member within 4 s of a message that it does not acknowledge, and otherwise after 16 s.
     private var carriesMessages: Bool {
         guard wasOperational, let packet = rollCall.lastPacket, let message = rollCall.lastMessage else { return false }
@@ -66,7 +63,7 @@ extension LegacySide {
     /// The silence of a single member is more likely its own failure, and it has no quorum without the ring.
     private var silenceLimit: Instant? {
         guard natives.count > 1, callsRoll, let last = rollCall.lastPacket else { return nil }
-        return last + (carriesMessages ? configuration.legacy.timers.retransmit : idleSilence)
+        return last + (carriesMessages ? configuration.legacy.timers.retransmit : observer.longestSilence)
     }
 
     private var nextRound: Instant? {
@@ -81,7 +78,7 @@ extension LegacySide {
     /// Whether no member has a proxy, and none is heard.
     func isCutOff(at now: Instant) -> Bool {
         natives.keys.allSatisfy {
-            rollCall.pending[$0]?.isOverdue == true && !observer.hasHeard($0, since: now - idleSilence)
+            rollCall.pending[$0]?.isOverdue == true && !observer.hasHeard($0, since: now - observer.longestSilence)
         }
     }
 
@@ -93,8 +90,9 @@ extension LegacySide {
             return
         }
         for node in natives.keys where rollCall.pending[node] == nil { rollCall.pending[node] = RollCall.Answers() }
-        // If a pulled cable returns now, cman answers seconds before knet's links are up.
-        for node in natives.keys where observer.hasMissedHello(node, since: now - idleSilence) {
+        // If the cut that has cost the token is over, cman answers seconds before knet's links are up.
+        let sinceToken = (now - configuration.totem.timers.token)...now
+        for node in natives.keys where observer.hasMissedHello(node, in: sinceToken) {
             if rollCall.pending[node]?.isOverdue == false { rollCall.pending[node]?.unansweredRounds = RollCall.rounds }
         }
         let share = configuration.totem.timers.consensus / RollCall.roundsPerConsensus

@@ -168,6 +168,8 @@ package final class BridgeHost: SimulatedHost {
         network.rearm(number)
     }
 
+    func notePing(from node: UInt32) { lastHeard[node] = network.now }
+
     func forgetResumeState() { resumeBytes = [] }
 
     private func storeResumeState(of engine: BridgeEngine) {

@@ -68,7 +68,7 @@ struct HarmCheck {
 
     /// A ring needs `reforming` to lose a silent node, and the fence device needs `fencing`.
     func violations(
-        recoveries: [Int: ClosedRange<Instant>],
+        recoveries: [Int: Instant],
         reforming: Interval,
         fencing: Interval,
         in shape: PairedCluster.Shape
@@ -76,11 +76,7 @@ struct HarmCheck {
         guard injuries.count == 1, let injury = injuries.first, injury.isLasting, shape.ringHasServices,
             ![.powerAndDevice, .firstLink].contains(injury.fault), injury.machines.allSatisfy(shape.upgraded.contains)
         else { return found }
-        // Over udpu, a node that only sends stalls the ring for longer, with or without a bridge.
-        let isOneWay = [.deaf, .ringPort].contains(injury.fault)
-        let time = injury.machines.compactMap { recoveries[$0] }.map {
-            $0.upperBound - (isOneWay ? $0.lowerBound : injury.time + reforming) - fencing
-        }.min()
+        let time = injury.machines.compactMap { recoveries[$0] }.map { $0 - (injury.time + reforming) - fencing }.min()
         if let time, time <= Self.failoverGrace { return found }
         return found + [Violation("a service fails over in time", time.map { "it is \($0) late" } ?? "it never does")]
     }

@@ -22,6 +22,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
     /// 0 while the process does not run.
     private var session: UInt64 = 0
     private var nextPing = Instant.zero
+    private var nextKnetPing = Instant.zero
     private var nextReview = Instant.zero
     /// A datagram carries only its heartbeat's index in this list.
     private var sent: [PairHeartbeat] = []
@@ -147,6 +148,10 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
     private func review(at now: Instant) {
         nextReview = now + Self.reviewPeriod
         let ring = hostNode.flatMap { cluster.ring(of: Int($0) - 1) }
+        if nextKnetPing <= now, proxies.held[.totem]?.isEmpty == false {
+            nextKnetPing = now + cluster.ringTimers.token / 4
+            for node in cluster.pingers(of: proxies.number) { proxies.notePing(from: node) }
+        }
         let surroundings = Surroundings(ring: ring?.members, lastHeard: proxies.lastHeard, hasLink: PerSide(both: true))
         var attempt: FencingMachine.Attempt?
         proxies.decide { machine, now, effects in

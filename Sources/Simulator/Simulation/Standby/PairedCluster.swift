@@ -40,6 +40,8 @@ final class PairedCluster {
     private lazy var pacemaker = SimulatedPacemaker(in: self)
     private var deadDevices: Set<Int> = []
     /// How many faults block each pair of hosts.
+    private var brokenLinks: [[Int]: Int] = [:]
+    /// The same, together with the links that knet has taken down.
     private var blocks: [[Int]: Int] = [:]
     private let waitsForFence: Bool
     private var fenceDevicesReturn = Instant.zero
@@ -54,7 +56,7 @@ final class PairedCluster {
     private static let recoverySeconds = 300
     /// knet needs three pongs for a link, and sends four pings per token timeout.
     private var linkDelay: Interval { ringTimers.token * 3 / 4 }
-    private var ringTimers: TotemTimers { bridges[0].proxies.configuration.totem.timers }
+    var ringTimers: TotemTimers { bridges[0].proxies.configuration.totem.timers }
 
     var network: VirtualNetwork { nodes.network }
 
@@ -302,17 +304,36 @@ final class PairedCluster {
             && link.allSatisfy { host in isCorosync(host) || bridges.contains { $0.proxies.number == host } }
     }
 
-    /// After a fault that knet has noticed, the ring's packets flow again later than the others.
+    /// knet takes a link down in both directions once its pongs are overdue, and raises it some time after the repair.
     private func block(_ links: [[Int]], for time: Interval?) {
+        let linkTimeout = ringTimers.token / 2
         for link in links {
-            blocks[link, default: 0] += 1
-            network.setBlocked(true, from: link[0], to: link[1])
-            guard let time else { continue }
-            after(time + (isOfRing(link) && time > ringTimers.token / 2 ? linkDelay : .zero)) {
-                $0.blocks[link, default: 0] -= 1
-                if $0.blocks[link] == 0 { $0.network.setBlocked(false, from: link[0], to: link[1]) }
+            brokenLinks[link, default: 0] += 1
+            drop(link, for: time)
+            if let time { after(time) { $0.brokenLinks[link, default: 0] -= 1 } }
+            guard isOfRing(link), time.map({ $0 > linkTimeout }) ?? true else { continue }
+            after(linkTimeout) { cluster in
+                let downtime = time.map { $0 - linkTimeout + cluster.linkDelay }
+                for direction in [link, link.reversed()] { cluster.drop(direction, for: downtime) }
             }
         }
+    }
+
+    private func drop(_ link: [Int], for time: Interval?) {
+        blocks[link, default: 0] += 1
+        network.setBlocked(true, from: link[0], to: link[1])
+        guard let time else { return }
+        after(time) {
+            $0.blocks[link, default: 0] -= 1
+            if $0.blocks[link] == 0 { $0.network.setBlocked(false, from: link[0], to: link[1]) }
+        }
+    }
+
+    /// The nodes whose knet pings reach `host`, even over a link that is down.
+    func pingers(of host: Int) -> [UInt32] {
+        guard fenceLatency != nil else { return [] }
+        return shape.upgraded.filter { ring(of: $0) != nil && brokenLinks[[nodes.count + $0, host], default: 0] == 0 }
+            .map { UInt32($0 + 1) }
     }
 
     private func apply(_ fault: Fault) {

@@ -6,8 +6,7 @@ import VirtualNetworking
 final class SimulatedPacemaker {
     private struct Daemon {
         var peers: Set<Int> = []
-        /// When each peer was last in the ring.
-        var lost: [Int: Instant] = [:]
+        var lost: Set<Int> = []
         var history: [Int: Instant] = [:]
     }
 
@@ -24,8 +23,8 @@ final class SimulatedPacemaker {
 
     init(in cluster: PairedCluster) { self.cluster = cluster }
 
-    /// When a ring lost each machine, and when it had quorum and a fence, and so could start that machine's services.
-    private(set) var recoveries: [Int: ClosedRange<Instant>] = [:]
+    /// When a ring had quorum and a fence of each lost machine, and so could start that machine's services.
+    private(set) var recoveries: [Int: Instant] = [:]
 
     func stop(_ machine: Int) {
         daemons[machine] = nil
@@ -39,18 +38,17 @@ final class SimulatedPacemaker {
             guard let ring = cluster.ring(of: machine) else { continue }
             let present = partition(of: machine)
             var daemon = daemons[machine] ?? Daemon()
-            for peer in daemon.peers.subtracting(present) { daemon.lost[peer] = now }
-            for peer in present { daemon.lost[peer] = nil }
+            daemon.lost = daemon.lost.union(daemon.peers).subtracting(present)
             // A fence while the ring was still forming counts too.
             for peer in present.subtracting(daemon.peers) { daemon.history[peer] = nil }
             daemon.peers = present
             daemons[machine] = daemon
             guard ring.isQuorate, machine == present.min() else { continue }
-            for (peer, lost) in daemon.lost.sorted(by: { $0.key < $1.key }) {
+            for peer in daemon.lost.sorted() {
                 if daemon.history[peer] == nil {
                     request(peer, from: machine, tolerance: .zero) { _ in }
                 } else if recoveries[peer] == nil {
-                    recoveries[peer] = lost...now
+                    recoveries[peer] = now
                 }
             }
         }
