@@ -44,7 +44,7 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
         case .noQuorum: "\(standby) does not hear enough members to take over"
         case .waiting: "\(silent): \(other) is not fenced yet, but will be if that lasts"
         case .stillHeard:
-            "\(standby) has lost contact with \(other), whose bridge is still running, or still counted by the legacy nodes"
+            "\(standby) has lost contact with \(other), whose bridge still runs, or is counted by the legacy nodes"
         case .spared:
             "\(silent), and \(other) is not fenced: it may still run services in the ring, or no legacy node is left"
         case .manual: "\(silent), and \(other) is not fenced: the standby has no method that cuts its power"
