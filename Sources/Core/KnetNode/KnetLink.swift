@@ -12,8 +12,6 @@ struct KnetLink: Sendable {
     var discovery: PathDiscovery
     /// The average round-trip time of pings.
     private(set) var latency = Interval.zero
-    /// Whether the peer's next ping gets all the pongs that it needs to raise the link.
-    var isHastened = false
 
     private var samples = 0
     /// Pongs since the link was last down.

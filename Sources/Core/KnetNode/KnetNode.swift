@@ -23,6 +23,8 @@ public struct KnetNode: NodeEngine {
     var peers: [KnetPeer]
     /// The sequence number of the latest message; 0 only before the first.
     var sequence: UInt16 = 0
+    /// See `hastenLinks`.
+    var endOfHaste = Instant.zero
     var writer: PacketWriter
     var buffers = BufferPool()
     /// Packets of the message that is being sent.

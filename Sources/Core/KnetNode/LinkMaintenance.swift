@@ -32,19 +32,17 @@ extension KnetNode {
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
 
-    mutating func answer(_ ping: KnetPing, of peer: Int, _ link: Int, into effects: inout Output) {
-        let repetitions = peers[peer][link].isHastened ? peers[peer][link].settings.timers.pongCount : 0
-        peers[peer][link].isHastened = false
+    mutating func answer(_ ping: KnetPing, of peer: Int, _ link: Int, at now: Instant, into effects: inout Output) {
+        let repetitions = now < endOfHaste ? peers[peer][link].settings.timers.pongCount : 0
         for _ in 0...max(0, repetitions) { transmit(.pong(ping), to: peer, link, into: &effects) }
     }
 
-    /// Lets each peer raise its links with its next ping, instead of its third. That wait guards against a link that
-    /// flaps, which says nothing about a host that has just started.
-    package mutating func hastenLinks() {
-        for peer in peers.indices {
-            for link in peers[peer].links.indices { peers[peer][link].isHastened = true }
-        }
-    }
+    /// For some seconds, lets each peer raise a link with one ping, instead of three. That wait guards against a link
+    /// that flaps, which says nothing about a host that has just started.
+    package mutating func hastenLinks(at now: Instant) { endOfHaste = now + Self.haste }
+
+    /// It outlasts the peers' ARP requests from before the start, whose failure takes a link down once more.
+    private static let haste = Interval.seconds(10)
 
     /// Sends early the pings that would be due by `limit` on links that are up, which saves a wakeup. This at most
     /// doubles the ping rate.

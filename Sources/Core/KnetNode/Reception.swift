@@ -59,7 +59,7 @@ extension KnetNode {
         case .ping(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             if peers[peer].window.note(ping) { peers[peer].reassembly.removeAll(to: &buffers) }
-            answer(ping, of: peer, link, into: &effects)
+            answer(ping, of: peer, link, at: now, into: &effects)
         case .pong(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             peers[peer].hasAnswered(ping.sequence)

@@ -83,7 +83,7 @@ final class KnetNetwork {
 
     func resume(_ host: UInt16) { with(host) { $0.resume(at: $1, into: &$2) } }
 
-    func hastenLinks(of host: UInt16) { hosts[host]?.hastenLinks() }
+    func hastenLinks(of host: UInt16) { hosts[host]?.hastenLinks(at: now) }
 
     func pingAhead(_ host: UInt16, by span: Interval) {
         with(host) { $0.pingAhead(until: $1 + span, at: $1, into: &$2) }

@@ -67,8 +67,13 @@ import WireFormat
         try network.add(KnetNetwork.configuration(2, of: 2))
         if isHastened { network.hastenLinks(of: 2) }
         network.start(2)
-        network.run(KnetNetwork.timers.pingInterval + KnetNetwork.latency * 2)
-        #expect(try #require(network.hosts[1]).status.map(\.isUp) == [isHastened])
+        for _ in 1...2 {
+            network.run(KnetNetwork.timers.pingInterval + KnetNetwork.latency * 2)
+            #expect(try #require(network.hosts[1]).status.map(\.isUp) == [isHastened])
+            network.fate = { _ in 0 }
+            network.run(.seconds(1))
+            network.fate = { _ in 1 }
+        }
     }
 
     @Test func aHostThatPingsAheadNeedsNoTimerAndPingsAtMostTwiceAsOften() throws {

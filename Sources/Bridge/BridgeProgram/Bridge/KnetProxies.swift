@@ -92,7 +92,7 @@ final class KnetProxies {
         )
         try host.watch(with: registry) { _ in token }
         // After a takeover, the ring has no quorum until the links are up.
-        host.hastenLinks()
+        host.hastenLinks(at: MonotonicClock.now())
         hosts[node] = host
         setPeers()
     }

@@ -89,7 +89,7 @@ package final class KnetHost {
     }
 
     /// See `KnetNode.hastenLinks`.
-    package func hastenLinks() { node.hastenLinks() }
+    package func hastenLinks(at now: Instant) { node.hastenLinks(at: now) }
 
     // MARK: Receiving
 
