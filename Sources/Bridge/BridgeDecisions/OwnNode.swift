@@ -22,8 +22,10 @@ extension BridgeMachine {
             isYielding = peerRing.map { !$0.members.contains(host) || !proxies.isDisjoint(with: $0.members) } ?? false
         } else if let peerRing, natives.contains(host), natives.contains(peer), !isStopping {
             if hasSeenCorosync, surroundings.ring == nil {
+                // On a busy host, the query fails although corosync sends.
+                let isSilent = surroundings.lastHeard[host].map { now - $0 >= broken } ?? true
                 // Pacemaker is about to fence this node, which would break the ring a second time.
-                if broken >= rules.consensus / 10, handOverDeadline == nil { requestHandOver(at: now) }
+                if isSilent, broken >= rules.consensus / 10, handOverDeadline == nil { requestHandOver(at: now) }
             } else if broken >= rules.consensus / 2, now - peerRing.since >= rules.token + broken {
                 let lastOther = natives.filter { $0 != host }.compactMap { surroundings.lastHeard[$0] }.max()
                 let isDeaf = lastOther.map { now - $0 >= broken } ?? true
