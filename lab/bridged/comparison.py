@@ -44,8 +44,10 @@ class Case:
 
     @property
     def control(self) -> "Case":
-        """The same fault among as many upgraded nodes, on one that runs a service."""
+        """The same fault on a node with a service in pure Pacemaker, or in pure cman if it hits rgmanager's side."""
         nodes = self.upgraded + self.legacy
+        if self.node <= self.legacy and self.upgraded < self.legacy:
+            return replace(self, upgraded=0, legacy=nodes)
         return replace(self, upgraded=nodes, legacy=0, role="any", node=nodes)
 
     @property
