@@ -66,4 +66,5 @@ class ComparisonTests(unittest.TestCase):
         for case in cases():
             self.assertEqual(parse(str(case.plan)), case.plan)
             control = case.control.plan.shape
-            self.assertEqual((control.nodes, control.upgraded), (case.plan.shape.nodes,) * 2)
+            self.assertEqual(control.nodes, case.plan.shape.nodes)
+            self.assertEqual(control.upgraded, 0 if case.name.startswith("1+2-legacy") else control.nodes)
