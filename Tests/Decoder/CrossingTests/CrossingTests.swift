@@ -60,6 +60,13 @@ import WireFormat
         #expect(Set(faults.map(\.side)) == (outcome == .reordered ? [.legacy] : [.legacy, .ring]))
     }
 
+    /// The other bridge carried these messages, while this one only overheard them.
+    @Test func aStandbysRecordingLosesNothing() throws {
+        let result = try Recording("own-first.pcapng").checked()
+        #expect(Set(result.passages.map(\.outcome)) == [.crossed, .notChecked])
+        #expect(result.summary.notes.contains { $0.hasPrefix("the ring is out of sight") })
+    }
+
     @Test func anOmittedDepartureIsNamed() throws {
         let faults = try Recording("omits.pcap").checked().passages.filter(\.outcome.isFault)
         #expect(faults.map(\.subject) == [.departure])

@@ -10,12 +10,16 @@ import TotemSecurity
 @Suite struct BridgedClusterTests {
     /// `copies` is how often each frame is processed.
     private func analysis(_ path: String, copies: (Dissection) -> Int = { _ in 1 }) throws -> CaptureAnalysis {
+        try analysis(merging: [path], copies: copies)
+    }
+
+    private func analysis(merging paths: [String], copies: (Dissection) -> Int = { _ in 1 }) throws -> CaptureAnalysis {
         let root = "\(TestSupport.folder)/.."
-        let reader = try PacketReader(path: "\(root)/\(path)")
-        let keyFile = try? SecurityKeyFile.load(path: "\(root)/\(path.prefix { $0 != "." }).key")
+        let reader = MergedPackets(try paths.map { try PacketReader(path: "\(root)/\($0)") })
+        let keyFile = try? SecurityKeyFile.load(path: "\(root)/\(paths[0].prefix { $0 != "." }).key")
         var dissector = PacketDissector(keys: keyFile.map { [$0.key] } ?? [])
         dissector.interest = CaptureAnalysis.interest
-        var analysis = CaptureAnalysis(inputs: [path], keepsPackets: true)
+        var analysis = CaptureAnalysis(inputs: paths, keepsPackets: true)
         let dissection = Dissection()
         while let packet = try reader.next() {
             dissector.dissect(packet, into: dissection)
@@ -37,6 +41,13 @@ import TotemSecurity
         ("Tests/Captures/bridge/drops.pcap.gz", ["bridge-mistranslated []"]),
         ("Tests/Captures/bridge/cold-start.pcap.gz", ["bridge-died []"]),
         ("Tests/Captures/bridge/knet-handover.pcap.gz", []),
+        ("Tests/Captures/bridge/rollback.pcap.gz", []),
+        ("Tests/Captures/bridge/own-first.pcapng.gz", []),
+        ("Tests/Captures/bridge/own-second.pcapng.gz", []),
+        ("Tests/Captures/bridge/own-takeover.pcapng.gz", ["bridge-died []"]),
+        ("Tests/Captures/bridge/standby-takeover.pcap.gz", ["host-down [2]", "bridge-died []"]),
+        ("Tests/Captures/bridge/knet-takeover.pcap.gz", ["host-down [4]", "bridge-died []"]),
+        ("Tests/Captures/bridge/standby-cold-start.pcap.gz", []),
         ("captures/bridge/first-node.pcap.gz", []),
         ("captures/bridge/changes-sides.pcap.gz", []),
         ("captures/bridge/node-dies.pcap.gz", ["host-down [1]"]),
@@ -83,6 +94,33 @@ import TotemSecurity
         let planned = try analysis(path) { $0.frame < 3100 ? 1 : 0 }.report()
         #expect(alarms(planned) == [])
         #expect(planned.findings.first { $0.candidates == ["bridge-handed-over"] }?.count == 2)
+    }
+
+    @Test func theRecordingsOfBothBridgesShowTheirHandovers() throws {
+        let paths = ["first", "second"].map { "Tests/Captures/bridge/own-\($0).pcapng.gz" }
+        let report = try analysis(merging: paths).report()
+        #expect(alarms(report) == [])
+        #expect(report.findings.first { $0.candidates == ["bridge-handed-over"] }?.count == 2)
+    }
+
+    @Test func aRingWithinTheBridgesHostIsNotChecked() throws {
+        let report = try analysis("Tests/Captures/bridge/rollback.pcap.gz").report()
+        #expect(report.findings.contains { $0.summary == "node 2 (node2) moved from the ring to the legacy side" })
+        #expect(report.findings.contains { $0.details.contains { $0.hasPrefix("the ring is out of sight") } })
+        #expect(report.end.nodes.map(\.state) == ["running", "running", "running"])
+    }
+
+    /// Here the proxy of node 2 never says LEAVE, and its last HELLO is frame 636.
+    @Test func aBridgeThatDiesWhileItsRingIsOutOfSightIsReported() throws {
+        let report = try analysis("Tests/Captures/bridge/rollback.pcap.gz") {
+            (641...670).contains($0.frame) || $0.frame > 730 ? 0 : 1
+        }.report()
+        #expect(alarms(report) == ["bridge-died []"])
+    }
+
+    @Test func heartbeatsNeedNoKey() throws {
+        let report = try analysis("Tests/Captures/bridge/standby-cold-start.pcap.gz").report()
+        #expect(!report.findings.contains { $0.summary.contains("no key fits") })
     }
 
     @Test func thePageShowsWhereMessagesStopped() throws {
