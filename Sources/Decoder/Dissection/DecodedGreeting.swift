@@ -78,25 +78,8 @@ struct DecodedGreeting: WireMessage {
     /// Dissects the greeting in `bytes`. If fields are wanted, the caller must have begun these bytes in the tree.
     @inline(never)
     static func dissect(_ bytes: UnsafeRawBufferPointer, into result: Dissection) {
-        result.upperProtocols.append(protocolName)
-        result.message = messageName
         var greeting = DecodedGreeting()
-        do throws(WireError) {
-            if result.wantsFields {
-                result.tree.beginProtocol(protocolName, at: 0)
-                var dissector = WireDissector(bytes, sink: result.tree)
-                defer {
-                    result.tree.endProtocol(at: dissector.offset)
-                    result.ownNodes = result.tree.nodes.count
-                }
-                try greeting.visit(&dissector)
-            } else {
-                var reader = WireReader(bytes, byteOrder: .little)
-                try greeting.visit(&reader)
-            }
-        } catch {
-            return result.problems.add { $0.append(error.description) }
-        }
+        guard greeting.read(bytes, into: result) else { return }
         result.node = greeting.node
         greeting.summarise(to: &result.detail)
     }

@@ -18,7 +18,7 @@ import WireFormat
     }
 
     /// Datagrams without an envelope.
-    private static func source(of payloads: [[UInt8]]) throws -> FrameSource {
+    static func source(of payloads: [[UInt8]]) throws -> FrameSource {
         let file = TemporaryFile()
         let writer = try CaptureWriter(path: file.path)
         let (source, target) = (Endpoint(IPAddress(ipv4: 1), 5407), Endpoint(IPAddress(ipv4: 2), 5407))

@@ -27,6 +27,7 @@ extension CatalogueBuilder {
         addSCTP()
         addQuorumDevice()
         addRelay()
+        addStandby()
         let data = PacketDissector.dataProtocol
         add(data, dialects: []) { (describer: inout Describer) throws(WireError) in
             var bytes = ByteRange()
@@ -215,6 +216,14 @@ extension CatalogueBuilder {
             (describer: inout Describer) throws(WireError) in
             var greeting = DecodedGreeting()
             try greeting.visit(&describer)
+        }
+    }
+
+    private mutating func addStandby() {
+        add(DecodedHeartbeat.protocolName, message: DecodedHeartbeat.messageName.description, dialects: []) {
+            (describer: inout Describer) throws(WireError) in
+            var heartbeat = DecodedHeartbeat()
+            try heartbeat.visit(&describer)
         }
     }
 

@@ -127,7 +127,7 @@ extension FieldCatalogue {
             TotemDissector.protocolName, KnetPacket.protocolName, EnvelopeLayout.protocolName,
             GroupdMessage.protocolName,
             ClvmdMessage.protocolName, DLMRecord.protocolName, SCTPPacket.protocolName, PacketDissector.dataProtocol,
-            QuorumDeviceMessage.protocolName, DecodedGreeting.protocolName,
+            QuorumDeviceMessage.protocolName, DecodedGreeting.protocolName, DecodedHeartbeat.protocolName,
         ].contains { $0.isEqual(to: protocolName) }
     }
 

@@ -24,6 +24,7 @@ enum ProtocolTitles {
         case "pacemaker": "Pacemaker"
         case "qdevice": "Corosync quorum device"
         case "relay": "Ringbridge relay"
+        case "standby": "Ringbridge standby"
         case "groupd1": "groupd of RHEL 5"
         case "data": "Data"
         default: name

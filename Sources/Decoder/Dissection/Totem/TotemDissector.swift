@@ -7,7 +7,7 @@ import WireFormat
 /// carry.
 struct TotemDissector {
     enum Outcome {
-        /// A Totem or relay packet, which has been dissected into the result.
+        /// A packet of Totem or of Ringbridge itself, which has been dissected into the result.
         case recognised
         /// Not a Totem packet.
         case foreign
@@ -192,6 +192,11 @@ struct TotemDissector {
         if DecodedGreeting.matches(payload) {
             beginBytes(payload, into: result)
             DecodedGreeting.dissect(payload, into: result)
+            return .recognised
+        }
+        if DecodedHeartbeat.matches(payload) {
+            beginBytes(payload, into: result)
+            DecodedHeartbeat.dissect(payload, into: result)
             return .recognised
         }
         switch opener.open(

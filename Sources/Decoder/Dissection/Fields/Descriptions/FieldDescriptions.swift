@@ -4,7 +4,7 @@ enum FieldDescriptions {
     static let tables: [String: String] = [
         headers, security, cman, programs, dlm, totem, knet, services, cmanOnTotem, olderServices, pacemaker,
         redHatPrograms,
-        sctp, dlmControl, quorumDevice, relay,
+        sctp, dlmControl, quorumDevice, relay, standby,
     ].reduce(into: [:]) { all, table in
         all.merge(table) { _, second in second }
     }
