@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Reporting
 
 /// Follows both sides of a bridge through a capture, and checks that what entered on one came out on the other
 /// (docs/analysis/crossing.md). It reads only packets, and shares no code with the bridge's forwarding.
@@ -25,6 +26,8 @@ package final class CrossingCheck {
     private var truncatedPackets = 0
     /// In seconds.
     private static let sweepPeriod = 1.0
+    /// At the start of a capture, an idle ring can take this many seconds to show.
+    private static let briefSpell = RingReader.silence + sweepPeriod
 
     package init(_ description: BridgeDescription = BridgeDescription()) {
         let digest = PayloadDigest()
@@ -168,6 +171,11 @@ package final class CrossingCheck {
         }
         if truncatedPackets > 0 {
             notes.append("\(truncatedPackets) packets are truncated or damaged; capture with `tcpdump -s 0`")
+        }
+        let spells = shared.roster.blindSpells.filter { $0.duration ?? .infinity > Self.briefSpell }
+        if has(.ring), !spells.isEmpty {
+            let frames = spells.map { "from frame \($0.first.frame) " + ($0.last.map { "to \($0.frame)" } ?? "on") }
+            notes.append("the ring is out of sight \(Phrase.list(frames)); add the recording of the active bridge")
         }
         if ring.services.hasUnknownGroup {
             notes.append("proxies use a CPG group whose cman port is unknown; pass bridge.yaml with --config")

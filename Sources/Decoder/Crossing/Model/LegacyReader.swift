@@ -42,6 +42,10 @@ struct LegacyReader {
     private struct Applicant {
         var lastPing: Mark?
         var request: (isProxy: Bool, votes: UInt32?)?
+
+        func hasPinged(before now: Mark) -> Bool {
+            lastPing.map { now.seconds(since: $0) < LegacyReader.pingLead } ?? false
+        }
     }
 
     private let roster: Roster
@@ -89,7 +93,7 @@ struct LegacyReader {
         guard cman.header.sourceID > 0 else { return apply(cman.body, from: source, at: now) }
         guard let member = sender(of: cman, from: source, at: now) else { return }
         roster.hear(member, at: now)
-        if case .ack = cman.body { return noteAcknowledgement(by: member, to: packet.content.destination) }
+        if case .ack = cman.body { return noteAcknowledgement(by: member, to: packet.content.destination, at: now) }
         if case .data = cman.body { return readData(cman.header, of: packet, from: member) }
         let kind = UInt64(cman.body.kind?.rawValue ?? 0)
         guard isNew(cman.header.sequence, content: kind, of: member, at: now), member.isPresent else { return }
@@ -117,7 +121,7 @@ struct LegacyReader {
         case .newCluster(let bid) where bid.value != Self.questionValue: break
         default: return
         }
-        let isProxy = applicants[source]?.lastPing.map { now.seconds(since: $0) < Self.pingLead } ?? false
+        let isProxy = applicants[source]?.hasPinged(before: now) ?? false
         applicants[source, default: Applicant()].request = (isProxy, votes)
         if let node = nodes[source], admissions[node] == nil, let member = roster[.legacy, node] {
             roster.restart(member, at: now)
@@ -134,7 +138,9 @@ struct LegacyReader {
         // The founder of a cluster has no ENDTRANS.
         let isHello = if case .hello = cman.body { true } else { false }
         if admission != nil || (isHello && known?.isPresent != true && applicants[source]?.request != nil) {
-            let request = applicants.removeValue(forKey: source)?.request
+            let applicant = applicants.removeValue(forKey: source)
+            // The pings are broadcasts, but only one member gets the JOINREQ.
+            let request = applicant?.request ?? applicant.map { (isProxy: $0.hasPinged(before: now), votes: nil) }
             return admit(node, request, at: admission ?? now)
         }
         guard let known else { return roster.discover(node, on: .legacy, at: now) }
@@ -173,7 +179,8 @@ struct LegacyReader {
         return counter
     }
 
-    private mutating func noteAcknowledgement(by member: Member, to destination: IPAddress?) {
+    private mutating func noteAcknowledgement(by member: Member, to destination: IPAddress?, at now: Mark) {
+        if roster.firstLegacyUnicast == nil { roster.firstLegacyUnicast = now }
         guard !hasPacketsBetweenNatives, member.isPresent, member.role == .native,
             let node = destination.flatMap({ nodes[$0] }), let other = roster[.legacy, node]
         else { return }

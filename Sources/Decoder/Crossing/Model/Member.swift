@@ -78,6 +78,8 @@ package final class Member {
         case restarted
         /// It is a proxy, and its side has no native member left.
         case alone
+        /// The capture no longer shows its ring, although the bridge went on.
+        case unseen
     }
 
     package let side: Side
@@ -95,6 +97,8 @@ package final class Member {
     package internal(set) var heardAgain: Mark?
     /// Whether its daemon was seen to start again.
     package internal(set) var hasRestarted = false
+    /// The first and the last of the ring's packets to it, since it was last heard.
+    var unanswered: (first: Mark, last: Mark)?
 
     /// The frame is that of a change, or else the first that shows them.
     var votes: (count: UInt32, mark: Mark, isChange: Bool)?
@@ -112,4 +116,9 @@ package final class Member {
     }
 
     package var isPresent: Bool { end == nil }
+
+    /// Whether it has left the ring's packets unanswered, so that its silence is real.
+    package var hasIgnoredPackets: Bool {
+        unanswered.map { $0.last.seconds(since: $0.first) > RingReader.silence } ?? false
+    }
 }

@@ -20,7 +20,11 @@ struct RingReader {
     static let silence = 2.5
     /// After this many seconds without a packet, neither a ring nor a member is there any more.
     private static let longestSilence = 40.0
+    /// A bridge that starts has sent on both sides within this many seconds.
+    private static let startSpread = 0.5
     private static let ringLimit = 16
+    /// knet has up to eight links.
+    private static let addressLimit = 8 * Roster.nodeLimit
     /// corosync sends udpu from ports that Linux assigns. Proxies send from the ring's port.
     private static let firstEphemeralPort: UInt16 = 32768
 
@@ -32,6 +36,10 @@ struct RingReader {
     private(set) var foreignPackets = 0
     /// The Totem of 2005 knows only addresses, and cman's messages tell their node ids. Nil for any later one.
     private var nodeIDs: [UInt32: UInt32]?
+    private var nodesByAddress: [IPAddress: UInt32] = [:]
+    private var lastPacket: Mark?
+    /// Since when the legacy proxies are known to have gone on without a packet of the ring.
+    private var missedSince: Mark?
 
     init(roster: Roster, digest: PayloadDigest, description: BridgeDescription) {
         self.roster = roster
@@ -50,6 +58,9 @@ struct RingReader {
         let now = Mark(packet)
         if roster.conditions.ring.firstPacket == nil { roster.conditions.ring.firstPacket = now }
         if packet.dialect == .totem2005, nodeIDs == nil { nodeIDs = [:] }
+        if let since = missedSince { endMissedRing(since: since, with: packet) }
+        lastPacket = now
+        defer { noteAddresses(of: packet, from: source, at: now) }
         let isMcast = packet.message.isEqual(to: "mcast")
         if isMcast || packet.message.isEqual(to: "token") {
             guard let id = packet.ring else { return }
@@ -70,17 +81,72 @@ struct RingReader {
         } else if !isCommitToken, let id = packet.ring {
             noteUnseenRing(id, of: node, at: now)
         }
-        if let member = roster[.ring, node], !packet.facts.isLeave { roster.hear(member, at: now) }
+        guard let member = roster[.ring, node], !packet.facts.isLeave else { return }
+        // The others have dropped it, in a ring that the capture does not show.
+        if member.role != .proxy, member.hasIgnoredPackets, isSilent(member, for: Roster.longestPause, at: now) {
+            roster.depart(member, .silent, at: now)
+        }
+        roster.hear(member, at: now)
     }
 
     /// Ends the members that have been silent for too long. A capture on a third node may show only their ring.
-    func advance(to now: Mark) {
-        for member in roster.present(on: .ring) where now.seconds(since: member.lastHeard) > Self.longestSilence {
-            let ring = rings.last { $0.id == member.ring }
-            if ring.map({ now.seconds(since: $0.lastPacket) > Self.longestSilence }) ?? true {
-                roster.depart(member, .silent, at: now)
-            }
+    mutating func advance(to now: Mark) {
+        let proxies = roster.members.legacy.values.filter { $0.role == .proxy }
+        if missedSince == nil, let lastPacket,
+            proxies.contains(where: { $0.lastHeard.seconds(since: lastPacket) > Self.silence })
+        {
+            missedSince = now
         }
+        // Once its proxy has left, a node can soon be back as a legacy member.
+        let patience = proxies.contains(where: \.isPresent) ? Self.longestSilence : Roster.longestPause
+        let members = roster.present(on: .ring)
+        let silent = members.filter { isSilent($0, for: Self.longestSilence, at: now) }
+        loseSight(of: members.filter { isSilent($0, for: patience, at: now) && isOutlived($0, by: proxies) }, at: now)
+        for member in silent { roster.depart(member, .silent, at: now) }
+    }
+
+    /// Whether the capture has no packet of a member, and none of its ring.
+    private func isSilent(_ member: Member, for seconds: Double, at now: Mark) -> Bool {
+        guard now.seconds(since: member.lastHeard) > seconds else { return false }
+        return rings.last { $0.id == member.ring }.map { now.seconds(since: $0.lastPacket) > seconds } ?? true
+    }
+
+    /// Whether the bridge has gone on, or was stopped on purpose, after a member's last packet. The ring is then out of
+    /// the capture's sight: within one host, or with the other bridge of a pair.
+    private func isOutlived(_ member: Member, by legacyProxies: [Member]) -> Bool {
+        !member.hasIgnoredPackets
+            && legacyProxies.contains { proxy in
+                guard member.role == .proxy || proxy.node == member.node else { return false }
+                let lead = proxy.lastHeard.seconds(since: member.lastHeard)
+                return switch proxy.end?.how {
+                case .failed: false
+                case .left: lead > -Roster.longestPause
+                default: lead > Self.silence
+                }
+            }
+    }
+
+    /// If the ring comes back with a join, the rings in between are unknown, and nothing follows from the next one.
+    private mutating func endMissedRing(since start: Mark, with packet: Dissection) {
+        let isJoin = packet.message.isEqual(to: "join")
+        guard isJoin || packet.message.isEqual(to: "token") else { return }
+        missedSince = nil
+        let now = Mark(packet)
+        guard isJoin, now.seconds(since: start) > Self.startSpread else { return }
+        loseSight(of: roster.present(on: .ring).filter { !$0.hasIgnoredPackets }, at: now)
+    }
+
+    private func loseSight(of members: [Member], at now: Mark) {
+        for member in members { roster.depart(member, .unseen, at: now) }
+        roster.updateBlindSpells(at: now)
+    }
+
+    private mutating func noteAddresses(of packet: Dissection, from source: IPAddress, at now: Mark) {
+        if let sender = roster.sender, nodesByAddress.count < Self.addressLimit { nodesByAddress[source] = sender.node }
+        guard let node = packet.content.destination.flatMap({ nodesByAddress[$0] }), let receiver = roster[.ring, node],
+            receiver.isPresent
+        else { return }
+        receiver.unanswered = (receiver.unanswered?.first ?? now, now)
     }
 
     private func node(of processor: UInt32) -> UInt32? { nodeIDs == nil ? processor : nodeIDs?[processor] }
@@ -105,7 +171,13 @@ struct RingReader {
         }
     }
 
-    private func isAlone(in id: RingID) -> Bool { (rings.last { $0.id == id }?.processors.count ?? 0) <= 1 }
+    private func isAlone(in id: RingID) -> Bool {
+        if let processors = rings.last(where: { $0.id == id })?.processors, !processors.isEmpty {
+            return processors.count == 1
+        }
+        // The capture lacks its commit token.
+        return roster.members.ring.values.count { $0.isPresent && $0.ring == id } <= 1
+    }
 
     private mutating func readCommitToken(_ token: PacketFacts, of id: RingID, at now: Mark) {
         select(id, at: now)

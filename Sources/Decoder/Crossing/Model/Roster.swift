@@ -11,11 +11,21 @@ final class Roster {
         var isQuorate: Bool?
     }
 
+    /// A time in which the legacy side had proxies of a ring that the capture does not show.
+    struct BlindSpell {
+        var first: Mark
+        var last: Mark?
+
+        /// In seconds; nil while it lasts.
+        var duration: Double? { last?.seconds(since: first) }
+    }
+
     /// corosync allows 384 members.
     static let nodeLimit = 512
     /// An idle legacy member sends a HELLO every 5 s. After this many seconds, two are missing.
     static let longestPause = 12.0
     private static let rollCall = 6.0
+    private static let blindSpellLimit = 16
 
     /// The latest member of each node, present or not.
     private(set) var members = PerSide<[UInt32: Member]>([:])
@@ -27,6 +37,10 @@ final class Roster {
     var ringTokenFrame = 0
     /// The time for which some proxy has been sending without a long pause.
     private(set) var bridgeActivity: (first: Mark, last: Mark)?
+    /// Only the latest are kept.
+    private(set) var blindSpells: [BlindSpell] = []
+    /// The first ACK. Until then, the capture may have only broadcasts, like the recording of a standby.
+    var firstLegacyUnicast: Mark?
     /// Whether the packets show that a bridge is involved.
     private(set) var isBridged = false
     private(set) var hasTooManyNodes = false
@@ -55,6 +69,26 @@ final class Roster {
     /// Whether the capture may lack a packet that `node` sent on `side` between two frames.
     func hasHole(on side: Side, of node: UInt32, between first: Mark, and last: Mark) -> Bool {
         (side == .ring ? ringHoles : legacyHoles[node])?.overlap(first.frame, last.frame) ?? false
+    }
+
+    // MARK: What the capture cannot show
+
+    /// Call it from time to time, and when members of the ring have been lost from sight.
+    func updateBlindSpells(at now: Mark) {
+        let starts = present(on: .legacy).filter { $0.role == .proxy }.compactMap { proxy -> Mark? in
+            guard let native = self[.ring, proxy.node] else { return proxy.start }
+            return native.end?.how == .unseen ? native.lastHeard : nil
+        }
+        let first = hasNatives(on: .ring) ? nil : starts.min { $0.frame < $1.frame }
+        if let open = blindSpells.indices.last, blindSpells[open].last == nil {
+            if first == nil { blindSpells[open].last = now }
+        } else if let first {
+            blindSpells = blindSpells.suffix(Self.blindSpellLimit - 1) + [BlindSpell(first: first)]
+        }
+    }
+
+    func isRingOutOfSight(at mark: Mark) -> Bool {
+        blindSpells.contains { $0.first.frame <= mark.frame && mark.frame <= $0.last?.frame ?? .max }
     }
 
     // MARK: Roles
@@ -93,6 +127,22 @@ final class Roster {
         presume(candidates[0], is: .native)
     }
 
+    /// A standby overhears the legacy side, where proxies look like nodes. If a member fell silent then, and its node
+    /// turns out to be in the ring, it was a proxy, like those that fell silent with it.
+    private func inferOverheardProxies(from native: Member) {
+        func wasOverheard(_ member: Member) -> Bool {
+            guard member.role == .unknown, let end = member.end, end.how == .dropped || end.how == .silent else {
+                return false
+            }
+            return end.mark.frame < firstLegacyUnicast?.frame ?? .max
+        }
+        guard let former = self[.legacy, native.node], wasOverheard(former) else { return }
+        for member in members.legacy.values
+        where wasOverheard(member) && abs(member.lastHeard.seconds(since: former.lastHeard)) < Self.rollCall {
+            member.role = .proxy
+        }
+    }
+
     /// Whether the capture has lasted long enough for every member to have sent something.
     func hasHeardEverybody(at now: Mark) -> Bool {
         Side.allCases.contains { conditions[$0].firstPacket.map { now.seconds(since: $0) > Self.rollCall } ?? false }
@@ -105,6 +155,7 @@ final class Roster {
         sender = member
         if member.isPresent {
             member.lastHeard = now
+            member.unanswered = nil
         } else if member.heardAgain == nil {
             member.heardAgain = now
         }
@@ -146,6 +197,7 @@ final class Roster {
         }
         members[member.side][member.node] = member
         if twin(of: member) != nil { isBridged = true }
+        if member.side == .ring, member.role == .native { inferOverheardProxies(from: member) }
         observations.append(.joined(member))
         return member
     }
@@ -159,7 +211,7 @@ final class Roster {
         if how == .restarted { member.hasRestarted = true }
         observations.append(.departed(member))
         guard member.role != .proxy, !hasNatives(on: member.side) else { return }
-        for proxy in present(on: member.side) { depart(proxy, .alone, at: now) }
+        for proxy in present(on: member.side) { depart(proxy, how == .unseen ? .unseen : .alone, at: now) }
     }
 
     /// The nodes whose silence has made a proxy leave. If a node was alone on its side, nobody else reports its death.

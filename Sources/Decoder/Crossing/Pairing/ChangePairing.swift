@@ -90,6 +90,7 @@ struct ChangePairing {
 
     private mutating func nativeDeparted(_ member: Member) {
         guard let end = member.end else { return }
+        guard end.how != .unseen else { return loseSight(of: member) }
         if let join = take(member.node, member.side, where: { $0 == .join }) {
             shared.passages.append(join.passage.doubted(roster.bridgeActivity == nil ? .noBridge : .superseded))
         }
@@ -104,8 +105,20 @@ struct ChangePairing {
         }
     }
 
+    /// Gives up on the changes of a member's node.
+    private mutating func loseSight(of member: Member) {
+        let side = member.role == .proxy ? member.side.other : member.side
+        while let change = take(member.node, side, where: { _ in true }) {
+            shared.passages.append(change.passage.doubted(.sideMissing))
+        }
+        guard let index = earlyDepartures.firstIndex(where: { $0.native === member }) else { return }
+        let proxy = earlyDepartures.remove(at: index).proxy
+        shared.passages.append(passage(.departure, of: proxy, at: proxy.end?.mark).doubted(.nodeAbsent))
+    }
+
     private mutating func proxyDeparted(_ proxy: Member) {
         guard let end = proxy.end else { return }
+        guard end.how != .unseen else { return loseSight(of: proxy) }
         if let departure = take(proxy.node, proxy.side.other, where: { $0 == .departure }) {
             shared.passages.append(departure.passage.resulting(in: .crossed, copy: end.mark))
         } else if end.how == .alone {

@@ -227,6 +227,7 @@ final class MessagePairing {
         let message = original.message
         var result = passage(of: message)
         if shared.roster.conditions[side.other].firstPacket == nil { return result.doubted(.sideMissing) }
+        if side == .legacy, shared.roster.isRingOutOfSight(at: message.mark) { return result.doubted(.sideMissing) }
         if original.unidentified?.role == .proxy { return result.doubted(.captureBegins) }
         if original.expectation == .noRecipient {
             let isCertain = shared.roster.hasHeardEverybody(at: message.mark)

@@ -104,6 +104,18 @@ struct BridgeFindings {
             incident = make(.critical, "node-lost", [.hostDown, .nodeIsolated, .daemonDied, .bridgeLostSide], summary)
             incident.hosts = []
             incident.next = "capture on \(node) too"
+        case .unseen:
+            guard let next, next.side == .legacy, let left = history.lastProxy(of: member)?.end, left.how == .left
+            else { return nil }
+            incident = Incident(
+                .notice,
+                "node-moved",
+                [.nodeMoved],
+                of: [.node(member.node)],
+                at: Moment(left.mark).time,
+                "\(node) moved from \(side) to \(member.side.other.phrase)",
+                frames: [left.mark.frame, next.start.frame]
+            )
         case .unheard, nil: return nil
         }
         incident.isLoss = incident.severity != .notice
@@ -136,9 +148,11 @@ struct BridgeFindings {
         max(Moment(native.start).time, Moment(history.firstProxy(of: native)?.start).time)
     }
 
-    /// With one side in the capture, a proxy's departure is all that is known of its node.
+    /// With one side in sight, a proxy's departure is all that is known of its node.
     private func incident(ofLoneProxy proxy: Member) -> Incident? {
-        guard !watch.check.has(proxy.side.other), let (how, mark) = proxy.end, how == .left || how == .failed else {
+        guard history.isLone(proxy), let (how, mark) = proxy.end, how == .left || how == .failed else { return nil }
+        // That is reported as the node's move.
+        if how == .left, watch.check.has(.ring), proxy.side == .legacy, history.successor(of: proxy)?.role == .native {
             return nil
         }
         var incident = Incident(
@@ -218,7 +232,8 @@ struct BridgeFindings {
             case _ where member.role != .proxy: "nothing more was heard of \(node) on \(side)"
             case .left, .failed: "the proxy of \(node) left \(side)"
             case .restarted: "the proxy of \(node) started again on \(side)"
-            case .dropped, .unreachable, .silent, .alone: "\(side) went on without the proxy of \(node)"
+            case .dropped, .unreachable, .silent, .alone, .unseen:
+                "\(side) went on without the proxy of \(node)"
             }
         return Consequence(kind: .proxyLeft, moment: Moment(mark), hosts: [.node(member.node)], text: text)
     }
@@ -320,7 +335,7 @@ struct BridgeFindings {
         case .killed: Fate(.down, "left \(side)", ended)
         case .died: Fate(.down, "fell silent on \(side)", heard)
         case .restarted, .expelled: Fate(.unknown, "no longer a member of \(side)", ended)
-        case .unheard, .diedOrUnheard: Fate(.unknown, "the capture no longer shows it", heard)
+        case .unheard, .diedOrUnheard, .unseen: Fate(.unknown, "the capture no longer shows it", heard)
         }
     }
 

@@ -16,6 +16,8 @@ struct BridgeHistory {
         case unheard
         /// It has died, or only the bridge and the capture no longer heard it.
         case diedOrUnheard
+        /// Its ring is out of the capture's sight, so only its proxy shows what became of it.
+        case unseen
     }
 
     /// A time in which the bridge did not do its work.
@@ -84,6 +86,12 @@ struct BridgeHistory {
 
     func lastProxy(of native: Member) -> Member? { proxies[ObjectIdentifier(native)]?.last }
 
+    /// Whether the capture does not show the side of a proxy's node, at the proxy's end.
+    func isLone(_ proxy: Member) -> Bool {
+        guard let native = principals[ObjectIdentifier(proxy)] else { return !watch.check.has(proxy.side.other) }
+        return ending(of: native) == .unseen
+    }
+
     private mutating func link(_ members: [Member]) {
         var latest: [Side: Member] = [:]
         var native: Member?
@@ -117,6 +125,7 @@ struct BridgeHistory {
         switch how {
         case .left, .alone: return .left
         case .failed: return .killed
+        case .unseen: return .unseen
         case .restarted: return Self.isSilent(member, until: mark) ? .died : .restarted
         case .dropped: return Self.isSilent(member, until: mark) ? .died : .expelled
         case .silent, .unreachable: break
@@ -130,7 +139,8 @@ struct BridgeHistory {
         if member.hasRestarted { return .died }
         if watch.check.isIndependentOfBridge {
             // A ring's only native member has nobody to send to while the bridge is away.
-            return member.side == .ring && wasBridgeSilent(from: member.lastHeard, to: mark) ? .unheard : .died
+            let isExcused = member.side == .ring && !member.hasIgnoredPackets
+            return isExcused && wasBridgeSilent(from: member.lastHeard, to: mark) ? .unheard : .died
         }
         // A legacy node cannot return from the dead without a join.
         return hasCompany || (member.side == .legacy && member.heardAgain != nil) ? .unheard : .diedOrUnheard
@@ -156,10 +166,11 @@ struct BridgeHistory {
     private func showsOutage(_ member: Member) -> Bool {
         guard let (how, mark) = member.end else { return false }
         guard member.role == .proxy else { return ending(of: member) == .unheard }
-        if how == .alone { return false }
+        if how == .alone || how == .unseen { return false }
+        if isLone(member) { return how != .left && how != .failed }
         guard let native = principals[ObjectIdentifier(member)] else {
-            // It is a witness, or the capture lacks its node's side.
-            return how != .left && how != .failed && !watch.check.has(member.side.other)
+            // It is a witness, or its ring has not come into sight yet.
+            return member.side == .legacy && (how == .dropped || how == .silent)
         }
         guard let ending = ending(of: native), ending != .unheard else { return true }
         // Its node has left too, but only later.
@@ -215,6 +226,12 @@ struct BridgeHistory {
         return pauses.prefix { $0.first.time < move.time }.allSatisfy { $0.duration < Self.shortestTakeover }
     }
 
+    /// Whether a proxy fell silent before any packet showed that the cluster has a bridge.
+    private func wasOnlyOverheard(_ proxy: Member) -> Bool {
+        guard let end = proxy.end?.mark, Self.isSilent(proxy, until: end) else { return false }
+        return proxy.lastHeard.frame < watch.presence.firstOfBridge?.frame ?? .max
+    }
+
     /// `previous` is the end of the outage before.
     private func classify(_ outage: inout Outage, after previous: Int64) {
         let proxies = outage.members.filter { $0.role == .proxy }
@@ -229,6 +246,8 @@ struct BridgeHistory {
         } else if let silence = silence(from: outage.begin, to: firstEnd) ?? silence(from: lead, to: firstEnd) {
             outage.kind = .silent
             outage.begin = silence.first
+        } else if unheard.isEmpty, proxies.allSatisfy(wasOnlyOverheard) {
+            outage.kind = .silent
         } else if unheard.isEmpty, proxies.allSatisfy({ $0.end?.how == .restarted }) {
             outage.kind = .restarted
         } else {

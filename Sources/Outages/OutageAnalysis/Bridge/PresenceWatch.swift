@@ -21,12 +21,16 @@ struct PresenceWatch {
     /// The pauses in the packets of all proxies together.
     private(set) var silences = Bounded<Period>()
     private(set) var absences = Bounded<Absence>()
-    /// When a proxy's address began to send from another hardware address.
+    /// When a proxy's address began to send from another hardware address, or in the recording of another bridge.
     private(set) var moves = Bounded<Moment>()
     /// Once a proxy has been heard.
     private(set) var lastPacket: Moment?
+    private(set) var firstOfBridge: Moment?
 
     private var lastOfBridge: Moment?
+    /// The first packet of each input, and the latest packet of a ring's proxy without a hardware address.
+    private var inputStarts: [Int: Moment] = [:]
+    private var lastRecorded: (input: Int, moment: Moment)?
     /// The packets of native members since `lastOfBridge`.
     private var legacyActivity: Period?
     private var ringActivity: Period?
@@ -46,10 +50,17 @@ struct PresenceWatch {
     /// `sender` is nil for a packet of no member.
     mutating func process(_ packet: Dissection, from sender: Member?, frame: CapturedPacket?) {
         let now = Moment(packet)
-        if sender?.role == .proxy {
+        if inputStarts[packet.input] == nil { inputStarts[packet.input] = now }
+        if let sender, sender.role == .proxy {
             endSilence(at: now, hasReturned: true)
+            firstOfBridge = firstOfBridge ?? now
             lastOfBridge = now
-            if let frame { noteHardware(of: packet, frame) }
+            if let hardware = frame.flatMap({ LinkHeader($0).source }) {
+                // Once a proxy has ended, its node may take the address.
+                if sender.isPresent { noteHardware(hardware, of: packet) }
+            } else if sender.side == .ring {
+                noteRecording(of: packet)
+            }
         }
         guard lastOfBridge != nil else { return }
         lastPacket = now
@@ -78,6 +89,12 @@ struct PresenceWatch {
         func extend(_ activity: inout Period?) {
             if activity?.extend(to: now) == nil { activity = Period(now) }
         }
+        // A host asks for addresses for some seconds after its corosync has stopped.
+        if side == .ring, let activity = ringActivity, activity.duration < Self.shortestAbsence,
+            now.time - activity.last.time > Self.shortestAbsence
+        {
+            ringActivity = nil
+        }
         if side == .legacy { extend(&legacyActivity) } else { extend(&ringActivity) }
     }
 
@@ -96,8 +113,18 @@ struct PresenceWatch {
         absences.append(Absence(begin: begin, end: hasReturned ? end : nil))
     }
 
-    private mutating func noteHardware(of packet: Dissection, _ frame: CapturedPacket) {
-        guard let hardware = LinkHeader(frame).source, let address = packet.content.source else { return }
+    /// Only the active bridge records the ring. If the next recording had begun before, two bridges were running.
+    private mutating func noteRecording(of packet: Dissection) {
+        let now = Moment(packet)
+        defer { lastRecorded = (packet.input, now) }
+        guard let last = lastRecorded, last.input != packet.input, let start = inputStarts[packet.input],
+            start.frame < last.moment.frame
+        else { return }
+        if moves.all.last.map({ now.time - $0.time > Self.silence }) ?? true { moves.append(now) }
+    }
+
+    private mutating func noteHardware(_ hardware: UInt64, of packet: Dissection) {
+        guard let address = packet.content.source else { return }
         let place = NetworkWatch.Place(input: packet.input, address: address)
         guard let known = interfaces[place] else {
             if interfaces.count < Self.addressLimit { interfaces[place] = Interface(hardware: hardware) }
