@@ -1,3 +1,4 @@
+import Captures
 import WireFormat
 
 /// A heartbeat between a bridge and its standby (docs/reference/process-formats.md#heartbeats-between-bridges). It is

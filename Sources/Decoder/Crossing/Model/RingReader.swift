@@ -1,6 +1,7 @@
 import Captures
 import Dissection
 import TotemWire
+import WireFormat
 
 /// Reads the members of the ring from Totem's packets. A proxy is a member only while it shares a ring with a native
 /// node, because no client sees the rings that proxies form among themselves.
