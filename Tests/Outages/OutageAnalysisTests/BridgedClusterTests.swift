@@ -42,6 +42,7 @@ import TotemSecurity
         ("Tests/Captures/bridge/cold-start.pcap.gz", ["bridge-died []"]),
         ("Tests/Captures/bridge/knet-handover.pcap.gz", []),
         ("Tests/Captures/bridge/rollback.pcap.gz", []),
+        ("Tests/Captures/bridge/slow-rollback.pcap.gz", []),
         ("Tests/Captures/bridge/own-first.pcapng.gz", []),
         ("Tests/Captures/bridge/own-second.pcapng.gz", []),
         ("Tests/Captures/bridge/own-takeover.pcapng.gz", ["bridge-died []"]),

@@ -28,6 +28,7 @@ struct PresenceWatch {
     private(set) var firstOfBridge: Moment?
 
     private var lastOfBridge: Moment?
+    private var lastProxy: Member?
     /// The first packet of each input, and the latest packet of a ring's proxy without a hardware address.
     private var inputStarts: [Int: Moment] = [:]
     private var lastRecorded: (input: Int, moment: Moment)?
@@ -43,6 +44,8 @@ struct PresenceWatch {
     static let rollCall = 6 * Span.second
     /// A bridge that boots together with corosync answers sooner.
     private static let shortestAbsence = 5 * Span.second
+    /// How long corosync may go on after the bridge on its host, when both are being stopped.
+    private static let longestShutdown = 60 * Span.second
     private static let addressLimit = 4096
 
     var omitted: Int { silences.omitted + absences.omitted + moves.omitted }
@@ -55,6 +58,7 @@ struct PresenceWatch {
             endSilence(at: now, hasReturned: true)
             firstOfBridge = firstOfBridge ?? now
             lastOfBridge = now
+            lastProxy = sender
             if let hardware = frame.flatMap({ LinkHeader($0).source }) {
                 // Once a proxy has ended, its node may take the address.
                 if sender.isPresent { noteHardware(hardware, of: packet) }
@@ -89,13 +93,19 @@ struct PresenceWatch {
         func extend(_ activity: inout Period?) {
             if activity?.extend(to: now) == nil { activity = Period(now) }
         }
-        // A host asks for addresses for some seconds after its corosync has stopped.
-        if side == .ring, let activity = ringActivity, activity.duration < Self.shortestAbsence,
+        if side == .ring, let activity = ringActivity, isShutdown(activity),
             now.time - activity.last.time > Self.shortestAbsence
         {
             ringActivity = nil
         }
         if side == .legacy { extend(&legacyActivity) } else { extend(&ringActivity) }
+    }
+
+    /// A host asks for addresses for some seconds after its corosync has stopped, which may be after its bridge.
+    private func isShutdown(_ ringActivity: Period) -> Bool {
+        let followsBridge = lastOfBridge.map { ringActivity.first.time - $0.time < Self.shortestAbsence } ?? false
+        let isPlanned = followsBridge && lastProxy?.end?.how == .left
+        return ringActivity.duration < (isPlanned ? Self.longestShutdown : Self.shortestAbsence)
     }
 
     private mutating func endSilence(at end: Moment, hasReturned: Bool) {
@@ -107,7 +117,7 @@ struct PresenceWatch {
         var silence = Period(first)
         silence.extend(to: end)
         silences.append(silence)
-        guard let legacy = legacyActivity, let ring = ringActivity else { return }
+        guard let legacy = legacyActivity, let ring = ringActivity, !isShutdown(ring) else { return }
         let begin = legacy.first.time - ring.first.time > Self.rollCall ? legacy.first : ring.first
         guard min(legacy.last.time, ring.last.time) - begin.time > Self.shortestAbsence else { return }
         absences.append(Absence(begin: begin, end: hasReturned ? end : nil))
