@@ -24,6 +24,10 @@ package final class CrossingCheck {
     private var lastSweep: Mark?
     private var unreadablePackets = 0
     private var truncatedPackets = 0
+    private var malformedPackets = 0
+    private var hasFittingKey = false
+    /// Whether a native member of the ring has sent a readable packet.
+    private var hasReadableNative = false
     /// In seconds.
     private static let sweepPeriod = 1.0
     /// At the start of a capture, an idle ring can take this many seconds to show.
@@ -66,9 +70,16 @@ package final class CrossingCheck {
             if packet.message.isEqual(to: "encrypted") { unreadablePackets += 1 }
             return
         }
-        if packet.content.problem != nil { truncatedPackets += 1 }
+        if packet.envelope?.keyName != nil { hasFittingKey = true }
+        if packet.content.problem != nil {
+            truncatedPackets += 1
+        } else if dialect.generation != nil, !packet.problems.isEmpty {
+            malformedPackets += 1
+            return
+        }
         let now = Mark(packet)
         if dialect.generation == nil { legacy.process(packet) } else { ring.process(packet) }
+        if let sender, sender.side == .ring, sender.role == .native { hasReadableNative = true }
         if !shared.roster.observations.isEmpty { applyObservations(at: now) }
         if lastSweep.map({ abs(now.seconds(since: $0)) >= Self.sweepPeriod }) ?? true { sweep(at: now) }
         if !shared.passages.isEmpty { handOut() }
@@ -83,6 +94,7 @@ package final class CrossingCheck {
             shared.roster.members[side].values.sorted { $0.node < $1.node }.map(CrossingSummary.Entry.init)
         }
         summary.notes = notes
+        summary.lacksKey = lacksKey
     }
 
     private func sweep(at now: Mark) {
@@ -159,10 +171,13 @@ package final class CrossingCheck {
         shared.passages.removeAll(keepingCapacity: true)
     }
 
+    /// A bridge records the packets between its proxies in the clear, so a part of the ring may be readable even then.
+    private var lacksKey: Bool { unreadablePackets > 0 && !hasFittingKey && !hasReadableNative }
+
     /// What kept the check from seeing everything, with the remedies.
     private var notes: [String] {
         var notes: [String] = []
-        if !has(.ring), unreadablePackets > 0 {
+        if lacksKey {
             notes.append("\(unreadablePackets) packets are encrypted; pass the ring's key with --key")
         } else if let side = Side.allCases.first(where: { !has($0) }) {
             notes.append("the capture has no packet of \(side.phrase); record on the bridge's host, on both networks")
@@ -172,12 +187,18 @@ package final class CrossingCheck {
         if truncatedPackets > 0 {
             notes.append("\(truncatedPackets) packets are truncated or damaged; capture with `tcpdump -s 0`")
         }
+        if malformedPackets > 0 {
+            notes.append(
+                "\(malformedPackets) packets of the ring are malformed, as when tcpdump on a sender's host sees "
+                    + "several as one; use the bridge's own recording"
+            )
+        }
         let spells = shared.roster.blindSpells.filter { $0.duration ?? .infinity > Self.briefSpell }
         if has(.ring), !spells.isEmpty {
             let frames = spells.map { "from frame \($0.first.frame) " + ($0.last.map { "to \($0.frame)" } ?? "on") }
             notes.append("the ring is out of sight \(Phrase.list(frames)); add the recording of the active bridge")
         }
-        if ring.services.hasUnknownGroup {
+        if shared.roster.hasUnknownGroup {
             notes.append("proxies use a CPG group whose cman port is unknown; pass bridge.yaml with --config")
         }
         if legacy.foreignPackets + ring.foreignPackets > 0 {

@@ -67,6 +67,24 @@ import WireFormat
         #expect(result.summary.notes.contains { $0.hasPrefix("the ring is out of sight") })
     }
 
+    /// The packets between the proxies are readable, and their messages pair.
+    @Test func aRecordingOfAnEncryptedRingNeedsTheKey() throws {
+        let summary = try Recording("own-group.pcap").checked().summary
+        #expect(summary.verdict == .notChecked && summary.notes.contains { $0.hasSuffix("with --key") })
+    }
+
+    @Test func aMessageOfAnUnknownGroupIsNotInvented() throws {
+        var recording = try Recording("own-group-host.pcap")
+        let key = "\(TestSupport.folder)/../Tests/Captures/bridge/own-group-host.key"
+        recording.keys = [try SecurityKeyFile.load(path: key).key]
+        let result = recording.checked()
+        #expect(result.faults == [] && result.passages.contains { $0.doubt == .groupUnknown })
+    }
+
+    @Test func packetsThatTcpdumpSawAsOneAreNoted() throws {
+        #expect(try Recording("legacy-cut-host.pcap").checked().summary.notes.contains { $0.contains("are malformed") })
+    }
+
     @Test func anOmittedDepartureIsNamed() throws {
         let faults = try Recording("omits.pcap").checked().passages.filter(\.outcome.isFault)
         #expect(faults.map(\.subject) == [.departure])

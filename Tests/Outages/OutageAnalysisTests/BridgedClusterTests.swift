@@ -119,6 +119,18 @@ import TotemSecurity
         #expect(alarms(report) == ["bridge-died []"])
     }
 
+    @Test(arguments: [["legacy-cut"], ["legacy-cut-host", "legacy-cut"]])
+    func proxiesThatLeaveTheRingBlameTheLegacySide(names: [String]) throws {
+        let report = try analysis(merging: names.map { "Tests/Captures/bridge/\($0).pcap.gz" }).report()
+        let warnings = report.findings.filter { $0.severity != "notice" }
+        #expect(warnings.map(\.summary) == ["the bridge lost the legacy side"])
+    }
+
+    @Test func aProxyThatPingsOnlyAfterItsRequestIsNoNode() throws {
+        let report = try analysis("Tests/Captures/bridge/killed-legacy-only.pcap.gz").report()
+        #expect(alarms(report) == ["bridge-died []"])
+    }
+
     @Test func heartbeatsNeedNoKey() throws {
         let report = try analysis("Tests/Captures/bridge/standby-cold-start.pcap.gz").report()
         #expect(!report.findings.contains { $0.summary.contains("no key fits") })

@@ -139,8 +139,10 @@ struct LegacyReader {
         let isHello = if case .hello = cman.body { true } else { false }
         if admission != nil || (isHello && known?.isPresent != true && applicants[source]?.request != nil) {
             let applicant = applicants.removeValue(forKey: source)
-            // The pings are broadcasts, but only one member gets the JOINREQ.
-            let request = applicant?.request ?? applicant.map { (isProxy: $0.hasPinged(before: now), votes: nil) }
+            // Only one member gets the JOINREQ, and a second proxy pings only after it.
+            let request = applicant.map {
+                (isProxy: $0.request?.isProxy == true || $0.hasPinged(before: now), votes: $0.request?.votes)
+            }
             return admit(node, request, at: admission ?? now)
         }
         guard let known else { return roster.discover(node, on: .legacy, at: now) }

@@ -31,7 +31,7 @@ struct RingReader {
 
     private let roster: Roster
     private let description: BridgeDescription
-    private(set) var services: ServiceReader
+    private var services: ServiceReader
     /// The most recently used comes last.
     private var rings: [Ring] = []
     private(set) var foreignPackets = 0

@@ -1,5 +1,7 @@
 /// The members of both sides, and which of them are proxies. The readers of the two protocols keep it up to date.
 final class Roster {
+    /// Whether a proxy has joined a group whose port only bridge.yaml tells.
+    var hasUnknownGroup = false
     /// What is known of a side as a whole.
     struct Condition {
         var firstPacket: Mark?

@@ -7,8 +7,6 @@ struct ServiceReader {
     private let roster: Roster
     private let digest: PayloadDigest
     private let description: BridgeDescription
-    /// Whether a proxy has joined a group whose port only bridge.yaml tells.
-    private(set) var hasUnknownGroup = false
 
     /// The process id that all proxies use in CPG.
     private static let proxyProcess: UInt32 = 6809
@@ -91,7 +89,7 @@ struct ServiceReader {
     )? {
         if process != Self.proxyProcess { roster.prove(member, is: .native) }
         guard let port = port(of: group) else {
-            if process == Self.proxyProcess, roster.twin(of: member) != nil { hasUnknownGroup = true }
+            if process == Self.proxyProcess, roster.twin(of: member) != nil { roster.hasUnknownGroup = true }
             return nil
         }
         if process == Self.proxyProcess { roster.prove(member, is: .proxy) }

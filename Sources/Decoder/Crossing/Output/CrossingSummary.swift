@@ -58,6 +58,7 @@ package struct CrossingSummary: Sendable {
     package internal(set) var members: [Entry] = []
     /// What limits the check, with the remedies.
     package internal(set) var notes: [String] = []
+    var lacksKey = false
 
     mutating func count(_ passage: Passage) {
         if passage.subject.isMessage { messages.count(passage) } else { changes.count(passage) }
@@ -67,6 +68,7 @@ package struct CrossingSummary: Sendable {
     /// Good needs something that was seen to cross: a message or, if none had to, a change.
     package var verdict: Verdict {
         if firstFault != nil { return .bad }
+        if lacksKey { return .notChecked }
         if messages[.crossed] > 0 { return .good }
         return changes[.crossed] > 0 && messages[.notChecked] + messages[.lostInGap] == 0 ? .good : .notChecked
     }
@@ -81,6 +83,7 @@ package struct CrossingSummary: Sendable {
                 ? "OK: everything that could be checked has crossed once, in order and unchanged"
                 : "OK: what crossed did so once, in order and unchanged, and every loss was announced"
         case .bad: return "FAILED: the bridge made \(Phrase.count(messages.faults + changes.faults, "mistake"))"
+        case .notChecked where lacksKey: return "NOT CHECKED: the ring is encrypted, and no key fits"
         case .notChecked: return "NOT CHECKED: the capture shows no message that crossed"
         }
     }

@@ -1,3 +1,5 @@
+import Dissection
+
 /// Pairs the messages of one node with the copies that its proxy sends.
 ///
 /// The bridge keeps each sender's order, so a copy normally matches the oldest waiting original. Originals that a copy
@@ -53,6 +55,9 @@ final class MessagePairing {
     private var orphans = Queue<Orphan>()
     /// The latest originals that have crossed.
     private var recent = Queue<PortMessage>()
+    /// The latest messages that the ring has carried, and the highest place in its order.
+    private var carried = Queue<PortMessage>()
+    private var latestOrder: DeliveryOrder?
     private var lastPaired: Mark?
     private var views = [View](repeating: View(), count: 256)
     private var proxyDeparture: Mark?
@@ -103,7 +108,21 @@ final class MessagePairing {
 
     // MARK: Messages
 
+    /// A damaged recording of an mcast can make the decoder read the next recording of it as new.
+    private func isRepetition(_ message: PortMessage) -> Bool {
+        guard let order = message.order else { return false }
+        if let latestOrder, order <= latestOrder {
+            if carried.elements.contains(where: { $0.order == order && Key($0) == Key(message) }) { return true }
+        } else {
+            latestOrder = order
+        }
+        carried.append(message)
+        if carried.count > Self.reach { _ = carried.removeFirst() }
+        return false
+    }
+
     func add(original message: PortMessage, unidentified: Member?) {
+        guard !isRepetition(message) else { return }
         let expectation = shared.listeners.expectation(of: message, on: side.other, shared.roster)
         let original = Original(message: message, expectation: expectation, unidentified: unidentified)
         let key = Key(message)
@@ -125,6 +144,7 @@ final class MessagePairing {
 
     /// `isSeen` is false if the proxy is no member, so that its message ends no gap.
     func add(copy: PortMessage, isSeen: Bool) {
+        guard !isRepetition(copy) else { return }
         let key = Key(copy)
         if let count = counts[key] {
             if count > 1, let gap = announcement(on: copy.port) { ambiguous[key] = gap }
@@ -301,6 +321,8 @@ final class MessagePairing {
         }
         if shared.roster.conditions[side].firstPacket == nil {
             result = result.doubted(.sideMissing)
+        } else if side == .ring, shared.roster.hasUnknownGroup {
+            result = result.doubted(.groupUnknown)
         } else if let predecessor = orphan.predecessor {
             let isDoubtful = !shared.roster.isComplete(for: node, on: side, between: predecessor, and: copy.mark)
             result = isDoubtful ? result.doubted(.packetsMissing) : result.resulting(in: .invented)

@@ -70,6 +70,7 @@ package struct Passage: Sendable, Hashable {
         case superseded
         case votesWithheld = "votes-withheld"
         case backlog
+        case groupUnknown = "group-unknown"
 
         package var words: String {
             switch self {
@@ -85,6 +86,7 @@ package struct Passage: Sendable, Hashable {
             case .superseded: "another change followed too soon"
             case .votesWithheld: "the proxy has no votes, which the bridge may intend"
             case .backlog: "too many later messages were waiting"
+            case .groupUnknown: "the original may be in a CPG group whose port is unknown"
             }
         }
     }

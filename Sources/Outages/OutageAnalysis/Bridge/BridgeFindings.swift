@@ -118,6 +118,7 @@ struct BridgeFindings {
             )
         case .unheard, nil: return nil
         }
+        if incident.hosts.isEmpty { incident.namedNode = member.node }
         incident.isLoss = incident.severity != .notice
         incident.until = next.map { settled($0) } ?? watch.presence.lastPacket?.time ?? incident.time
         incident.consequences = steps(after: member, next: next, isFault: incident.isLoss)
@@ -165,6 +166,7 @@ struct BridgeFindings {
             advice: "read the bridge's log, or analyse its own recording with the ring's key"
         )
         incident.involved = [.node(proxy.node)]
+        incident.namedNode = proxy.node
         if how == .left { incident.finding.severity = .notice }
         return incident
     }
@@ -300,8 +302,10 @@ struct BridgeFindings {
     private func sentence(_ run: BridgeWatch.Run) -> String {
         guard case .message(let port, _, let length) = run.first.subject, run.count > 1 else { return run.first.text }
         let sizes = run.last.subject == run.first.subject ? " of \(length) bytes" : ""
+        let (first, last) = (run.begin.frame, run.end.frame)
+        let frames = first == last ? "frame \(first)" : "frames \(first) to \(last)"
         return "\(run.count) messages\(sizes) of \(wording.node(run.first.node)) for port \(port), "
-            + "frames \(run.begin.frame) to \(run.end.frame): \(run.first.outcome.words)"
+            + "\(frames): \(run.first.outcome.words)"
     }
 
     // MARK: End states

@@ -252,8 +252,19 @@ struct BridgeHistory {
             outage.kind = .restarted
         } else {
             // A proxy that leaves voluntarily does so because of its node's side.
-            let sides = unheard.isEmpty ? Set(proxies.map { $0.end?.how == .left ? $0.side.other : $0.side }) : unheard
+            let ofProxies = Set(proxies.map { $0.end?.how == .left ? $0.side.other : $0.side })
+            let sides = hasLeftRingFirst(outage) ? [.legacy] : unheard.isEmpty ? ofProxies : unheard
             outage.kind = .lost(Side.allCases.filter(sides.contains))
         }
+    }
+
+    /// The bridge hears the ring only through its proxies, so the silence after their departure says nothing.
+    private func hasLeftRingFirst(_ outage: Outage) -> Bool {
+        let ring = outage.members.filter { $0.side == .ring }
+        let departures = ring.filter { $0.role == .proxy }.map(\.end)
+        guard let first = departures.compactMap({ $0?.mark }).min(by: { $0.frame < $1.frame }),
+            departures.allSatisfy({ $0?.how == .left })
+        else { return false }
+        return ring.allSatisfy { $0.role == .proxy || !Self.isSilent($0, until: first) }
     }
 }

@@ -32,6 +32,9 @@ struct PresenceWatch {
     /// The first packet of each input, and the latest packet of a ring's proxy without a hardware address.
     private var inputStarts: [Int: Moment] = [:]
     private var lastRecorded: (input: Int, moment: Moment)?
+    private var lastChangeOfInput: Moment?
+    /// Whether two inputs take turns, and so record the same bridge.
+    private var hasParallelInputs = false
     /// The packets of native members since `lastOfBridge`.
     private var legacyActivity: Period?
     private var ringActivity: Period?
@@ -130,7 +133,9 @@ struct PresenceWatch {
         guard let last = lastRecorded, last.input != packet.input, let start = inputStarts[packet.input],
             start.frame < last.moment.frame
         else { return }
-        if moves.all.last.map({ now.time - $0.time > Self.silence }) ?? true { moves.append(now) }
+        if let earlier = lastChangeOfInput, now.time - earlier.time <= Self.silence { hasParallelInputs = true }
+        lastChangeOfInput = now
+        if !hasParallelInputs { moves.append(now) }
     }
 
     private mutating func noteHardware(_ hardware: UInt64, of packet: Dissection) {

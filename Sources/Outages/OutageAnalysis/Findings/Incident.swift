@@ -34,6 +34,8 @@ public struct Incident: Sendable {
     var reasons: [AnalysisReport.Reason] = []
     /// How often it happened, and when it first and last began. `time` is that of the worst.
     var count = 1
+    /// The node that its summary names, if that is not among the blamed `hosts`.
+    var namedNode: UInt32?
     var firstTime: Int64
     var lastTime: Int64
     /// Whether only symptoms of the whole ring show it.
@@ -167,7 +169,9 @@ public struct Incident: Sendable {
         for incident in incidents.sorted(by: { order($0) < order($1) }) {
             let staysSeparate = incident.has(.nodeFenced, .fencingFailed, .fenceRace)
             guard !staysSeparate,
-                let same = byHosts[incident.hosts]?.suffix(chainLimit).first(where: { result[$0].includes(incident) })
+                let same = byHosts[incident.hosts]?.suffix(chainLimit).first(where: {
+                    result[$0].includes(incident) && result[$0].namedNode == incident.namedNode
+                })
             else {
                 if !staysSeparate { byHosts[incident.hosts, default: []].append(result.count) }
                 result.append(incident)
