@@ -77,9 +77,10 @@ final class Roster {
 
     /// Call it from time to time, and when members of the ring have been lost from sight.
     func updateBlindSpells(at now: Mark) {
-        let starts = present(on: .legacy).filter { $0.role == .proxy }.compactMap { proxy -> Mark? in
-            guard let native = self[.ring, proxy.node] else { return proxy.start }
-            return native.end?.how == .unseen ? native.lastHeard : nil
+        let starts = members.legacy.values.filter { $0.role == .proxy }.compactMap { proxy -> Mark? in
+            guard let native = self[.ring, proxy.node] else { return proxy.isPresent ? proxy.start : nil }
+            guard let end = native.end, end.how == .unseen else { return nil }
+            return proxy.isPresent || end.mark.frame == now.frame ? native.lastHeard : nil
         }
         let first = hasNatives(on: .ring) ? nil : starts.min { $0.frame < $1.frame }
         if let open = blindSpells.indices.last, blindSpells[open].last == nil {

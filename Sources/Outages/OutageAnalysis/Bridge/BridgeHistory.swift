@@ -137,6 +137,8 @@ struct BridgeHistory {
                 && abs(Moment($0.lastHeard).time - Moment(member.lastHeard).time) < PresenceWatch.rollCall
         }
         if member.hasRestarted { return .died }
+        // Its peers went on calling it while no bridge ran, so the bridge's hearing is not the question.
+        if member.hasIgnoredPackets, wasBridgeSilent(from: member.lastHeard, to: mark) { return .died }
         if watch.check.isIndependentOfBridge {
             // A ring's only native member has nobody to send to while the bridge is away.
             let isExcused = member.side == .ring && !member.hasIgnoredPackets

@@ -28,7 +28,9 @@ struct PresenceWatch {
     private(set) var firstOfBridge: Moment?
 
     private var lastOfBridge: Moment?
-    private var lastProxy: Member?
+    /// The sender of that packet, and whether its node had left the ring by then.
+    private var lastProxy: (member: Member, hasNodeLeft: Bool)?
+    private var ringNatives: [UInt32: Member] = [:]
     /// The first packet of each input, and the latest packet of a ring's proxy without a hardware address.
     private var inputStarts: [Int: Moment] = [:]
     private var lastRecorded: (input: Int, moment: Moment)?
@@ -61,7 +63,7 @@ struct PresenceWatch {
             endSilence(at: now, hasReturned: true)
             firstOfBridge = firstOfBridge ?? now
             lastOfBridge = now
-            lastProxy = sender
+            lastProxy = (sender, sender.side == .ring || ringNatives[sender.node]?.end?.how == .left)
             if let hardware = frame.flatMap({ LinkHeader($0).source }) {
                 // Once a proxy has ended, its node may take the address.
                 if sender.isPresent { noteHardware(hardware, of: packet) }
@@ -69,6 +71,7 @@ struct PresenceWatch {
                 noteRecording(of: packet)
             }
         }
+        if let sender, sender.side == .ring, sender.role == .native { ringNatives[sender.node] = sender }
         guard lastOfBridge != nil else { return }
         lastPacket = now
         guard let sender else {
@@ -107,7 +110,7 @@ struct PresenceWatch {
     /// A host asks for addresses for some seconds after its corosync has stopped, which may be after its bridge.
     private func isShutdown(_ ringActivity: Period) -> Bool {
         let followsBridge = lastOfBridge.map { ringActivity.first.time - $0.time < Self.shortestAbsence } ?? false
-        let isPlanned = followsBridge && lastProxy?.end?.how == .left
+        let isPlanned = followsBridge && lastProxy?.member.end?.how == .left && lastProxy?.hasNodeLeft == false
         return ringActivity.duration < (isPlanned ? Self.longestShutdown : Self.shortestAbsence)
     }
 
