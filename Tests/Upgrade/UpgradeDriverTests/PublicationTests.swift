@@ -154,6 +154,16 @@ import Testing
         #expect(outcome.reason == .pointOfNoReturn && cluster.active(onNew: true) == all, "\(outcome.text)")
     }
 
+    @Test func aFencedNodeExcusesNoServiceThatAnotherCouldRun() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 4)
+        for _ in 0..<2 { _ = try cluster.driver { $0.limit = 1 }.apply() }
+        cluster["n4"].isOn = false
+        cluster.oldSide.stop("web")
+        let outcome = try cluster.driver(fenced: "n4").apply()
+        #expect(outcome.gate == .handover && cluster.started.isEmpty, "\(outcome.text)")
+        #expect(outcome.text.contains("service:web does not run"), "\(outcome.text)")
+    }
+
     @Test func norAreTheyWhileAnotherNodeWaitsForItsSystem() throws {
         let cluster = TwoSidedCluster(.cutover, size: 3)
         cluster.hooks = []

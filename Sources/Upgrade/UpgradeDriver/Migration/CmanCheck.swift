@@ -117,9 +117,8 @@ extension GateEvaluation {
         case .othersHealthy: return sides.pacemakerHealth(of: new).filter { !$0.isOf(problem: .pacemakerFailure) }
         case .clusterConf: return sides.foreignEdits()
         case .servicesRun:
-            // After the loss of an old node, the handover may be what brings a service back.
-            let isRescue = gate.name == .handover && !state.journal.fencedNodes.isEmpty
-            return sides.outages(expendable: options.expendable + (isRescue ? state.oldServices.map(\.name) : []))
+            let rescued = gate.name == .handover ? state.servicesAwaitingRescue.map(\.name) : []
+            return sides.outages(expendable: options.expendable + rescued)
         case .ports: return snapshot.silentPorts
         case .tags: return HandoverChecks(snapshot: sides, site: site, services: state.oldServices).missingTags()
         case .inactive(let node):

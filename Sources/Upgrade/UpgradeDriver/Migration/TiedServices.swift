@@ -16,6 +16,15 @@ extension MigrationState {
         manager(of: handover) == .pacemaker ? !hasNewNode(service) : !hasOldNode(service)
     }
 
+    /// After the loss of an old node, the services that only their handover may bring back: those that are next, and
+    /// those without another old node.
+    var servicesAwaitingRescue: [Migration.Service] {
+        guard !journal.fencedNodes.isSubset(of: progress.upgraded) else { return [] }
+        let survivors = Set(oldNodes.map(\.name))
+        return services(of: nextHandover.map { [$0] } ?? [])
+            + oldServices.filter { survivors.isDisjoint(with: $0.nodes) }
+    }
+
     /// Whether cluster.conf has lost all of its nodes. With central processing, rgmanager would start it on any other.
     func hasEmptyDomain(_ service: Migration.Service) -> Bool { journal.removedNodes.isSuperset(of: service.nodes) }
 
