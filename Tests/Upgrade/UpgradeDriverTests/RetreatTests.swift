@@ -39,6 +39,7 @@ import UpgradeModel
             let outcome = try admin.apply()
             expectRetreat(admin, outcome)
             #expect(outcome.remedy?.hasPrefix("Every service runs again") == true, "\(outcome.text)")
+            #expect(outcome.remedy?.contains("`ringbridge upgrade finish`") == true, "\(outcome.text)")
             // Both commands of the advice work.
             admin.cluster.update.defect = nil
             if !rollsBack { admin.cluster.update.failures = [:] }

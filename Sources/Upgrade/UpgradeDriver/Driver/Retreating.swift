@@ -48,8 +48,7 @@ extension Driver {
         currentStep = nil
         try site.save(nil)
         let snapshot = surveyCluster()
-        var lines = ["To go on with the update, run `crm_resource --cleanup`, and then \(commandToGoOn)."]
-        if plan.method == .rolling { lines.append("To end the run as it is, run `ringbridge upgrade finish`.") }
+        let lines = ["To go on with the update, run `crm_resource --cleanup`, and then \(commandToGoOn)."] + wayToEnd
         let isServed = snapshot.instances != nil && outageRecord.outages.isEmpty
         var outcome = DriverOutcome(isServed ? .held : .failed, "The retreat is abandoned.", node: progress.visit?.node)
         outcome.reason = .retreatAbandoned
@@ -126,7 +125,8 @@ extension Driver {
     var adviceAfterRetreat: String {
         let isLost = !progress.losses.open.isEmpty
         guard !progress.withdrawn.isEmpty else {
-            return "Fix the cause, then \(isLost ? "run \(commandToGoOn)" : "repeat the command")."
+            let retry = "Fix the cause, then \(isLost ? "run \(commandToGoOn)" : "repeat the command")."
+            return ([retry] + (method.mayFinish ? wayToEnd : [])).joined(separator: "\n")
         }
         let names = Phrase.commaList(progress.withdrawn.sorted())
         let repair = isLost ? "find out why it was lost, let it rejoin" : "repair the system there"
@@ -137,8 +137,11 @@ extension Driver {
         if site.hooks.contains(.restoreSystem), !surveyCluster().isPastPointOfNoReturn {
             lines.append("To undo the update, run `ringbridge upgrade rollback`.")
         }
-        if plan.method == .rolling { lines.append("To end the run as it is, run `ringbridge upgrade finish`.") }
-        return lines.joined(separator: "\n")
+        return (lines + wayToEnd).joined(separator: "\n")
+    }
+
+    private var wayToEnd: [String] {
+        plan.method == .rolling ? ["To end the run as it is, run `ringbridge upgrade finish`."] : []
     }
 
     /// Returns whether any of `obstacles` calls for one.
