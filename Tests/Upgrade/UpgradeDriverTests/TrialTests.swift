@@ -165,6 +165,27 @@ import UpgradeModel
         #expect(end.outcome == .finished && admin.cluster.update.nodes.count == (finishes ? 1 : 2), "\(end.text)")
     }
 
+    /// The agent's ban stands for a promotion on node2 that takes 20 s.
+    @Test func aFailoverToAThirdCopyIsLeftToEnd() throws {
+        let admin = Administrator.patching(size: 3, replicating: .pgsqlms)
+        var promotedAt: Double?
+        admin.cluster.stepListener = { step in
+            guard step == .follow, promotedAt == nil, admin.cluster.serviceNode == "node1" else { return }
+            promotedAt = admin.cluster.now + 20
+            admin.cluster.bans = ["node2"]
+            admin.cluster.nodes[0].isOn = false
+            admin.cluster.fencings["node1"] = admin.cluster.now + 0.1
+        }
+        admin.editReports { report in
+            guard let promotedAt else { return }
+            if admin.cluster.now >= promotedAt { admin.cluster.bans = [] }
+            if admin.cluster.serviceNode == nil { report.editPacemaker { $0.isIdle = false } }
+        }
+        let outcome = try admin.apply()
+        #expect(admin.cluster.hosts.starts(with: ["node1", "node2"]), "\(admin.cluster.hosts) \(outcome.text)")
+        #expect(outcome.exitStatus == 1 && admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
+    }
+
     @Test func aFailureDuringAHookIsNotWaitedOut() throws {
         let admin = Administrator.patching(size: 3)
         admin.cluster.hookOutput = { _, node in

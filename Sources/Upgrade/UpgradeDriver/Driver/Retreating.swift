@@ -5,6 +5,7 @@ import UpgradeModel
 /// Runs the steps of a retreat, and says how it has ended.
 extension Driver {
     static let wayOut = "To give the retreat up, run `ringbridge upgrade apply --abandon-retreat`."
+    private static let failoverPollPeriod = 1.0
 
     func retreat(after failure: DriverOutcome) throws -> DriverOutcome {
         let failedStep = currentStep
@@ -81,6 +82,7 @@ extension Driver {
 
     func completeRetreat() throws {
         guard progress.isRetreating else { return }
+        awaitFailover()
         do { try run(procedure.recall) } catch let outcome as DriverOutcome {
             let failedStep = currentStep
             try run(procedure.recallSuspension)
@@ -98,6 +100,13 @@ extension Driver {
             throw advising(outcome, adviceAfterRetreat)
         }
         try endRetreat()
+    }
+
+    /// The recall lifts the ban of a former primary if there is no other. In the middle of a failover, Pacemaker would
+    /// then give up the promotion that is under way, for one of a copy that may be behind.
+    private func awaitFailover() {
+        let deadline = site.now + options.timeout
+        while site.now < deadline, surveyCluster().isFailingOverToThirdCopy { sleep(Self.failoverPollPeriod) }
     }
 
     /// Returns the harm that the services meet on the nodes that they go to.

@@ -134,6 +134,18 @@ extension ClusterSnapshot {
         return hasNewestCopy && haveOnlyPromotionsFailed && primaries(of: resource).isEmpty
     }
 
+    /// Whether Pacemaker is replacing a lost primary, and has a copy for that besides the visited node's.
+    var isFailingOverToThirdCopy: Bool {
+        guard let visit = progress.visit, transition != nil, !haveOnlyPromotionsFailed,
+            progress.retreatingFrom.allSatisfy(progress.losses.open.keys.contains)
+        else { return false }
+        let candidates = onlineNodes.subtracting(progress.retreatingFrom + [visit.node])
+        let copies = (instances ?? []).filter { $0.isRunning && candidates.contains($0.node) }
+        return plan.replicated.contains { service in
+            primaries(of: service.resource).isEmpty && copies.contains { $0.resource == service.resource }
+        }
+    }
+
     /// Promotion scores do not show that a copy has the writes that it has just missed.
     func unverifiableCopies() -> [Obstacle] {
         guard let visit = progress.visit, visit.hasStarted(.standby), let node = plan[visit.node] else { return [] }
