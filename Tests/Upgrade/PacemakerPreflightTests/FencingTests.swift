@@ -228,6 +228,10 @@ import Testing
             try changes(Cluster(size: 2, properties: ["priority-fencing-delay": "30"], devices: devices))
                 == ["fence2 pcmk_delay_max=", "fence1 pcmk_delay_base=5s", "cluster priority-fencing-delay="]
         )
+        #expect(
+            try changes(Self.pair([:], ["pcmk_delay_base": "20s"]))
+                == ["fence2 pcmk_delay_base=", "fence1 pcmk_delay_base=20s"]
+        )
         #expect(try changes(Cluster(size: 2, devices: Self.shared([:]))) == ["fence pcmk_delay_base=node1:5s"])
         #expect(try changes(Cluster(size: 2, version: "1.1.23-1.el7", devices: Self.shared([:]))).isEmpty)
     }

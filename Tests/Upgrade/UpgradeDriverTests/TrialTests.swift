@@ -138,6 +138,18 @@ import UpgradeModel
         #expect(admin.cluster.settings.isEmpty)
     }
 
+    @Test func aRebootBeforeTheNodeHasJoinedIsALoss() throws {
+        let admin = Administrator.patching()
+        admin.cluster.listener = { event in
+            guard event.step == .startPacemaker, event.state == .done else { return }
+            admin.cluster.nodes[0].boots += 1
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.exitStatus == 1 && outcome.text.contains("node1: was found rebooted"), "\(outcome.text)")
+        admin.cluster.listener = { _ in }
+        #expect(try admin.apply().exitStatus == 1 && admin.cluster.update.nodes == ["node1"])
+    }
+
     @Test func aRebootBetweenTwoRunsIsNoLoss() throws {
         let admin = Administrator.patching()
         try _ = admin.driver { $0.limit = 1 }.apply()

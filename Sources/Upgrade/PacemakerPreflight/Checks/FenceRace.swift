@@ -9,6 +9,7 @@ struct FenceRace {
 
     /// No fence timeout in use is longer.
     private static let longestDelay = 3600
+    private static let shortestDelay = 5
 
     init(_ fencing: Fencing) { self.fencing = fencing }
 
@@ -27,9 +28,10 @@ struct FenceRace {
         let ofFirst = Set(devices[0].map(\.id))
         let ofLast = Set(devices[1].map(\.id))
         guard ofFirst.isDisjoint(with: ofLast) || delays.hasDelayMaps else { return [] }
+        let delay = "\(headStart)s"
         var seen: Set<String> = []
         var changes = devices.joined().filter { seen.insert($0.id).inserted }.flatMap { device in
-            let base = ofFirst.contains(device.id) ? "\(nodes[1].name):5s" : "5s"
+            let base = ofFirst.contains(device.id) ? "\(nodes[1].name):\(delay)" : delay
             let wanted: [(Attributes.Name, String?)] = [
                 (.delayBase, ofLast.contains(device.id) ? base : nil), (.delayMax, nil), (.delay, nil),
             ]
@@ -41,6 +43,14 @@ struct FenceRace {
             changes.append(.init(name: Attributes.Name.priorityFencingDelay.rawValue))
         }
         return changes
+    }
+
+    /// In seconds. A cluster that gives either node a longer one may need that much, so it is kept.
+    private var headStart: Int {
+        let own = zip(devices, fencing.upgrade.nodes).flatMap { devices, node in
+            devices.compactMap { try? delays.delay(of: $0, against: node.name).least }
+        }
+        return own.filter { $0 <= Self.longestDelay }.reduce(Self.shortestDelay, max)
     }
 
     var findings: [Finding] {

@@ -76,6 +76,8 @@ package final class Driver {
     var silentNodes: Set<String> = []
     /// The boot ids with which this run has seen the updated nodes in the cluster.
     var sightings: [String: String] = [:]
+    /// The same just before their Pacemaker started, for a node that is lost before it has joined.
+    var bootsBeforeJoin: [String: String] = [:]
     /// The result of a retreat during a hook. It ends the run once the visited node is back.
     var deferredOutcome: DriverOutcome?
     /// False for `plan`, `status` and the dry run, which write nothing.

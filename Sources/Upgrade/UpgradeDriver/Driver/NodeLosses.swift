@@ -40,6 +40,7 @@ extension Driver {
         entry.suspects = names
         try record(entry, "go on despite the loss of \(Phrase.commaList(names))")
         sightings = [:]
+        bootsBeforeJoin = [:]
     }
 
     /// A retreat has put the node into standby, and a cleanup does not clear that.
@@ -76,20 +77,21 @@ extension Driver {
 
     /// Between two runs, the administrator may have stopped or rebooted the node, so only a fence counts then.
     private func loss(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) -> NodeLoss? {
+        let boot = snapshot.survey[node.name]?.system.bootID
         guard let since = progress.losses.watchedSince[node.name] else {
             sightings[node.name] = nil
+            bootsBeforeJoin[node.name] = boot ?? bootsBeforeJoin[node.name]
             return nil
         }
         if let time = snapshot.fencing(of: node.name, since: since) {
             return NodeLoss(node: node.name, kind: .fenced, time: time)
         }
         let state = snapshot.state(of: node)
-        let boot = snapshot.survey[node.name]?.system.bootID
         let earlier = sightings[node.name]
         if state == .unclean || state == .offline && earlier != nil {
             return NodeLoss(node: node.name, kind: .left, time: snapshot.survey.time)
         }
-        if let boot, let earlier, boot != earlier {
+        if let boot, let former = earlier ?? bootsBeforeJoin[node.name], boot != former {
             return NodeLoss(node: node.name, kind: .rebooted, time: snapshot.survey.time)
         }
         if state == .online || state == .standby { sightings[node.name] = boot ?? earlier }
