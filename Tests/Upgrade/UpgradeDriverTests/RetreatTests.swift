@@ -139,6 +139,16 @@ import UpgradeModel
         #expect(scorers == ["node1"])
     }
 
+    @Test func aRunCanEndAfterTheAdministratorsOwnStandby() throws {
+        let admin = administrator(.pgsqlms, .failsToStart)
+        admin.cluster.stepListener = { step in
+            if step == .resync { admin.cluster.settings[.standby(node: "node1")] = "on" }
+        }
+        #expect(try admin.apply().text.contains("The standby keeps the services off node1"))
+        let end = try admin.driver().finish(restarts: false)
+        #expect(end.outcome == .finished && admin.cluster.serviceNode == "node2", "\(end.text)")
+    }
+
     @Test func onlyTheAdministratorKnowsThatAnUnknownAgentHasCaughtUp() throws {
         let admin = administrator(.other, .keepsRestarting(after: 9))
         #expect(try admin.apply().seen.last?.check == .follow)

@@ -96,7 +96,9 @@ extension ClusterSnapshot {
         case .isInService(let name):
             // A node that was lost before its standby had ended has to stay there.
             let isLost = survey.losses[name] != nil && !progress.withdrawn.contains(name)
-            return isLost || plan[name].flatMap(state) != .standby
+            // The administrator's standby, which the driver may have advised, withdraws the node too.
+            let isForeign = progress.visit?.node != name && !progress.withdrawn.contains(name)
+            return isLost || isForeign || plan[name].flatMap(state) != .standby
         case .noFurtherHarm: return harm.isEmpty
         default: return holdsForVisit(condition, of: node)
         }
