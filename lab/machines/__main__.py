@@ -171,8 +171,12 @@ def run_scenarios(arguments: argparse.Namespace) -> int:
     program = find_program(arguments.program) if any(plan.method for _, plan in plans) else None
     harness_program()
     images.prepare_host()
-    old, new = images.image(images.OLD_SUITE, corosync2), images.image(images.NEW_SUITE)
-    systems = Systems(old, corosync2 is not None, new, images.image(images.OLD_SUITE), package, program)
+    new = images.image(images.NEW_SUITE)
+    if all(plan.retreats for _, plan in plans):
+        systems = Systems(new, False, new, new, package, program)
+    else:
+        old = images.image(images.OLD_SUITE, corosync2)
+        systems = Systems(old, corosync2 is not None, new, images.image(images.OLD_SUITE), package, program)
 
     trials = lanes.run_all(plans, systems, arguments.lanes, arguments.keep)
     if len(trials) > 1:

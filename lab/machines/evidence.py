@@ -27,6 +27,7 @@ class Kind(StrEnum):
     FENCING_LIMIT = "fencing-limit"  # the longest acceptable time from a fault to completed fencing, in seconds
     RECOVERY_LIMIT = "recovery-limit"  # the seconds that an NFS client may need to notice that its server is back
     FSCK = "fsck"  # the exit status of fsck
+    HARMFUL_UPDATE = "harmful-update"  # the service cannot start on the node, and must return to where it was
     VISIT = "visit"  # the driver begins to work on the node
     # What the driver claims, for comparison with the logs.
     FORECAST = "forecast"  # the moves that `plan` lists, as JSON

@@ -96,6 +96,8 @@ class Plan:
     replica: Replica | None = None
     # The nodes run firewalld, and block the DLM after their reinstallation.
     firewalld: bool = False
+    # Instead of an upgrade, a patch run on the new system, whose first update is harmful.
+    retreats: bool = False
 
     @property
     def token(self) -> int:
@@ -171,7 +173,7 @@ class Plan:
     def __str__(self) -> str:
         storage = f"NFS on DRBD, replica {self.replica}" if self.replica else f"GFS2{' on lvmlockd' * self.lvm}"
         text = f"{self.nodes} nodes, {self.rings} ring{'s' * (self.rings > 1)}, SBD with a {self.sbd}, {storage}"
-        text += ", firewalld" * self.firewalld
+        text += ", firewalld" * self.firewalld + ", a harmful patch" * self.retreats
         text += f"; nodes to upgrade: {self.upgrade}{', then a rollback' * self.rollback}{'; guard --no-reset' * self.no_reset}"
         if self.method:
             text += f"; by the driver's method {self.method}{', with reinstallation' * self.reinstall}{', without node ids' * self.no_ids}"
@@ -187,6 +189,7 @@ FIXED_SCENARIOS = {
     "driver-rolling": Plan(nodes=2, upgrade="all", method=Method.ROLLING),
     "drbd-relay": Plan(nodes=2, upgrade="all", method=Method.RELAY, replica=Replica.DISKLESS),
     "drbd-rolling": Plan(nodes=2, upgrade="all", method=Method.ROLLING, replica=Replica.DISCONNECTED),
+    "drbd-retreat": Plan(nodes=2, upgrade="one", method=Method.ROLLING, replica=Replica.SLOW, retreats=True),
     "firewall": Plan(nodes=2, upgrade="all", method=Method.RELAY, reinstall=True, firewalld=True),
     "two-rings": Plan(nodes=2, upgrade="one", rings=2),
     "rollback": Plan(nodes=3, upgrade="all", rollback=True),

@@ -95,8 +95,8 @@ def findings(evidence: Evidence) -> Iterator[Finding]:
     yield from _progress(evidence, states)
     # An aborted run has a finding already, and has not made all of its moves.
     if not _events(evidence, Kind.STEP_FAILED):
-        yield from _switchovers(states)
-        yield from _forecast(evidence)
+        retreats = bool(_events(evidence, Kind.HARMFUL_UPDATE))
+        yield from _retreat(states) if retreats else (*_switchovers(states), *_forecast(evidence))
         yield from _interruption(evidence)
 
 
@@ -106,7 +106,7 @@ def gaps_in_evidence(evidence: Evidence) -> Iterator[str]:
     first = _states(evidence)[0]
     if len(first.current) < 2 or len(first.primaries) != 1:
         yield "DRBD's log does not show a primary and a replica in sync when the client began to write"
-    if not _events(evidence, Kind.STEP_FAILED) and not any(
+    if not _events(evidence, Kind.STEP_FAILED, Kind.HARMFUL_UPDATE) and not any(
         end - start > LONG_RESYNC for start, end in resyncs(evidence)
     ):
         yield f"no resynchronisation took more than {LONG_RESYNC:g} s"
@@ -198,6 +198,12 @@ def _switchovers(states: list[_State]) -> Iterator[Finding]:
     count = sum(len(state.primaries - before.primaries) for before, state in pairwise(states))
     if count != 1:
         yield Finding(Check.SWITCHOVERS, f"DRBD was promoted {count} times instead of once")
+
+
+def _retreat(states: list[_State]) -> Iterator[Finding]:
+    promoted = [node for before, state in pairwise(states) for node in state.primaries - before.primaries]
+    if len(promoted) != 2 or set(promoted[1:]) != states[0].primaries or promoted[0] == promoted[1]:
+        yield Finding(Check.SWITCHOVERS, f"DRBD was promoted on {promoted}, instead of away and back")
 
 
 def _forecast(evidence: Evidence) -> Iterator[Finding]:

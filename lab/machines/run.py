@@ -14,6 +14,7 @@ from lab.machines.guests import Guests
 from lab.machines.images import Image
 from lab.machines.nfs import NfsGuests
 from lab.machines.plan import TOKEN, Method, Plan
+from lab.machines.retreat import retreat
 from lab.machines.workstation import Workstation
 
 
@@ -74,7 +75,11 @@ async def _run(cluster: Guests, systems: Systems) -> None:
 
 async def _play(cluster: Guests, systems: Systems) -> None:
     plan = cluster.plan
-    if plan.method and systems.program:
+    if plan.retreats and systems.program:
+        driving = await asyncio.to_thread(program.provide, systems.program, cluster.share, (systems.new,))
+        await _start_old(cluster, replace(systems, old=systems.new, is_corosync2=False))
+        await retreat(cluster, Workstation(cluster), driving)
+    elif plan.method and systems.program:
         is_relay = plan.method is Method.RELAY
         driving = await asyncio.to_thread(program.provide, systems.program, cluster.share, (systems.old, systems.new))
         await _start_old(
