@@ -95,6 +95,7 @@ package final class CrossingCheck {
         }
         summary.notes = notes
         summary.lacksKey = lacksKey
+        summary.hasMalformedPackets = malformedPackets > 0
     }
 
     private func sweep(at now: Mark) {

@@ -81,8 +81,9 @@ import WireFormat
         #expect(result.faults == [] && result.passages.contains { $0.doubt == .groupUnknown })
     }
 
-    @Test func packetsThatTcpdumpSawAsOneAreNoted() throws {
-        #expect(try Recording("legacy-cut-host.pcap").checked().summary.notes.contains { $0.contains("are malformed") })
+    @Test func packetsThatTcpdumpSawAsOnePreventAGoodVerdict() throws {
+        let summary = try Recording("legacy-cut-host.pcap").checked().summary
+        #expect(summary.verdict == .notChecked && summary.notes.contains { $0.contains("are malformed") })
     }
 
     @Test func anOmittedDepartureIsNamed() throws {

@@ -59,6 +59,8 @@ package struct CrossingSummary: Sendable {
     /// What limits the check, with the remedies.
     package internal(set) var notes: [String] = []
     var lacksKey = false
+    /// Packets that were left out may have held a message, whose loss would then go unseen.
+    var hasMalformedPackets = false
 
     mutating func count(_ passage: Passage) {
         if passage.subject.isMessage { messages.count(passage) } else { changes.count(passage) }
@@ -68,7 +70,7 @@ package struct CrossingSummary: Sendable {
     /// Good needs something that was seen to cross: a message or, if none had to, a change.
     package var verdict: Verdict {
         if firstFault != nil { return .bad }
-        if lacksKey { return .notChecked }
+        if lacksKey || hasMalformedPackets { return .notChecked }
         if messages[.crossed] > 0 { return .good }
         return changes[.crossed] > 0 && messages[.notChecked] + messages[.lostInGap] == 0 ? .good : .notChecked
     }
@@ -84,6 +86,7 @@ package struct CrossingSummary: Sendable {
                 : "OK: what crossed did so once, in order and unchanged, and every loss was announced"
         case .bad: return "FAILED: the bridge made \(Phrase.count(messages.faults + changes.faults, "mistake"))"
         case .notChecked where lacksKey: return "NOT CHECKED: the ring is encrypted, and no key fits"
+        case .notChecked where hasMalformedPackets: return "NOT CHECKED: some packets of the ring could not be read"
         case .notChecked: return "NOT CHECKED: the capture shows no message that crossed"
         }
     }
