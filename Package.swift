@@ -632,6 +632,8 @@ func variable(_ name: String) -> String? {
 /// A hot module is on the packet path. The long suites run those on millions of packets, so their debug build optimises
 /// them; for other modules that would cost more time than it saves.
 func settings(isHot: Bool = false) -> [SwiftSetting] {
+    // Without the optimiser, one job for a whole module takes half as long as jobs for its files.
+    let wholeModule = ["-whole-module-optimization", "-num-threads", "2"]
     var settings: [SwiftSetting] = [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
@@ -640,8 +642,8 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
     // Only on request, so that the new warnings of a later compiler do not stop a user's build.
     if variable("RINGBRIDGE_STRICT") != nil { settings.append(.treatAllWarnings(as: .error)) }
     // Unsafe flags make a package unusable as a dependency, so they depend on a variable that other users do not set.
-    if isHot, variable("RINGBRIDGE_OPTIMISED") != nil {
-        settings.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
+    if variable("RINGBRIDGE_OPTIMISED") != nil {
+        settings.append(.unsafeFlags(isHot ? ["-O", "-assert-config", "Debug"] : wholeModule))
     }
     return settings
 }
