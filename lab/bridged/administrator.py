@@ -20,7 +20,7 @@ OCF_NOT_RUNNING = 7
 CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"
 JOINED = re.compile(r"State transition \w+ -> S_(NOT_DC|IDLE)")
 
-# The commands of docs/upgrade/bridge-services.md.
+# The commands of docs/upgrade/cman-to-corosync.md.
 EXCLUSION = (
     """cibadmin -M -c -o constraints -X '<rsc_location id="legacy-{name}" rsc-pattern=".*" node="{name}" """
     """score="-INFINITY" resource-discovery="never"/>'""",

@@ -51,7 +51,7 @@ class PlanTests(unittest.TestCase):
 
 class AdministratorTests(unittest.TestCase):
     def test_its_commands_are_those_of_the_guide(self):
-        guide = (REPOSITORY / "docs/upgrade/bridge-services.md").read_text()
+        guide = (REPOSITORY / "docs/upgrade/cman-to-corosync.md").read_text()
         for command in (*EXCLUSION, *INCLUSION):
             self.assertIn(command.format(id=1, name="node1"), guide)
 

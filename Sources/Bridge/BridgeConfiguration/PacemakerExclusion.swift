@@ -1,7 +1,7 @@
 import Configuration
 import Reporting
 
-/// The two CIB entries that keep Pacemaker away from a legacy node (docs/upgrade/bridge-services.md), as commands.
+/// The two CIB entries that keep Pacemaker away from a legacy node (docs/upgrade/cman-to-corosync.md), as commands.
 package struct PacemakerExclusion: Sendable, Hashable {
     package let id: UInt32
     /// The node's name in Pacemaker.

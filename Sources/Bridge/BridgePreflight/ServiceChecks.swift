@@ -4,7 +4,7 @@ import DaemonQueries
 import Reporting
 
 /// Checks that Pacemaker can run services beside proxies, and that the loss of the bridge neither starts a service
-/// twice nor gets a healthy node fenced (docs/upgrade/bridge-services.md).
+/// twice nor gets a healthy node fenced (docs/upgrade/cman-to-corosync.md).
 package struct ServiceChecks {
     private let cib: BridgedCIB
     private let services: ClusterConfServices

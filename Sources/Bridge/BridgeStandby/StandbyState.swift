@@ -1,4 +1,4 @@
-/// What one bridge of a pair is doing (docs/upgrade/bridge-standby.md#status).
+/// What one bridge of a pair is doing (docs/upgrade/bridge.md#the-status-of-the-standby-bridge).
 package enum StandbyState: String, Codable, Sendable, CaseIterable {
     case active
     /// It could take over now.

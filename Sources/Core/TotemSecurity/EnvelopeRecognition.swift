@@ -74,7 +74,7 @@ enum EnvelopeRecognition {
     static func isPlausible(_ plaintext: UnsafeRawBufferPointer, in envelope: SecurityEnvelope) -> Bool {
         guard envelope == .knet else { return isTotemHeader(plaintext, at: 0) }
         // Relays use knet's envelope for bare Totem packets and for their heartbeats
-        // (docs/reference/process-formats.md#datagrams-between-relays).
+        // (docs/internals/process-formats.md#datagrams-between-relays).
         return isKnetHeader(plaintext) || isCorosync3Header(plaintext) || RelayDatagram.isGreeting(plaintext)
     }
 
@@ -97,7 +97,7 @@ enum EnvelopeRecognition {
     }
 }
 
-/// The datagrams between relays (docs/reference/process-formats.md#datagrams-between-relays).
+/// The datagrams between relays (docs/internals/process-formats.md#datagrams-between-relays).
 package enum RelayDatagram {
     /// Whether `bytes` begin with the magic number, version and progress of a relay's heartbeat.
     package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {

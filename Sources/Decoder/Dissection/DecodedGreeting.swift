@@ -1,7 +1,7 @@
 import TotemSecurity
 import WireFormat
 
-/// A relay's greeting (docs/reference/process-formats.md#datagrams-between-relays). Unlike the relay, the decoder
+/// A relay's greeting (docs/internals/process-formats.md#datagrams-between-relays). Unlike the relay, the decoder
 /// accepts values that it does not know.
 struct DecodedGreeting: WireMessage {
     static let protocolName: StaticString = "relay"

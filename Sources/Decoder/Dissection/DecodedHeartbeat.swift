@@ -1,7 +1,7 @@
 import Captures
 import WireFormat
 
-/// A heartbeat between a bridge and its standby (docs/reference/process-formats.md#heartbeats-between-bridges). It is
+/// A heartbeat between a bridge and its standby (docs/internals/process-formats.md#heartbeats-between-bridges). It is
 /// never encrypted, and its digest is not checked.
 struct DecodedHeartbeat: WireMessage {
     static let protocolName: StaticString = "standby"

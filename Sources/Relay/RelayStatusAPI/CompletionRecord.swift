@@ -3,7 +3,7 @@ import LinuxRuntime
 import Reporting
 import RingRelay
 
-/// The record that an upgrade has been committed or reopened (docs/reference/process-formats.md#the-completion-record).
+/// The record that an upgrade has been committed or reopened (docs/internals/process-formats.md#the-completion-record).
 ///
 /// One copy is on disk. Another is in `/run`, where the relay can write it without waiting, and even if the disk is
 /// full.

@@ -44,7 +44,7 @@ public enum GatewayRecord: Sendable, Equatable {
 }
 
 /// A frame on the connection between two halves of a gateway
-/// (docs/reference/process-formats.md#frames-between-gateways).
+/// (docs/internals/process-formats.md#frames-between-gateways).
 public enum GatewayFrame: Sendable, Equatable {
     public struct Hello: Sendable, Equatable {
         /// Random for each process.

@@ -105,14 +105,33 @@ import Testing
         }
     }
 
-    /// Every page is in the manual's index, and every module on the architecture page.
+    /// The packages have only the README and the user pages, so a link to any other file would be broken there.
+    @Test func installedPagesLinkOnlyToInstalledFiles() throws {
+        for file in try checkout.writtenTexts() where file.path.hasSuffix(".md") && Self.isInstalled(file.path) {
+            let folder = file.path.split(separator: "/").dropLast()
+            for link in MarkdownPage(file).links where link.target.prefixMatch(of: /[a-z][a-z0-9+.\-]*:/) == nil {
+                let target = String(link.target.prefix { $0 != "#" })
+                if target.isEmpty { continue }
+                guard let path = Self.resolve(target, from: folder), !Self.isInstalled(path) else { continue }
+                Issue.record("\(file.position(of: link.offset)): \(path) is not installed; name it without a link")
+            }
+        }
+    }
+
+    private static func isInstalled(_ path: String) -> Bool {
+        path == "README.md" || (path.hasPrefix("docs/") && !path.hasPrefix("docs/internals"))
+    }
+
+    /// Every page is in its index, and every module on the architecture page.
     @Test func everyPageAndModuleIsListed() throws {
-        let index = MarkdownPage(try checkout.text("docs/README.md"))
-        let listed = Set(index.links.map { "docs/\($0.target)" } + ["docs/README.md"])
         // The protocol reference has its own index.
         for page in checkout.paths
         where page.hasSuffix(".md") && page.hasPrefix("docs/") && !page.hasPrefix("docs/protocol/") {
-            #expect(listed.contains(page), "docs/README.md does not list \(page); add it to the table for its readers")
+            let folder = Self.isInstalled(page) ? "docs/" : "docs/internals/"
+            let index = folder + "README.md"
+            let links = try checkout.page(index)?.links ?? []
+            let isListed = page == index || links.contains { folder + $0.target == page }
+            #expect(isListed, "\(index) does not list \(page); add it to the list for its readers")
         }
         let architecture = try checkout.text("docs/internals/architecture.md")
         let sources = checkout.paths.filter { $0.hasPrefix("Sources/") }.map { $0.split(separator: "/") }

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// docs/reference/wireshark-names.md against our catalogue and Wireshark's.
+/// docs/internals/wireshark-names.md against our catalogue and Wireshark's.
 @Suite struct WiresharkNamesTests {
     /// What `tshark -G fields | grep corosync` of 4.0.17 lists, without the protocol and the dot.
     static let totemsrp = """
@@ -20,7 +20,7 @@ import Testing
 
     @Test func bothSidesHaveTheNames() throws {
         let text = try String(
-            contentsOfFile: "\(TestSupport.folder)/../docs/reference/wireshark-names.md",
+            contentsOfFile: "\(TestSupport.folder)/../docs/internals/wireshark-names.md",
             encoding: .utf8
         )
         let rows = text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { line in

@@ -4,7 +4,7 @@ import Sides
 import Synchronization
 
 /// The engine's `ResumeState`, kept for the next process in case this one is killed
-/// (docs/reference/process-formats.md#the-resume-state).
+/// (docs/internals/process-formats.md#the-resume-state).
 final class ResumeRecord {
     private struct Header {
         /// The length of the state; 0 while it is being replaced.

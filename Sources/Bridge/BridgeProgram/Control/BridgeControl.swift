@@ -37,7 +37,8 @@ package struct BridgeControl {
     /// Makes the standby the active bridge.
     package func handOver() throws -> String {
         guard let pair = try ask().standby else {
-            throw Failure("the bridge has no standby: see \(Documentation.path("docs/upgrade/bridge-standby.md"))")
+            let page = Documentation.path("docs/upgrade/bridge.md#the-standby-bridge")
+            throw Failure("the bridge has no standby: see \(page)")
         }
         let roles = "active on \(pair.peer), and \(pair.host) is the standby"
         if pair.role == .standby, pair.isPeerActive { return "the bridge is already \(roles)".visible }

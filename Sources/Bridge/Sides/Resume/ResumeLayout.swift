@@ -2,7 +2,7 @@ import CmanNode
 import CmanWire
 import WireFormat
 
-/// The bytes of a `ResumeState` (docs/reference/process-formats.md#the-resume-state).
+/// The bytes of a `ResumeState` (docs/internals/process-formats.md#the-resume-state).
 extension ResumeState {
     /// Empty if the state exceeds 64 KiB, which takes more nodes than cman admits.
     public var bytes: [UInt8] { (try? Layout(self).bytes()) ?? [] }

@@ -2,7 +2,7 @@ import EngineKit
 import Glibc
 import WireFormat
 
-/// A heartbeat that one process writes and another watches (docs/reference/process-formats.md#the-heartbeat-file). It
+/// A heartbeat that one process writes and another watches (docs/internals/process-formats.md#the-heartbeat-file). It
 /// is a timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead
 /// one.
 public final class Heartbeat {

@@ -1,4 +1,4 @@
-/// Wireshark's names for fields that have another name here (docs/reference/wireshark-names.md). They serve only as
+/// Wireshark's names for fields that have another name here (docs/internals/wireshark-names.md). They serve only as
 /// hints and are not aliases, because Wireshark uses one name for several fields.
 package enum WiresharkNames {
     /// Our name for Wireshark's `name`.

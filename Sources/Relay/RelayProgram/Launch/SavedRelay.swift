@@ -7,7 +7,7 @@ import Reporting
 import RingRelay
 
 /// A relay's effective settings, kept in memory-backed `/run` for as long as corosync depends on the relay. A successor
-/// needs nothing else (docs/reference/process-formats.md#the-saved-settings).
+/// needs nothing else (docs/internals/process-formats.md#the-saved-settings).
 struct SavedRelay: Codable, Equatable {
     /// The timeouts that the running daemon may have. Whether it has reloaded an edited file is not known, so all that
     /// were seen count.

@@ -1,6 +1,6 @@
 import Reporting
 
-/// The test status of the software that runs alongside corosync, as in docs/tested-configurations.md. The findings are
+/// The test status of the software that runs alongside corosync, as in docs/evidence.md. The findings are
 /// notes, unless the quorum settings do not suit the software.
 extension PacemakerUpgrade {
     var sbd: [Finding] {
