@@ -112,7 +112,8 @@ struct TotemSide: RingSide {
     }
 
     /// While the proxies are not on one ring, a proxy may know only some listeners, or none. Known listeners are then
-    /// added, but none is removed.
+    /// added, but none is removed. Nor does a ring say anything about a member that is not in it. Without its
+    /// listeners, that member's proxy could announce no gap.
     private mutating func reportListeners(of authority: Int, isComplete: Bool) {
         if ring.all[authority].id != lastAuthority {
             lastAuthority = ring.all[authority].id
@@ -122,7 +123,9 @@ struct TotemSide: RingSide {
         for port in changedPorts.sorted() {
             guard let entry = ports.entry(for: port) else { continue }
             let processes = ring.all[authority].processor.processes(in: entry.group)
-            let nodes = Set(processes.map(\.node)).union(isComplete ? [] : ring.listeners[port] ?? [])
+            let members = ring.all[authority].processor.members
+            let kept = ring.listeners[port, default: []].filter { !isComplete || !members.contains($0) }
+            let nodes = kept.union(processes.map(\.node))
             reportListeners(of: port, nodes.intersection(ring.natives.keys))
         }
         if isComplete { changedPorts.removeAll() }
