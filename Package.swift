@@ -316,8 +316,8 @@ Part.simulator.module(
 Part.simulator.tests(
     "Simulation",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire", "EngineKit", "Sides",
-        "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire",
+        "EngineKit", "Sides", "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ]
 )
 

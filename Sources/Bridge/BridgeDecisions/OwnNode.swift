@@ -12,7 +12,22 @@ extension BridgeMachine {
         at now: Instant,
         into effects: inout BridgeEffects
     ) {
-        guard let host = rules.hostNode, let peer = standby?.rules.peerNode else { return }
+        guard standby != nil else { return }
+        if let host = rules.hostNode, let peer = standby?.rules.peerNode {
+            reviewRing(of: host, with: peer, status, surroundings, at: now)
+            engine.setYielding(isYielding, at: now, into: &effects)
+        }
+        let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
+        standby?.isCutOff = isCutOff
+    }
+
+    private mutating func reviewRing(
+        of host: UInt32,
+        with peer: UInt32,
+        _ status: BridgeStatus,
+        _ surroundings: Surroundings,
+        at now: Instant
+    ) {
         let peerRing = standby?.peerRing(at: now)
         let broken = ringBrokenSince.map { now - $0 } ?? .zero
         let natives = status.sides.totem.natives.map(\.id)
@@ -32,8 +47,5 @@ extension BridgeMachine {
                 isYielding = isDeaf && standby?.peer(at: now)?.canFence == true && standby?.canHandOver(at: now) == true
             }
         }
-        engine.setYielding(isYielding, at: now, into: &effects)
-        let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
-        standby?.isCutOff = isCutOff
     }
 }

@@ -286,7 +286,10 @@ public struct StandbyMachine {
     /// started hears a member within one HELLO period.
     private func hasPeerYielded(at now: Instant) -> Bool {
         guard let peerCutOffSince, let sign, now - sign.time <= Self.lifetime else { return false }
-        return hasSharedRing && hasPeerLeftRing && now - peerCutOffSince > rules.helloPeriod + Self.lifetime
+        guard now - peerCutOffSince > rules.helloPeriod + Self.lifetime else { return false }
+        if rules.peerNode != nil, ring != nil { return hasSharedRing && hasPeerLeftRing }
+        // With a separate host, no ring is common to both. The other must then hear neither this bridge nor a node.
+        return peer(at: now) == nil && rules.peerNode.map { sign.heartbeat.ring == [$0] } != false
     }
 
     private mutating func watch(at now: Instant) -> Int? {
@@ -327,7 +330,7 @@ public struct StandbyMachine {
         guard isGone, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
         let answers = rules.peerNode.map(heard.totem.contains) == true
         let hasLostOneLink = !answers && rules.peerNode.flatMap { ring?.contains($0) } == true
-        let mayRunServices = answers && rules.isMajority(heard.totem)
+        let mayRunServices = answers && !hasYielded && rules.isMajority(heard.totem)
         guard !heard.legacy.isEmpty, !mayRunServices, !hasLostOneLink else { return .spared }
         // If only the path between the two hosts has failed, the other has quorum, and its Pacemaker fences this one.
         let isCounted = overheard.countsProxies(heard.legacy, records, helloPeriod: rules.helloPeriod, at: now)

@@ -1,3 +1,5 @@
+import BridgeStandby
+import EngineKit
 import Simulation
 import Testing
 
@@ -18,6 +20,26 @@ import Testing
     /// The cable of the bridge's node fails, returns, and fails again before the next ring has formed.
     @Test func aCableThatFlapsGetsNoHealthyNodeFenced() {
         #expect(HostFaultScenario(faults: 2...3).run(seed: 34).violations.isEmpty)
+    }
+
+    /// The first seat is on a separate host. So is the second, if there are two.
+    @Test(arguments: [(separateHosts: 1, seat: Seat.first), (1, .second), (2, .first)])
+    func aDeafHostIsReplacedFromOrOnASeparateHost(pair: (separateHosts: Int, seat: Seat)) {
+        var scenario = HostFaultScenario(faults: 1...1)
+        scenario.separateHosts = pair.separateHosts
+        for seed in SeedRange.seeds(of: "bridge-deaf-host", count: 2) {
+            let machine = scenario.machine(of: pair.seat, seed: seed)
+            var script = Script<StandbyCommand>()
+            if pair.seat == .second { script.add(.handOver, at: .zero + .seconds(80)) }
+            script.add(.suffer(.deaf, machine: machine, for: nil), at: .zero + .seconds(110))
+            let result = scenario.run(seed: seed, script: script, tap: nil)
+            let trace = "seed \(seed):\n\(result.trace.suffix(6).joined(separator: "\n"))"
+            let afterFence = result.trace.drop { !$0.contains("machine \(machine): is fenced") }
+            #expect(afterFence.contains { $0.contains(" \(pair.seat.other): ") }, "\(trace)")
+            // A separate host cannot tell Pacemaker of its fence, so a node is fenced again, and fails over later.
+            let excused = pair.seat == .second ? ["one fault costs one fence", "a service fails over in time"] : []
+            #expect(result.violations.allSatisfy { excused.contains($0.invariant) }, "\(result.violations) \(trace)")
+        }
     }
 
     private func isCaught(_ scenario: HostFaultScenario, by invariant: String, fault: String) -> Bool {

@@ -9,6 +9,7 @@ package struct HostFaultScenario: Scenario {
     package var freezes = true
     /// False hides from the standby what the legacy members count, to show that the checks notice.
     package var isSound = true
+    package var separateHosts = 0
     private let faults: ClosedRange<Int>
 
     private static let formation = Interval.seconds(90)
@@ -18,10 +19,13 @@ package struct HostFaultScenario: Scenario {
 
     package init(faults: ClosedRange<Int>) { self.faults = faults }
 
+    /// The machine of the bridge in `seat`.
+    package func machine(of seat: Seat, seed: UInt64) -> Int { shape(seed: seed).machine(of: seat) }
+
     private func shape(seed: UInt64) -> PairedCluster.Shape {
         var random = RandomSource(seed: ~seed)
         let (legacy, totem) = random.choice([(1, 2), (1, 2), (2, 2), (2, 2), (2, 1), (3, 2), (2, 3)])
-        return PairedCluster.Shape(legacy: legacy, totem: totem, separateHosts: 0)
+        return PairedCluster.Shape(legacy: legacy, totem: totem, separateHosts: separateHosts)
     }
 
     package func script(seed: UInt64) -> Script<StandbyCommand> {
