@@ -6,8 +6,8 @@
 RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
 
-# Line tables are enough for backtraces. Plain `swift build` keeps all debug information, and an index for editors.
-DEBUG := --disable-index-store -debug-info-format none -Xswiftc -gline-tables-only
+# Line tables are enough for backtraces. Plain `swift build` keeps all debug information.
+DEBUG := -debug-info-format none -Xswiftc -gline-tables-only
 
 PARTS := core bridge relay decoder outages upgrade command
 

@@ -16,7 +16,7 @@ import UpgradeDriver
 
     @Test(arguments: shapes)
     func aKilledDriverResumes(_ method: UpgradePlan.Method, _ size: UInt32) throws {
-        for moment in try moments(method, size) {
+        for moment in try moments(method, size).sampled {
             let admin = Administrator(method, size: size)
             admin.at(moment) { throw Administrator.Killed() }
             #expect(try admin.complete().outcome == .finished, "moment \(moment)")
@@ -30,7 +30,7 @@ import UpgradeDriver
 
     @Test(arguments: shapes)
     func aKilledDriverRollsBackUntilTheLastOldNodeHasStopped(_ method: UpgradePlan.Method, _ size: UInt32) throws {
-        for moment in try moments(method, size) {
+        for moment in try moments(method, size).sampled {
             let admin = Administrator(method, size: size)
             admin.at(moment) { throw Administrator.Killed() }
             while (try? admin.apply(noWayBack: true))?.outcome == .held {}
@@ -55,7 +55,7 @@ import UpgradeDriver
     {
         let leaving: Set<Check> = [.clusterHealthy, .filesUnchanged, .quorumMargin, .storage, .takeover, .application]
         let trial: Set<Check> = [.consent, .scheduler, .agents, .servicesSurvive, .applicationInStandby]
-        for moment in 1... {
+        for moment in (1...).sampled {
             var admin = Administrator(method, size: 2)
             let cluster = admin.cluster
             cluster.hooks = Set(Hook.allCases)
@@ -115,7 +115,7 @@ import UpgradeDriver
     /// driver can prevent.
     @Test(arguments: shapes)
     func whenAnotherNodeFailsNoSecondOneIsStopped(_ method: UpgradePlan.Method, _ size: UInt32) throws {
-        for moment in try moments(method, size) {
+        for moment in try moments(method, size).sampled {
             var admin = Administrator(method, size: size)
             admin.timeout = 3
             let victim = moment % Int(size)

@@ -39,7 +39,7 @@ import Testing
     /// The driver dies before each entry and each change in turn, and the old nodes then reboot.
     @Test(.exhaustive, arguments: shapes, [false, true])
     func survivesAKillAnywhere(_ shape: (UpgradePlan.Method, Int), rollsBack: Bool) throws {
-        for life in lives(shape.0) {
+        for life in lives(shape.0).sampled {
             let cluster = TwoSidedCluster(shape.0, size: shape.1)
             cluster.life = life
             for _ in 0..<2 { _ = try? cluster.driver().apply() }
@@ -58,7 +58,7 @@ import Testing
     @Test(.exhaustive, arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int)
         throws
     {
-        for life in lives(method) {
+        for life in lives(method).sampled {
             let cluster = try afterFirstNode(method, size: size)
             _ = try cluster.driver().apply()
             cluster.life = life

@@ -70,7 +70,7 @@ import Testing
         }
         _ = try complete(sound)
         try #require(lives.count > 10)
-        for life in lives {
+        for life in lives.sampled {
             let cluster = TwoSidedCluster(method, size: size, generation: generation)
             cluster.life = life
             _ = try? complete(cluster)

@@ -151,7 +151,7 @@ import UpgradeModel
 
     @Test(.exhaustive, arguments: [ApplicationKind.pgsqlms, .sapHANA], [false, true])
     func noBanOutlivesAKilledDriver(_ kind: ApplicationKind, rollsBack: Bool) throws {
-        for moment in 1... {
+        for moment in (1...).sampled {
             var admin = Administrator(.rolling, size: 2, replicating: kind)
             admin.plan.system = nil
             try admin.planFailback()

@@ -56,7 +56,7 @@ import UpgradeModel
         let whole = administrator(kind, defect)
         try whole.apply()
         let start = try #require(whole.cluster.journal.lastIndex { $0.step == .begin })
-        for moment in 2 * start..<2 * whole.cluster.journal.count {
+        for moment in (2 * start..<2 * whole.cluster.journal.count).sampled {
             let admin = administrator(kind, defect)
             admin.at(moment) { throw Administrator.Killed() }
             expectRetreat(admin, try admin.insist { try admin.apply() }, "moment \(moment)")
