@@ -2,6 +2,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 import Testing
+import VirtualNetworking
 
 @testable import Simulation
 
@@ -50,16 +51,27 @@ import Testing
         #expect(results.compactMap(\.kernelLoss) == [.interruptedJoin])
     }
 
-    /// 300125: a kernel rejoins while the bridge is stopped. 404201: a kernel drops a node whose acknowledgement it has
-    /// overwritten. The first seed draws the script, and the second the timing.
-    @Test(
-        arguments: [(300125, 7, .withoutBridge), (404201, 404201, .staleAcknowledgement)]
-            as [(UInt64, UInt64, KernelLoss)]
-    )
-    func aLossWithEvidenceIsExcused(script: UInt64, seed: UInt64, loss: KernelLoss) throws {
+    /// A kernel rejoins while the bridge is stopped.
+    @Test func aLossThatTheControlRunRepeatsIsExcused() throws {
         let scenario = try scenario()
-        let result = scenario.run(seed: seed, script: scenario.script(seed: script), tap: nil)
-        #expect(result.violations.isEmpty && result.kernelLoss == loss)
+        let result = scenario.run(seed: 7, script: scenario.script(seed: 300125), tap: nil)
+        #expect(result.violations.isEmpty && result.kernelLoss == .withoutBridge)
+    }
+
+    /// A late copy makes one kernel acknowledge an old message. Its sender then waits for a proxy that is cut off.
+    @Test func aLossAfterAStaleAcknowledgementIsExcused() throws {
+        let scenario = try scenario()
+        let begin = Instant.zero + .seconds(100)
+        var script = Script<BridgedCommand>()
+        for host in 0...5 { script.add(.restart(host: host), at: .zero + .seconds(1 + Int64(host))) }
+        script.add(.link(LinkProfile(duplication: 1, jitter: .milliseconds(50)), from: 0, to: 1), at: begin)
+        for _ in 0..<3 { script.add(.send(node: 0, to: nil, length: MessageLabel.size), at: begin) }
+        script.add(.isolate(hosts: [5]), at: begin + .milliseconds(500))
+        script.add(.send(node: 0, to: 3, length: MessageLabel.size), at: begin + .milliseconds(600))
+        script.add(.heal, at: begin + .seconds(60))
+        let results = (UInt64(1)...40).lazy.map { [script] in scenario.run(seed: $0, script: script, tap: nil) }
+        let result = try #require(results.first { $0.kernelLoss != nil || !$0.violations.isEmpty })
+        #expect(result.violations.isEmpty && result.kernelLoss == .staleAcknowledgement)
     }
 
     /// Node 1 broadcasts message 7, node 2 sends `acknowledgements`, and node 1 sends `copies` of a message for node 3.
