@@ -341,8 +341,7 @@ Part.decoder.module(
     [
         "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
         "TotemWire", "WireFormat", "YAMLReading",
-    ],
-    isHot: true
+    ]
 )
 Part.decoder.module(
     "Compat",
@@ -369,7 +368,6 @@ Part.decoder.testSupport(
         "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Fixtures", "TotemNode", "TotemSecurity",
         "TotemWire", "WireFormat",
     ],
-    isHot: true,
     exclude: ["Results"]
 )
 Part.decoder.tests(
@@ -696,20 +694,14 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
         package.targets.append(.systemLibrary(name: name, path: sources(name), pkgConfig: pkgConfig))
     }
 
-    func testSupport(
-        _ name: String,
-        _ imports: Imports,
-        isHot: Bool = false,
-        exclude: [String] = [],
-        path: String? = nil
-    ) {
+    func testSupport(_ name: String, _ imports: Imports, exclude: [String] = [], path: String? = nil) {
         package.targets.append(
             .target(
                 name: name,
                 dependencies: imports,
                 path: path ?? "Tests/\(rawValue)/\(name)",
                 exclude: exclude,
-                swiftSettings: settings(isHot: isHot)
+                swiftSettings: settings()
             )
         )
     }
