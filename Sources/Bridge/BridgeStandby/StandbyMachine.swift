@@ -284,7 +284,7 @@ public struct StandbyMachine {
 
     /// Whether the active bridge still sends, but has left it to this host to restore quorum. A bridge that has just
     /// started hears a member within one HELLO period.
-    private func hasPeerYielded(at now: Instant) -> Bool {
+    package func hasPeerYielded(at now: Instant) -> Bool {
         guard let peerCutOffSince, let sign, now - sign.time <= Self.lifetime else { return false }
         guard now - peerCutOffSince > rules.helloPeriod + Self.lifetime else { return false }
         if rules.peerNode != nil, ring != nil { return hasSharedRing && hasPeerLeftRing }
@@ -323,7 +323,8 @@ public struct StandbyMachine {
         guard contact.heartbeat.files == rules.files else { return .differentFiles }
         let hasYielded = hasPeerYielded(at: now)
         let isGone = hasYielded || silence(at: now) >= (hasPeerLeftRing ? rules.delayAfterRing : rules.delay)
-        if !isGone, lastSignOfLife > contact.time + Self.lifetime { return .stillHeard }
+        let isHeard = silence(at: now) <= rules.helloPeriod + Self.lifetime
+        if !isGone, isHeard, lastSignOfLife > contact.time + Self.lifetime { return .stillHeard }
         guard rules.methods > 0 else { return .manual }
         guard let majoritySince else { return .noQuorum }
         // When a cut heals, the members may be heard before the other bridge is.

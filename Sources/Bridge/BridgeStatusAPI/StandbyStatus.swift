@@ -19,6 +19,8 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var isPeerActive = false
     /// Whether `--confirm-fenced` for `peer` would start a takeover.
     package var awaitsConfirmation = false
+    /// True if the bridge on `peer` reports that its host receives nothing; otherwise nil.
+    package var isPeerDeaf: Bool?
     package var term: UInt64 = 0
 
     package init(role: Role, host: String, peer: String, state: StandbyState) {
@@ -33,7 +35,7 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var summary: String {
         let standby = "the standby on \(role == .active ? peer : host)"
         let other = role == .active ? host : peer
-        let silent = "the bridge on \(other) is silent or cut off"
+        let silent = "the bridge on \(other) \(isPeerDeaf == true ? "receives nothing" : "is silent or cut off")"
         return switch state {
         case .ready: "\(standby) is ready\(isAutomatic ? "" : ", but cannot fence \(other)")"
         case .active, .starting: "\(standby) is about to become active"

@@ -109,6 +109,41 @@ import WireFormat
         #expect(!pair.remedy(config: "bridge.yaml").contains("power"))
     }
 
+    @Test func aStandbyWithoutAFenceMethodSaysHowToReplaceADeafHost() {
+        var pair = StandbyStatus(role: .standby, host: "node2", peer: "host9", state: .manual)
+        pair.isPeerDeaf = true
+        #expect(pair.summary.hasPrefix("the bridge on host9 receives nothing"))
+        #expect(pair.remedy(config: "bridge.yaml").hasSuffix("--confirm-fenced host9`"))
+    }
+
+    @Test func aBridgeThatHearsNoOtherHostPromisesNoFence() {
+        let failed = FencingStatus.Node(id: 1, name: "node1", side: "legacy", state: .waiting, failures: 0)
+        for (ring, advice) in [
+            ([3], "check the network of the bridge's host"), ([2, 3], "wait until node1 is fenced"),
+        ] {
+            var status = StatusTests.document(legacy: [], totem: ring.map { UInt32($0) })
+            status.hostNode = 3
+            status.fencing = FencingStatus(method: .agents, nodes: [failed])
+            #expect(StatusTests.advice(status).nextStep.hasPrefix(advice))
+        }
+    }
+
+    @Test func aFencedUpgradedNodeReturnsToTheRing() {
+        var status = StatusTests.document(legacy: [1], totem: [2])
+        let fenced = FencingStatus.Node(id: 3, name: "node3", side: "totem", state: .fenced, failures: 0)
+        status.fencing = FencingStatus(method: .agents, nodes: [fenced])
+        status.standby = StandbyStatus(role: .active, host: "node2", peer: "node3", state: .noContact)
+        let step = StatusTests.advice(status).nextStep
+        #expect(step.contains("10.0.1.3") && step.contains("its bridge") && !step.contains("cman"))
+    }
+
+    @Test func justAfterATakeoverNoUnheardNodeIsDown() {
+        var circumstances = UpgradeCircumstances()
+        circumstances.hasJustTakenOver = true
+        let advice = StatusTests.advice(StatusTests.document(legacy: [1, 3], totem: []), circumstances)
+        #expect(advice.problems == ["node2 has not been heard yet: this bridge has just taken over"])
+    }
+
     @Test func uncheckedServicesAreInTheVerdict() {
         var status = StatusTests.document(legacy: [1, 2], totem: [3])
         status.services = .notChecked("no CIB")

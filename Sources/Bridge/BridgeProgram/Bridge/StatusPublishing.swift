@@ -1,5 +1,6 @@
 import BridgeConfiguration
 import BridgeDecisions
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import ClusterTransport
@@ -45,6 +46,7 @@ extension BridgeProcess {
         circumstances.isDriven = isDriven
         if let standby, let pair = machine.standby {
             circumstances.standby = standby.status(of: pair, at: now)
+            circumstances.hasJustTakenOver = pair.tenure.term > 0 && circumstances.age <= UpgradeAdvice.hearingSeconds
             circumstances.hostProblems += standby.problems(of: pair, at: now)
         }
         if machine.isYielding { circumstances.hostProblems.append(BridgeLogText.yielding) }

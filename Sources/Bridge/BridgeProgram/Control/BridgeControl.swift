@@ -18,6 +18,7 @@ package struct BridgeControl {
     private let adminSocket: String
 
     private static let timeout = Interval.seconds(10)
+    private static let silenceTimeout = Interval.seconds(4)
     private static let pollMicroseconds: UInt32 = 100_000
 
     package init(adminSocket: String) {
@@ -54,12 +55,28 @@ package struct BridgeControl {
         guard name == pair.peer else {
             throw Failure("this bridge is the standby, and accepts only the name \(pair.peer), not \(name)")
         }
-        guard pair.awaitsConfirmation else {
-            throw Failure("\(name) is not waiting to be fenced: \(pair.summary); check `ringbridge status`")
+        guard try awaitSilence(of: pair) else {
+            throw Failure(
+                """
+                \(name) is not waiting to be fenced: its bridge was heard a moment ago or has stopped cleanly, or the \
+                two bridges have never met; check that \(name) is off, and see `ringbridge status`
+                """
+            )
         }
         return try send(.confirmPeerFenced) {
             $0.standby?.term == pair.term ? nil : "\(pair.host) takes over as soon as it hears a majority of the votes"
         }
+    }
+
+    /// A host that has just been powered off counts as heard for a moment.
+    private func awaitSilence(of pair: StandbyStatus) throws -> Bool {
+        let deadline = MonotonicClock.now() + Self.silenceTimeout
+        var latest = pair
+        while !latest.awaitsConfirmation, MonotonicClock.now() < deadline {
+            usleep(Self.pollMicroseconds)
+            latest = try ask().standby ?? latest
+        }
+        return latest.awaitsConfirmation
     }
 
     private func send(_ command: ControlSocket.Command, result: (StatusDocument) throws -> String?) throws -> String {

@@ -161,6 +161,7 @@ final class Standby {
         status.isAutomatic = machine.isActive ? other?.canFence ?? false : !methods.isEmpty
         status.isPeerActive = other?.state == .active
         status.awaitsConfirmation = machine.awaitsConfirmation(at: now)
+        status.isPeerDeaf = !machine.isActive && machine.hasPeerYielded(at: now) ? true : nil
         status.term = machine.tenure.term
         return status
     }

@@ -4,17 +4,19 @@ import Reporting
 
 extension FencingStatus.Node {
     /// The next step for a node that is not fenced; nil for one that is. `config` is the path of bridge.yaml.
-    func remedy(config: String) -> String? {
+    /// `hearsOthers` says whether the bridge hears a member on any other host.
+    func remedy(config: String, hearsOthers: Bool) -> String? {
         let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", name]))`"
         let byHand = "power \(name) off and run \(confirm)"
         return switch state {
         case .fenced, .confirmed: nil
-        case .waiting, .running: "wait until \(name) is fenced, and do not start its services elsewhere before that"
+        case .waiting where hearsOthers, .running:
+            "wait until \(name) is fenced, and do not start its services elsewhere before that"
         case .leftToPeers: "check that the \(side) side has fenced \(name); then start it again, or run \(confirm)"
         case .failed: "fix the error in the bridge's log, or \(byHand)"
         case .unobserved:
             "check \(name), which may be healthy; only if you find that it is already off, run \(confirm)"
-        case .manual, .noQuorum, .notListening, .stillHeard:
+        case .waiting, .manual, .noQuorum, .notListening, .stillHeard:
             """
             check the network of the bridge's host first, because \(name) may be healthy; only if you find that it is \
             already off, run \(confirm)

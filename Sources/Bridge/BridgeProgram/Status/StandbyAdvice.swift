@@ -15,6 +15,11 @@ extension StandbyStatus {
         case .waiting, .fencing: "wait until the standby has taken over"
         case .noContact, .stopped:
             "start the bridge on \(peer), or check the network and the firewalls between \(host) and \(peer)\(ifOff)"
+        case .stillHeard where awaitsConfirmation:
+            """
+            wait for the takeover; if this lasts a minute, check the network and the firewalls between \(host) and \
+            \(peer)\(ifOff)
+            """
         case .stillHeard: "check the network and the firewalls between \(host) and \(peer)"
         case .differentFiles: "give both hosts the same files, and restart the standby"
         case .noQuorum:
@@ -22,6 +27,8 @@ extension StandbyStatus {
             if this lasts, start the nodes that are down, and check that \(role == .active ? peer : host) receives \
             cman's broadcasts and can ping the upgraded nodes
             """
+        case .manual where isPeerDeaf == true:
+            "nothing is bridged: repair the network of \(peer), or power it off and run \(confirm)"
         case .spared, .manual: "start the bridge on \(peer), or check its network\(ifOff)"
         case .failed: "fix the error in the bridge's log\(byHand)"
         }

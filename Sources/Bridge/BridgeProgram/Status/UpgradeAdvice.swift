@@ -1,6 +1,7 @@
 import BridgeStatusAPI
 import Bridging
 import EngineKit
+import Reporting
 import Sides
 import UpgradeModel
 
@@ -19,6 +20,8 @@ struct UpgradeAdvice {
     private let status: StatusDocument
     private let circumstances: UpgradeCircumstances
 
+    /// A new bridge hears every member within this time, even if one HELLO is lost.
+    static let hearingSeconds = 12
     /// A message that has waited longer is overdue. A normal transition of kernel cman takes about a second.
     private static let backlogLimit = Interval.seconds(3)
     /// How long a refusal is reported as a problem.
@@ -77,8 +80,8 @@ struct UpgradeAdvice {
             problems += detectedProblems(of: side, other)
         }
         if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
-            let remedy =
-                status.legacy.proxies.isEmpty ? "start more legacy nodes" : "wait until the proxies have joined"
+            let expectsProxies = !status.legacy.proxies.isEmpty || circumstances.hasJustTakenOver
+            let remedy = expectsProxies ? "wait until the proxies have joined" : "start more legacy nodes"
             problems.append("the legacy side is not quorate, according to its members: \(remedy)")
         }
         if circumstances.isTwoNode, !legacy.isEmpty, !totem.isEmpty {
@@ -154,8 +157,8 @@ struct UpgradeAdvice {
             if !(members.count - leaving...members.count).contains(view.members) {
                 return
                     """
-                    \(native.name) counts \(view.members) members of the legacy side, but there are \(members.count): if this lasts \
-                    more than a few seconds, check `cman_tool nodes` on that node
+                    \(native.name) counts \(Phrase.count(view.members, "member")) of the legacy side, but there are \
+                    \(members.count): if this lasts more than a few seconds, check `cman_tool nodes` on that node
                     """
             }
             return view.isQuorate
@@ -185,7 +188,8 @@ struct UpgradeAdvice {
         }
         let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
         if let quorum = side.quorum, hasMembers, !quorum.isQuorate {
-            problems.append("the \(side.name) side is not quorate: \(quorum.votes) votes, \(quorum.needed) needed")
+            let votes = Phrase.count(Int(quorum.votes), "vote")
+            problems.append("the \(side.name) side is not quorate: \(votes), \(quorum.needed) needed")
         }
         // A side without proxies orders nothing, and need not while the other has no native members.
         if !side.natives.isEmpty, !other.natives.isEmpty, !side.isOperational {
@@ -224,7 +228,7 @@ struct UpgradeAdvice {
         }
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
-        guard age > 12 else {
+        guard age > Self.hearingSeconds else {
             return [
                 Absence(
                     problem: "no node has been heard yet: the bridge started \(age) s ago",
@@ -304,6 +308,13 @@ struct UpgradeAdvice {
                 remedy: "wait until the bridge has a proxy in the ring"
             )
         }
+        let fence = status.fencing?.nodes.first { $0.id == node.id }
+        if circumstances.hasJustTakenOver, fence == nil, circumstances.departures[node.id] == nil {
+            return Absence(
+                problem: "\(node.name) has not been heard yet: this bridge has just taken over",
+                remedy: "wait a few seconds"
+            )
+        }
         let cause =
             switch circumstances.departures[node.id]?.departure {
             case .left?, .removed?: "it has left the \(circumstances.departures[node.id]?.side.name ?? "") side"
@@ -318,6 +329,18 @@ struct UpgradeAdvice {
                 remedy: "wait until the proxy of \(node.name) has left the \(place)"
             )
         }
+        if hasFailedInRing(node) {
+            let bridge = node.name == status.standby?.peer ? "its bridge, " : ""
+            return Absence(
+                problem: "\(node.name) is down: \(cause)",
+                remedy:
+                    """
+                    \(node.name) is down: start it on its new system with \(circumstances.totemAddresses(of: node)), \
+                    and there start \(circumstances.totemDaemon), \(bridge)and then its resource manager; if they \
+                    already run, check its log and firewall (UDP \(circumstances.totemPort))
+                    """
+            )
+        }
         return Absence(
             problem: "\(node.name) is down: \(cause)",
             remedy:
@@ -329,11 +352,17 @@ struct UpgradeAdvice {
         )
     }
 
+    /// Such a node is not on its way to the other side.
+    private func hasFailedInRing(_ node: StatusDocument.Node) -> Bool {
+        status.fencing?.nodes.contains { $0.id == node.id && $0.side == SideID.totem.name } == true
+    }
+
     // MARK: The next step
 
     private mutating func step(_ missing: [Absence]) -> String {
         if status.isStopping { return "none: the bridge is stopping" }
-        if let remedy = unfenced.first?.remedy(config: circumstances.config) { return remedy }
+        let hearsOthers = legacy.union(totem).contains { $0 != status.hostNode }
+        if let remedy = unfenced.first?.remedy(config: circumstances.config, hearsOthers: hearsOthers) { return remedy }
         if circumstances.isDriven { return Self.stepOfDriver }
         if let problem = problems.first { return "wait, or fix this first: \(problem)" }
         if let first = missing.first {
@@ -375,7 +404,7 @@ struct UpgradeAdvice {
 
     /// The change to the CIB if the first node that is down starts on the other side.
     private var stepOfAbsentNode: PacemakerStep? {
-        for node in status.nodes {
+        for node in status.nodes where !hasFailedInRing(node) {
             guard let last = circumstances.departures[node.id], last.departure != .unobserved else { continue }
             if last.side == .legacy { return .upgrade(of: node, in: status) }
             return totem.isEmpty ? nil : .rollback(of: node)

@@ -48,6 +48,8 @@ struct UpgradeCircumstances: Sendable {
     var departures: [UInt32: MembershipHistory.LastDeparture] = [:]
     /// How long the bridge has run, in whole seconds.
     var age = 0
+    /// Whether a member may not have been heard yet, because this bridge was the standby until a moment ago.
+    var hasJustTakenOver = false
     /// The ports of both sides, for advice about firewalls.
     var legacyPort: UInt16 = 6809
     var totemPort: UInt16 = 5405
