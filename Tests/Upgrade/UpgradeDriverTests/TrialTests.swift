@@ -193,7 +193,10 @@ import UpgradeModel
             if admin.cluster.now >= promotedAt { admin.cluster.bans = [] }
             if admin.cluster.serviceNode == nil { report.editPacemaker { $0.isIdle = false } }
         }
+        var lines: [String] = []
+        admin.cluster.listener = { lines.append($0.text) }
         let outcome = try admin.apply()
+        #expect(lines.contains("waiting until Pacemaker has failed over"))
         #expect(admin.cluster.hosts.starts(with: ["node1", "node2"]), "\(admin.cluster.hosts) \(outcome.text)")
         #expect(outcome.exitStatus == 1 && admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
     }

@@ -106,7 +106,9 @@ extension Driver {
     /// then give up the promotion that is under way, for one of a copy that may be behind.
     private func awaitFailover() {
         let deadline = site.now + options.timeout
-        while site.now < deadline, surveyCluster().isFailingOverToThirdCopy { sleep(Self.failoverPollPeriod) }
+        guard surveyCluster().isFailingOverToThirdCopy else { return }
+        site.report(DriverEvent(event: .waiting, time: site.now, text: "waiting until Pacemaker has failed over"))
+        repeat { sleep(Self.failoverPollPeriod) } while site.now < deadline && surveyCluster().isFailingOverToThirdCopy
     }
 
     /// Returns the harm that the services meet on the nodes that they go to.
