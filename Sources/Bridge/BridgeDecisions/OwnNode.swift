@@ -34,7 +34,13 @@ extension BridgeMachine {
         if isYielding {
             // A ring that still lists a proxy is the former one.
             let proxies = Set(status.sides.legacy.natives.map(\.id))
-            isYielding = peerRing.map { !$0.members.contains(host) || !proxies.isDisjoint(with: $0.members) } ?? false
+            // If the standby is lost because this host is now cut off altogether, it must not have the votes back.
+            let hearsLegacySide = proxies.contains {
+                surroundings.lastHeard[$0].map { now - $0 < StandbyMachine.lifetime / 2 } ?? false
+            }
+            isYielding =
+                peerRing.map { !$0.members.contains(host) || !proxies.isDisjoint(with: $0.members) }
+                ?? !(hearsLegacySide || proxies.isEmpty)
         } else if let peerRing, natives.contains(host), natives.contains(peer), !isStopping {
             if hasSeenCorosync, surroundings.ring == nil {
                 // On a busy host, the query fails although corosync sends.

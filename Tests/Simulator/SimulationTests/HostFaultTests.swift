@@ -22,6 +22,12 @@ import Testing
         #expect(HostFaultScenario(faults: 2...3).run(seed: 34).violations.isEmpty)
     }
 
+    /// The bridge's node receives nothing on the ring, and then loses its cable, its first link or all UDP.
+    @Test(arguments: [910516, 910657, 910741, 910837, 910989] as [UInt64])
+    func aBridgeThatHasYieldedGetsNoVotesBackFromASecondFault(seed: UInt64) {
+        #expect(HostFaultScenario(faults: 2...3).run(seed: seed).violations.isEmpty)
+    }
+
     /// The first seat is on a separate host. So is the second, if there are two.
     @Test(arguments: [(separateHosts: 1, seat: Seat.first), (1, .second), (2, .first)])
     func aDeafHostIsReplacedFromOrOnASeparateHost(pair: (separateHosts: Int, seat: Seat)) {
