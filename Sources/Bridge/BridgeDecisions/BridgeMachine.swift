@@ -51,6 +51,9 @@ package struct BridgeMachine {
     /// Set while a handover waits for the proxies to settle.
     var handOverDeadline: Instant?
     var ringBrokenSince: Instant?
+    var lastReview: Instant?
+    /// Until when the ring gets no proxies, because this host has been paused.
+    var awakeningEnd = Instant.zero
     /// Whether the corosync of this host has ever answered.
     var hasSeenCorosync = false
 
@@ -78,6 +81,7 @@ package struct BridgeMachine {
     package mutating func review(_ surroundings: Surroundings, at now: Instant, into effects: inout BridgeEffects)
         -> FencingMachine.Attempt?
     {
+        defer { lastReview = now }
         standby?.ring = surroundings.ring
         // Without a carrier, this host must not let the other believe that the fault is there.
         standby?.hasRingLink = surroundings.hasLink.totem

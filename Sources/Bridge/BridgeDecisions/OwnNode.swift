@@ -15,7 +15,12 @@ extension BridgeMachine {
         guard standby != nil else { return }
         if let host = rules.hostNode, let peer = standby?.rules.peerNode {
             reviewRing(of: host, with: peer, status, surroundings, at: now)
-            engine.setYielding(isYielding, at: now, into: &effects)
+            if let lastReview, now - lastReview > rules.token {
+                // The others have given this node up. It must merge with their ring before it can have quorum.
+                awakeningEnd = now + rules.consensus
+                engine.abandonRing(at: now, into: &effects)
+            }
+            engine.setYielding(isYielding || now < awakeningEnd, at: now, into: &effects)
         }
         let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
         standby?.isCutOff = isCutOff

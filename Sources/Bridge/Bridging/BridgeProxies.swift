@@ -136,6 +136,14 @@ extension Bridge {
         reconcileAll(at: now, into: &actions)
     }
 
+    /// Suspends `side`, whose members have already given the proxies up. A clean leave would need one more membership.
+    package mutating func abandon(_ side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+        suspend(true, side, at: now, into: &actions)
+        for (node, proxy) in proxies[side].sorted(by: { $0.key < $1.key }) where proxy.phase == .leaving {
+            actions.append(.order(.drop(node), on: side))
+        }
+    }
+
     private mutating func revokeVotes(
         of node: UInt32,
         on side: SideID,

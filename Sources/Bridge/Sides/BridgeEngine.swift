@@ -170,6 +170,12 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
+    /// Yields without a word to the ring.
+    package mutating func abandonRing(at now: Instant, into effects: inout BridgeEffects) {
+        bridge.abandon(.totem, at: now, into: &actions)
+        settle(at: now, into: &effects)
+    }
+
     /// Whether no legacy member is heard, and the ring has none of their votes.
     package func hasLostLegacySide(at now: Instant) -> Bool {
         (sides.legacy[0] as? LegacySide)?.isCutOff(at: now) ?? false

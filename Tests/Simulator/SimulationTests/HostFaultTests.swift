@@ -28,6 +28,11 @@ import Testing
         #expect(HostFaultScenario(faults: 2...3).run(seed: seed).violations.isEmpty)
     }
 
+    /// The bridge's node hangs, and goes on while a slow device is still fencing it.
+    @Test func aNodeThatWakesUpHasNoQuorumOfItsOwn() {
+        #expect(HostFaultScenario(faults: 1...1).run(seed: 930160).violations.isEmpty)
+    }
+
     /// The first seat is on a separate host. So is the second, if there are two.
     @Test(arguments: [(separateHosts: 1, seat: Seat.first), (1, .second), (2, .first)])
     func aDeafHostIsReplacedFromOrOnASeparateHost(pair: (separateHosts: Int, seat: Seat)) {
