@@ -91,15 +91,20 @@ test:
 	RINGBRIDGE_PART=$(PART) RINGBRIDGE_SUITES=$(SUITES) swift test $(DEBUG) $(if $(TESTS),--filter '$(TESTS)')
 endif
 
-.PHONY: test-untimed test-timed
+.PHONY: test-untimed test-timed test-programs test-records
 test-long: test-untimed test-timed
 
 test-untimed: build-tests
 	$(RUN_TESTS) --filter '^($(COMPUTING))Tests\.'
 
-test-timed: build-tests
+test-timed: test-programs test-records
+
+test-programs: build-tests
 	$(RUN_TESTS) --filter '^CompatibilityTests\.'
 	scripts/test-live '^($(PROGRAMS))Tests\.' -- $(RUN_TESTS)
+
+# The judges, and the files of earlier releases. They need only one processor, so CI starts its idle work before them.
+test-records: build-tests
 	python3 -m unittest discover -s lab/tests -t .
 
 setup-interop:
