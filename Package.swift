@@ -636,7 +636,7 @@ func variable(_ name: String) -> String? {
 /// them; for other modules that would cost more time than it saves.
 func settings(isHot: Bool = false) -> [SwiftSetting] {
     // Without the optimiser, one job for a whole module takes half as long as jobs for its files.
-    let wholeModule = ["-whole-module-optimization", "-num-threads", "2"]
+    let wholeModule = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
     var settings: [SwiftSetting] = [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
