@@ -195,12 +195,17 @@ Part.bridge.module(
     isHot: true
 )
 Part.bridge.module(
+    "BridgeDecisions",
+    ["BridgeStandby", "Bridging", "CmanNode", "EngineKit", "Sides", "TotemNode"],
+    isHot: true
+)
+Part.bridge.module(
     "BridgeProgram",
     [
-        "BridgeConfiguration", "BridgeStandby", "BridgeStatusAPI", "Bridging", "CLinuxNet", "ClusterServices",
-        "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode", "LinuxRuntime",
-        "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel",
-        "WireFormat", logging,
+        "BridgeConfiguration", "BridgeDecisions", "BridgeStandby", "BridgeStatusAPI", "Bridging", "CLinuxNet",
+        "ClusterServices", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "DaemonQueries", "EngineKit",
+        "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity",
+        "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
     isHot: true
 )
@@ -222,7 +227,7 @@ Part.bridge.tests(
         "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging",
         "Captures", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime",
         "PreflightKit", "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire",
-        "WireFormat", logging,
+        "WireFormat", "BridgeDecisions", logging,
     ]
 )
 Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit"])
@@ -302,8 +307,8 @@ Part.relay.tests(
 Part.simulator.module(
     "Simulation",
     [
-        "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "KnetNode",
-        "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeDecisions", "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire",
+        "EngineKit", "KnetNode", "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ],
     isHot: true
 )
@@ -311,8 +316,8 @@ Part.simulator.module(
 Part.simulator.tests(
     "Simulation",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire", "EngineKit", "Sides",
-        "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire",
+        "EngineKit", "Sides", "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ]
 )
 
@@ -336,8 +341,7 @@ Part.decoder.module(
     [
         "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
         "TotemWire", "WireFormat", "YAMLReading",
-    ],
-    isHot: true
+    ]
 )
 Part.decoder.module(
     "Compat",
@@ -364,7 +368,6 @@ Part.decoder.testSupport(
         "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Fixtures", "TotemNode", "TotemSecurity",
         "TotemWire", "WireFormat",
     ],
-    isHot: true,
     exclude: ["Results"]
 )
 Part.decoder.tests(
@@ -633,7 +636,7 @@ func variable(_ name: String) -> String? {
 /// them; for other modules that would cost more time than it saves.
 func settings(isHot: Bool = false) -> [SwiftSetting] {
     // Without the optimiser, one job for a whole module takes half as long as jobs for its files.
-    let wholeModule = ["-whole-module-optimization", "-num-threads", "2"]
+    let wholeModule = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
     var settings: [SwiftSetting] = [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
@@ -691,20 +694,14 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
         package.targets.append(.systemLibrary(name: name, path: sources(name), pkgConfig: pkgConfig))
     }
 
-    func testSupport(
-        _ name: String,
-        _ imports: Imports,
-        isHot: Bool = false,
-        exclude: [String] = [],
-        path: String? = nil
-    ) {
+    func testSupport(_ name: String, _ imports: Imports, exclude: [String] = [], path: String? = nil) {
         package.targets.append(
             .target(
                 name: name,
                 dependencies: imports,
                 path: path ?? "Tests/\(rawValue)/\(name)",
                 exclude: exclude,
-                swiftSettings: settings(isHot: isHot)
+                swiftSettings: settings()
             )
         )
     }

@@ -4,7 +4,7 @@ import LinuxRuntime
 import Reporting
 import WireFormat
 
-/// The section `standby` of bridge.yaml (docs/upgrade/bridge-standby.md).
+/// The section `standby` of bridge.yaml (docs/upgrade/bridge.md#the-standby-bridge).
 package struct StandbySettings: Sendable, Hashable {
     package struct Host: Sendable, Hashable {
         package var name: String
@@ -71,6 +71,13 @@ extension FencePlan {
     private static let fabricAgents = [
         "brocade", "cisco_mds", "gnbd", "ifmib", "mcdata", "sanbox2", "vixel", "aws_vpc_net",
     ]
+
+    /// Whether the fence methods of `host` in cluster.conf, from which Pacemaker has its own, all stop its bridge.
+    package func alwaysCutsPower(of host: StandbySettings.Host, _ settings: BridgeSettings) -> Bool {
+        guard case .agents = settings.fencing.method else { return false }
+        let configured = settings.clusterConf.fencing.methods[host.name] ?? []
+        return !configured.isEmpty && powerMethods(of: host, settings.fencing).count == configured.count
+    }
 
     /// The methods that stop the bridge on `host`.
     package func powerMethods(of host: StandbySettings.Host, _ fencing: FencingSettings) -> [[Call]] {

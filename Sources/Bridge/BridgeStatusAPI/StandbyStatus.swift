@@ -1,6 +1,6 @@
 import BridgeStandby
 
-/// A pair of bridges, as one of them sees it (docs/upgrade/bridge-standby.md#status).
+/// A pair of bridges, as one of them sees it (docs/upgrade/bridge.md#the-status-of-the-standby-bridge).
 package struct StandbyStatus: Codable, Sendable, Equatable {
     package enum Role: String, Codable, Sendable {
         case active, standby
@@ -19,6 +19,8 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var isPeerActive = false
     /// Whether `--confirm-fenced` for `peer` would start a takeover.
     package var awaitsConfirmation = false
+    /// True if the bridge on `peer` reports that its host receives nothing; otherwise nil.
+    package var isPeerDeaf: Bool?
     package var term: UInt64 = 0
 
     package init(role: Role, host: String, peer: String, state: StandbyState) {
@@ -33,7 +35,7 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var summary: String {
         let standby = "the standby on \(role == .active ? peer : host)"
         let other = role == .active ? host : peer
-        let silent = "the bridge on \(other) is silent"
+        let silent = "the bridge on \(other) \(isPeerDeaf == true ? "receives nothing" : "is silent or cut off")"
         return switch state {
         case .ready: "\(standby) is ready\(isAutomatic ? "" : ", but cannot fence \(other)")"
         case .active, .starting: "\(standby) is about to become active"
@@ -43,8 +45,10 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
         case .differentFiles: "\(standby) has other nodes or ports in its files than \(other)"
         case .noQuorum: "\(standby) does not hear enough members to take over"
         case .waiting: "\(silent): \(other) is not fenced yet, but will be if that lasts"
-        case .stillHeard: "\(standby) has lost contact with \(other), whose bridge is still running"
-        case .spared: "\(silent), and \(other) is not fenced: the ring has a majority without a bridge"
+        case .stillHeard:
+            "\(standby) has lost contact with \(other), whose bridge still runs, or is counted by the legacy nodes"
+        case .spared:
+            "\(silent), and \(other) is not fenced: it may still run services in the ring, or no legacy node is left"
         case .manual: "\(silent), and \(other) is not fenced: the standby has no method that cuts its power"
         case .fencing: "\(silent), and \(other) is not fenced yet: the standby is fencing it"
         case .failed: "\(silent), and \(other) is not fenced: all methods failed, and the standby will try again"

@@ -32,6 +32,18 @@ extension KnetNode {
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
 
+    mutating func answer(_ ping: KnetPing, of peer: Int, _ link: Int, at now: Instant, into effects: inout Output) {
+        let repetitions = now < endOfHaste ? peers[peer][link].settings.timers.pongCount : 0
+        for _ in 0...max(0, repetitions) { transmit(.pong(ping), to: peer, link, into: &effects) }
+    }
+
+    /// For some seconds, lets each peer raise a link with one ping, instead of three. That wait guards against a link
+    /// that flaps, which says nothing about a host that has just started.
+    package mutating func hastenLinks(at now: Instant) { endOfHaste = now + Self.haste }
+
+    /// It outlasts the peers' ARP requests from before the start, whose failure takes a link down once more.
+    private static let haste = Interval.seconds(10)
+
     /// Sends early the pings that would be due by `limit` on links that are up, which saves a wakeup. This at most
     /// doubles the ping rate.
     package mutating func pingAhead(until limit: Instant, at now: Instant, into effects: inout Output) {
