@@ -7,6 +7,7 @@ from pathlib import Path
 
 from lab.bridged.judge import judge
 from lab.bridged.judge.evidence import Check, Evidence
+from lab.bridged.judge.status import SWITCH_OFF
 
 NODES = (1, 2, 3)
 END = 200
@@ -240,6 +241,15 @@ class StatusTests(JudgeTestCase):
             61, "standby-status", asked=61, host=3, document={"nextStep": "if node2 has failed, power it off"}
         )
         self.assert_finds(Check.WRONG_STATUS)
+
+    def test_any_advice_to_power_off_names_a_node(self):
+        for advice, nodes in (
+            ("power node3 off and run `ringbridge bridge`", ["3"]),
+            ("if node2 has failed, power it off", ["2"]),
+            ("nothing is bridged: repair the network of node2, or power it off", ["2"]),
+            ("only if you find that node2 is already off, run `ringbridge bridge`", []),
+        ):
+            self.assertEqual(SWITCH_OFF.findall(advice), nodes, advice)
 
     def test_reviews_of_the_cib(self):
         content = {"isChecked": True, "problems": []}

@@ -18,7 +18,7 @@ import UpgradeModel
 
     /// The driver dies at every fifth step. All steps take a minute.
     @Test(.exhaustive, arguments: [false, true]) func gfs2IsNeverOnBothSides(rollsBack: Bool) throws {
-        for life in stride(from: 0, to: Int.max, by: 5).sampled {
+        for life in stride(from: 0, to: Int.max, by: 5) {
             let cluster = TwoSidedCluster(.cutover, size: 2)
             let disks = SharedDisks(cluster)
             cluster.life = life

@@ -14,7 +14,7 @@ RESUMPTION = 5
 """How many seconds after `healthy` the first message may arrive."""
 DECLARED_DEAD = 35
 """After that many seconds, either side has declared a failed node dead."""
-SWITCH_OFF = re.compile(r"node(\d+)(?: has failed, power it)? off\b")
+SWITCH_OFF = re.compile(r"node(\d+)(?:[^;,\d]*, (?:or )?power it)? off\b")
 
 
 def is_healthy_only_with_traffic(evidence: Evidence) -> Iterator[Finding]:
