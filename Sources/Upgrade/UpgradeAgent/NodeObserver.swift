@@ -36,7 +36,10 @@ final class NodeObserver {
         let deadline = MonotonicClock.now() + .milliseconds(Int64(lifetime * 1000) * 2 / 3)
         let query = DaemonQuery { (name, arguments, withErrors) throws(ClusterTool.Failure) in
             let answer = try Keepalive.running(name) { () throws(ClusterTool.Failure) in
-                try ClusterTool.run(name, arguments, withErrors: withErrors, until: deadline)
+                guard name == "crmadmin" else {
+                    return try ClusterTool.run(name, arguments, withErrors: withErrors, until: deadline)
+                }
+                return try Self.askDC(arguments, patience: .milliseconds(Int64(lifetime * 100)), until: deadline)
             }
             outputs.byTool.withLock { $0[name] = answer.output }
             return answer
@@ -66,6 +69,21 @@ final class NodeObserver {
             report.links = ToolOutput.links(statistics: statistics, besides: own)
         }
         return report
+    }
+
+    /// crmadmin goes on waiting for a DC that has left the ring, and the driver would learn of that loss too late.
+    private static func askDC(_ arguments: [String], patience: Interval, until deadline: Instant)
+        throws(ClusterTool.Failure) -> ClusterTool.Answer
+    {
+        while true {
+            let end = min(deadline, MonotonicClock.now() + patience)
+            do { return try ClusterTool.run("crmadmin", arguments, withErrors: true, until: end) } catch {
+                guard (end..<deadline).contains(MonotonicClock.now()) else { throw error }
+                let partition = try ClusterTool.run("crm_node", ["--partition"], withErrors: false, until: deadline)
+                let members = partition.output.split(whereSeparator: \.isWhitespace)
+                guard members.contains(where: { arguments.contains("--status=\($0)") }) else { throw error }
+            }
+        }
     }
 
     /// `status` is the XML of crm_mon.

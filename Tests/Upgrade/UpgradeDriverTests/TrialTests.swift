@@ -57,6 +57,24 @@ import UpgradeModel
         #expect(admin.cluster.forcedCopies == ["node2"])
     }
 
+    @Test(arguments: [false, true]) func aBusyNodeStillWinsTheFenceRace(isBusy: Bool) throws {
+        let admin = Administrator.patching(replicating: .pgsqlms)
+        var fences: [String] = []
+        admin.editReports { report in
+            guard !admin.cluster.nodes[0].isOn else { return }
+            report.editPacemaker { $0.nodes[0].state = .unclean }
+            report.pendingActions = isBusy ? [PendingAction(.demoting, "database", on: "node2")] : []
+        }
+        let editor = admin.cluster.interceptor
+        admin.cluster.interceptor = { node, request, reply in
+            if case .change(.hastenFencing(let target)) = request { fences.append("\(target) by \(node)") }
+            return editor(node, request, reply)
+        }
+        inTrial(of: admin) { admin.cluster.nodes[0].isOn = false }
+        #expect(try admin.apply().exitStatus == 1)
+        #expect(fences == (isBusy ? ["node1 by node2"] : []))
+    }
+
     @Test func aCopyThatDoesNotFollowEndsTheRun() throws {
         let admin = Administrator.patching(replicating: .pgsqlms)
         admin.cluster.stepListener = { step in

@@ -12,6 +12,8 @@ LONGEST_DELAY = 30
 SETTLE = LONGEST_DELAY + 2
 """The driver's --settle, so that every fault comes before the end of the trial."""
 DEFAULT_TOKEN = 3000
+DEMOTION_TIME = 40
+"""In seconds, for a slow one."""
 
 
 class Fault(StrEnum):
@@ -51,6 +53,8 @@ class Strike:
     delay: float
     nodes: int = 2
     ending: Ending = Ending.FINISH
+    demotes_slowly: bool = False
+    """node1's first demotion takes longer than a fence race."""
 
     @property
     def layout(self) -> Layout:
@@ -76,4 +80,5 @@ def draw(seed: int) -> Strike:
 CASES = {f"trial-{fault}": Strike(fault, Moment.SWITCHOVER, 25) for fault in Fault} | {
     "trial-retry": Strike(Fault.FENCE, Moment.SWITCHOVER, 25, ending=Ending.RETRY),
     "replica-lost-ring": Strike(Fault.RING, Moment.JOINED, 25),
+    "demotion-lost-ring": Strike(Fault.RING, Moment.SWITCHOVER, 4, demotes_slowly=True),
 }

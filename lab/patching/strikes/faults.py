@@ -12,7 +12,7 @@ from lab.cluster.shape import CLIENT
 from lab.driver.site import Site
 from lab.judge.evidence import read
 from lab.patching.strikes import judge
-from lab.patching.strikes.cases import Fault
+from lab.patching.strikes.cases import DEMOTION_TIME, Fault
 
 PORT = 5432
 BOOT_TIME = 30
@@ -47,6 +47,13 @@ def prepare(site: Site, winner: int) -> None:
         command = ("crm_resource", "-r", f"fence-node{winner}", "-p", "pcmk_delay_base", "-v", str(FENCE_DELAY))
         require(site.servers[1].host.run(*command, timeout=TIMEOUT), "set a fence delay")
         site.await_promotion_scores()
+
+
+def slow_demotion(site: Site) -> None:
+    """As if node1's first demotion had to wait for a long checkpoint."""
+    agent = site.servers[1].host.path("/usr/lib/ocf/resource.d/heartbeat/pgsqlms")
+    first, rest = agent.read_text().split("\n", 1)
+    agent.write_text(f"{first}\nsleep {DEMOTION_TIME} if $ARGV[0] eq 'demote' and mkdir '/run/demoted';\n{rest}")
 
 
 def inflict(fault: Fault, site: Site, number: int) -> None:

@@ -67,6 +67,8 @@ def _attempt(strike: Strike, installation: Installation, directory: Path) -> Res
         administrator = Administrator(Harm("nothing", strike.layout), site, directory)
         administrator.prepare()
         faults.prepare(site, winner=control.VICTIM)
+        if strike.demotes_slowly:
+            faults.slow_demotion(site)
         delays = _delays(site)
         striker = Striker(strike, site)
         administrator.plan(PLAN)

@@ -18,6 +18,7 @@ extension Driver {
             entry.loss = loss
             // A full disk fails the next entry of the journal.
             if isDriving { try? record(entry, "\(node.name) \(text(of: loss))") }
+            if isDriving, loss.kind == .left { winFenceRace(against: node, on: snapshot) }
         }
         var survey = survey
         survey.losses = losses.mapValues(text)
@@ -29,6 +30,20 @@ extension Driver {
             survey.failures[name]?.text = "\(event), and does not answer"
         }
         return survey
+    }
+
+    /// Pacemaker asks for a fence only once its running actions have ended, and a demotion can outlast any fence delay.
+    private func winFenceRace(against node: UpgradePlan.Node, on snapshot: ClusterSnapshot) {
+        guard plan.clusterNodes.count == 2, snapshot.state(of: node) == .unclean,
+            let (peer, report, _) = snapshot.nodesWithDC(besides: node).first, !progress.updated.contains(peer.name)
+        else { return }
+        // crm_mon does not show each action of a move, or its node.
+        let isMoving = [.switchover, .moveServices, .standby].contains(currentStep?.step)
+        guard isMoving || report.pendingActions.contains(where: { $0.node != node.name }) else { return }
+        let text = "fencing \(node.name) now, because Pacemaker would first wait for its actions on \(peer.name)"
+        site.report(DriverEvent(event: .waiting, time: site.now, text: text))
+        // After a failure, Pacemaker still makes its own attempt, and the gates wait for that.
+        _ = site.make(.hastenFencing(node: node.name), on: [peer.name])
     }
 
     /// `--accept lost-node` speaks of the past, so a further loss counts again.

@@ -333,7 +333,7 @@ package final class ModelCluster: UpgradeSite {
             }
             node.hasRelay = false
         case .delete(let paths): for path in paths { node.digests[path] = nil }
-        case .confirmFencing(let name), .fence(let name):
+        case .confirmFencing(let name), .fence(let name), .hastenFencing(let name):
             if ring.contains(where: { $0.name == name }) { harm.append("\(name) was confirmed as fenced while it ran") }
         case .makePromotable(_, _, let name): forcedCopies.append(name)
         case .startServices, .updateScores: break

@@ -111,6 +111,8 @@ package enum NodeChange: Codable, Sendable {
     case confirmFencing(node: String)
     /// The same, after a fence device has switched `node` off.
     case fence(node: String)
+    /// Asks the fencer now for what Pacemaker's controller will ask once its running actions have ended.
+    case hastenFencing(node: String)
     case updateScores(resource: String, ApplicationKind)
     case makePromotable(resource: String, ApplicationKind, node: String)
     case removeDropIns
