@@ -7,6 +7,26 @@ import Testing
         try CIBElements(sample.converted()).values(of: "rgmanager_type")
     }
 
+    @Test func statusChecksKeepTheirIntervals() throws {
+        let deep = "<action name='status' depth='20' interval='10m'/>"
+        let all = "<action name='status' depth='*' interval='5'/>"
+        let resources = "<queue name='a'>\(deep)</queue><queue name='b'>\(all)\(deep)</queue><queue name='c'/>"
+        let cib = try CIBElements(Sample.service(resources).converted())
+        #expect(cib.values(of: "rgmanager_checks") == ["20=600", "all=5 20=600"])
+        let intervals = cib.attributes("interval", of: "op")
+        #expect(intervals.contains("5s") && !intervals.contains("600s"), "\(intervals)")
+    }
+
+    @Test func whatTheWrapperCannotKeepIsReported() throws {
+        var sample = Sample.service("<queue name='q' __max_failures='3'><action name='stop' timeout='5m'/></queue>")
+        sample.request.wrappedTypes = ["apach"]
+        let conversion = try sample.converted()
+        #expect(try CIBElements(conversion).values(of: "rgmanager_stop_timeout") == ["300"])
+        for text in ["__max_failures of <queue>", "the monitor runs every 60 s", "--wrap apach has no effect"] {
+            #expect(conversion.report.contains(text))
+        }
+    }
+
     @Test func anyOtherAgentKeepsItsSettingsAndItsPlace() throws {
         let sample = Sample(
             manager: """

@@ -52,6 +52,15 @@ import Testing
         #expect(sample.refusal().contains("GFS 1 at /old"))
     }
 
+    @Test(arguments: [false, true]) func aMountWithNoautoCountsOnlyIfItWasSeen(isMeasured: Bool) throws {
+        var sample = Sample()
+        sample.request.storage.mounts = HostStorage.mounts(in: "/dev/sdb /backup gfs2 noauto")
+        sample.request.storage.isMeasured = isMeasured
+        let conversion = try sample.converted()
+        #expect(try CIBElements(conversion).attributes("id", of: "clone").isEmpty != isMeasured)
+        #expect(conversion.report.contains("has the option noauto") != isMeasured)
+    }
+
     @Test func drbdStartsAsASecondaryThatTheServiceFollows() throws {
         let resources = """
             <drbd name='m' resource='r0'><fs name='f' device='/dev/drbd0' mountpoint='/f'/></drbd>

@@ -20,8 +20,11 @@ import Testing
           <!-- <parameter name="colour"><content default="red"/></parameter> -->
           <parameter name="service_name" inherit="service%name"><content type="string"/></parameter>
           <parameter name="spool" inherit="mountpoint"><content type="string"/></parameter>
-        </parameters><actions><action name="status" timeout="10"/><action name="status" depth="10" interval="30s"/></actions>
-        </resource-agent>
+        </parameters><actions>
+          <action name="status" timeout="10"/>
+          <action name="status" depth="10" interval="30s"/>
+          <action name="status" depth="20" interval="1h30m"/>
+        </actions></resource-agent>
         END
         cd "$OCF_RESKEY_spool" 2> /dev/null || { printf '\033[0;34mno spool\033[0m\n'; exit 5; }
         echo "$1 $OCF_RESOURCE_INSTANCE $OCF_RESKEY_service_name $OCF_RESKEY_workers$OCF_RESKEY_colour $OCF_CHECK_LEVEL" >> calls
@@ -37,13 +40,17 @@ import Testing
         _ = try folder.writeScript("netfs.sh", Self.agent.replacing("TYPE", with: "netfs"))
     }
 
-    private func run(_ action: String, _ service: String = "a", type: String = "queue", spool: String = ".") throws
-        -> ShellAnswer
-    {
+    private func run(
+        _ action: String,
+        _ service: String = "a",
+        type: String = "queue",
+        spool: String = ".",
+        checks: String = ""
+    ) throws -> ShellAnswer {
         let variables = [
             "HA_RSCTMP=\(folder.path)", "HA_LOGDIR=\(folder.path)/log", "OCF_RESOURCE_INSTANCE=\(service)-jobs",
             "OCF_RESKEY_rgmanager_directory=\(folder.path)", "OCF_RESKEY_rgmanager_type=\(type)",
-            "OCF_RESKEY_rgmanager_service=\(service)", "OCF_RESKEY_id=jobs",
+            "OCF_RESKEY_rgmanager_service=\(service)", "OCF_RESKEY_id=jobs", "OCF_RESKEY_rgmanager_checks=\(checks)",
             "OCF_RESKEY_parent_mountpoint=\(folder.path)/\(spool)",
         ]
         let command = Shell.line(["env"] + variables + ["bash", "\(folder.path)/wrapper", action])
@@ -61,6 +68,32 @@ import Testing
         )
         let settings = #"queue:jobs a 2 & "more""#
         #expect(calls == ["start \(settings) 0", "status \(settings) 10", "stop \(settings) 0"])
+    }
+
+    @Test(arguments: [
+        (4000, "", "10 10"), (6000, "", "20 10"), (4000, "all=3000", "20 10"), (6000, "20=0", "10 10"),
+        (4000, "0=60 10=3000", "10 0"),
+    ])
+    func theDeepestCheckThatIsDueRuns(uptime: Int, checks: String, depths: String) throws {
+        #expect(try run("start").status == 0)
+        let start = Int(WallClock.now() / 1_000_000_000) - uptime
+        _ = try folder.write("rgmanager-wrapper/.a-jobs.checked", "\(start)\n")
+        for _ in 0..<2 { #expect(try run("monitor", checks: checks).status == 0) }
+        #expect(calls.dropFirst().compactMap { $0.split(separator: " ").last } == depths.split(separator: " "))
+    }
+
+    @Test func anAgentRecoversInPlaceAndKnowsItsTimeout() throws {
+        let agent = Self.agent.replacing("TYPE", with: "healer")
+            .replacing("<actions>", with: "<actions><action name='recover' timeout='2m'/>")
+            .replacing("start) touch", with: "recover) echo $OCF_RESKEY_RGMANAGER_meta_timeout >> calls; touch")
+        _ = try folder.writeScript("healer.sh", agent)
+        #expect(try ["start", "monitor", "monitor"].map { try run($0, type: "healer").status } == [0, 0, 0])
+        #expect(calls.map { $0.prefix { $0 != " " } } == ["start", "status", "recover", "120", "status"])
+        #expect(try run("monitor", type: "healer", spool: "absent").output.contains("recover of healer.sh failed"))
+    }
+
+    @Test func anIntervalIsNeverEvaluated() throws {
+        #expect(try run("validate-all", checks: "a[$(exit)]=1").status == 6)
     }
 
     @Test func aProbeAndAStopLeaveAnotherServiceAlone() throws {

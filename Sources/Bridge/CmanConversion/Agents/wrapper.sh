@@ -11,6 +11,7 @@ type=$OCF_RESKEY_rgmanager_type
 directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
 markers=${HA_RSCTMP:-/run}/rgmanager-wrapper
 marker=$markers/$OCF_RESOURCE_INSTANCE
+checked=$markers/.$OCF_RESOURCE_INSTANCE.checked
 log=${HA_LOGDIR:-/var/log}/rgmanager-wrapper/$OCF_RESOURCE_INSTANCE.log
 
 meta_data() {
@@ -32,6 +33,11 @@ Its output goes to /var/log/rgmanager-wrapper.
     <parameter name="rgmanager_service">
       <longdesc lang="en">The name of the service in cluster.conf, for agents that inherit it.</longdesc>
       <shortdesc lang="en">Service name</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="rgmanager_checks">
+      <longdesc lang="en">Replaces intervals of the agent's status checks, as in "all=30 20=600".</longdesc>
+      <shortdesc lang="en">Seconds between checks, by depth</shortdesc>
       <content type="string"/>
     </parameter>
     <parameter name="rgmanager_directory">
@@ -69,6 +75,12 @@ describe() {
             gsub(/&apos;/, "\047", text); gsub(/&amp;/, "\\&", text)
             return text
         }
+        function seconds(text,    sum, units) {
+            split("1 60 3600 86400 604800 31536000", units)
+            for (text = tolower(text) "s"; match(text, /^[0-9]+[smhdwy]/); text = substr(text, RLENGTH + 1))
+                sum += substr(text, 1, RLENGTH - 1) * units[index("smhdwy", substr(text, RLENGTH, 1))]
+            return sum + 0
+        }
         BEGIN { RS = "<" }
         /^!--/ { is_comment = 1 }
         is_comment { is_comment = !/-->/; next }
@@ -79,7 +91,10 @@ describe() {
             if (value("inherit") != "") print "inherit", name, value("inherit")
         }
         /^content[ \t\n]/ && value("default") != "" { print "default", name, value("default") }
-        /^action[ \t\n]/ && value("name") == "status" && value("interval") + 0 > 0 { print "depth", value("depth") + 0 }'
+        /^action[ \t\n]/ {
+            print "action", value("name"), seconds(value("timeout"))
+            if (value("name") == "status") print "check", value("depth") + 0, seconds(value("interval"))
+        }'
 }
 
 # Sets `agent` and `description`. As in rgmanager, the metadata names the type, and the file's name does not matter.
@@ -111,7 +126,7 @@ ccs_tool() {
 
 # Sets the variables of build_env in rgmanager's restree.c.
 prepare() {
-    local kind name value variable primary=OCF_RESKEY_name depth=
+    local kind name value variable primary=OCF_RESKEY_name
     find_agent
     while read -r kind name value; do
         case $kind:$value in
@@ -123,7 +138,8 @@ prepare() {
                 case $variable in *[!A-Za-z0-9_]*) ;; *) supply "$name" "${!variable}" ;; esac
                 ;;
             default:*) supply "$name" "$value" ;;
-            depth:*) if [ -z "$depth" ] || [ "$name" -lt "$depth" ]; then depth=$name; fi ;;
+            action:*) supply "rgmanager_${name}_timeout" "$value" ;;
+            check:*) intervals[name]=$value ;;
         esac
     done <<< "$description"
     # shellcheck disable=SC2086
@@ -131,15 +147,20 @@ prepare() {
     export OCF_ROOT=$directory OCF_RA_VERSION_MAJOR=1 OCF_RA_VERSION_MINOR=0 OCF_CHECK_LEVEL=0
     export OCF_RESOURCE_TYPE=$type OCF_RESOURCE_INSTANCE=$type:${!primary}
     [ ! -f "$directory/services.xml" ] || export -f ccs_tool
-    status_depth=${depth:-0}
     umask 022
+}
+
+# Usage: run ACTION. Some agents, such as vm.sh, pace themselves by its timeout.
+run() {
+    local timeout=OCF_RESKEY_rgmanager_$1_timeout
+    OCF_RESKEY_RGMANAGER_meta_timeout=${!timeout:-0} "$agent" "$1" < /dev/null
 }
 
 # The output goes to a file, because a daemon would keep a pipe open.
 call() {
     mkdir -p "${log%/*}"
     (umask 077 && printf '%s %s\n' "$(date '+%F %T')" "$1" >> "$log")
-    "$agent" "$1" < /dev/null >> "$log" 2>&1 9>&- || fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
+    run "$1" >> "$log" 2>&1 9>&- || fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
 }
 
 # Waits for the services that share this resource, and counts those that have started it here.
@@ -163,6 +184,8 @@ start() {
     # rgmanager's package had it, and the stock agents keep their pid files there.
     mkdir -p "${markers%/*}/cluster"
     call start
+    rm -f "$checked".*
+    date +%s > "$checked"
 }
 
 stop() {
@@ -174,19 +197,45 @@ stop() {
     rm -f "$marker"
 }
 
-# To rgmanager, every result but 0 is a failure.
+# Applies the <action> elements of cluster.conf to the intervals of the metadata.
+override_intervals() {
+    local setting depth pattern='^(all|0|[1-9][0-9]*)=([0-9]+)$'
+    for setting in $OCF_RESKEY_rgmanager_checks; do
+        [[ $setting =~ $pattern ]] || fail $NOT_CONFIGURED "rgmanager_checks has $setting instead of DEPTH=SECONDS"
+        for depth in ${BASH_REMATCH[1]/all/${!intervals[*]}}; do intervals[depth]=${BASH_REMATCH[2]}; done
+    done
+}
+
+# Sets OCF_CHECK_LEVEL to the deepest check that is due, as do_status in restree.c does, or else to the shallowest.
+choose_check() {
+    local now depth last chosen=
+    now=$(date +%s)
+    for depth in "${!intervals[@]}"; do
+        [ "${intervals[depth]}" -gt 0 ] || continue
+        { read -r last < "$checked.$depth" || read -r last < "$checked" || last=0; } 2> /dev/null
+        if [ -z "$chosen" ] || [ $((now - last)) -ge "${intervals[depth]}" ]; then chosen=$depth; fi
+    done
+    OCF_CHECK_LEVEL=${chosen:-0}
+    echo "$now" > "$checked.$OCF_CHECK_LEVEL"
+}
+
+# To rgmanager, every result but 0 is a failure, unless the agent's `recover` repairs it.
 monitor() {
     local output=$markers/.${marker##*/}.output
     [ -e "$marker" ] || return $NOT_RUNNING
     prepare
-    OCF_CHECK_LEVEL=$status_depth "$agent" status < /dev/null > "$output" 2>&1 && return $SUCCESS
+    override_intervals
+    choose_check
+    run status > "$output" 2>&1 && return $SUCCESS
     cat "$output" >> "$log"
-    fail $FAILED "status of ${agent##*/} failed: $(tail -n 1 "$output")"
+    [[ $description == *$'\n'"action recover "* ]] ||
+        fail $FAILED "status of ${agent##*/} failed: $(tail -n 1 "$output")"
+    OCF_CHECK_LEVEL=0 call recover
 }
 
 status() {
     prepare
-    "$agent" status < /dev/null > /dev/null 2>&1
+    run status > /dev/null 2>&1
     case $? in
         0) return $SUCCESS ;;
         126 | 127) return $NOT_INSTALLED ;;
@@ -198,6 +247,7 @@ status() {
 validate_all() {
     local file
     prepare
+    override_intervals
     while read -r file; do
         [ -e "$file" ] || fail $NOT_INSTALLED "${agent##*/} needs $file: install it, or copy it from an old node"
     done < <(sed -En 's,^(\.|source) +(/[A-Za-z0-9_./-]+) *$,\2,p' "$agent")

@@ -41,9 +41,10 @@ final class ConfElement {
         readAttributes.formUnion(attributes)
     }
 
+    /// Except those with two underscores, which are not for the agent but for rgmanager itself.
     func acceptAllAttributes() {
         accept()
-        readAttributes.formUnion(attributes.keys)
+        readAttributes.formUnion(attributes.keys.filter { !$0.hasPrefix("__") })
     }
 
     /// Excludes the element and its content from `reportUnread`.

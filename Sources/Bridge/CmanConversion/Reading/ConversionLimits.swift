@@ -7,6 +7,7 @@ enum ConversionLimits {
     static let services = 2000
     static let resourcesPerService = 500
     static let clones = 200
+    static let checkDepths = 20
     static let devicesPerMethod = 16
     /// Pacemaker's limit.
     static let fencingLevels = 9

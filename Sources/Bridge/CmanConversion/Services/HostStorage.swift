@@ -22,8 +22,11 @@ package struct HostStorage: Sendable, Equatable {
 
     package init() {}
 
+    /// An entry with `noauto` counts only if a node was seen to have mounted it.
+    var activeMounts: [Mount] { mounts.filter { $0.isAutomatic || isMeasured } }
+
     /// Any service may then depend on it.
-    package var isInUse: Bool { !mounts.isEmpty || !clusteredGroups.isEmpty }
+    package var isInUse: Bool { !activeMounts.isEmpty || !clusteredGroups.isEmpty }
 
     /// `table` has the format of fstab(5).
     package static func mounts(in table: String) -> [Mount] {

@@ -4,8 +4,9 @@ import Configuration
 package enum UnsupportedResource {
     /// gfs2-utils 3.6 no longer has gfs2_convert, and RHEL 4 has no GFS2.
     package static let gfsProcedure =
-        "back it up, unmount it everywhere, run gfs_fsck and gfs2_convert on a node with RHEL 5 or 6, and mount it as "
-        + "gfs2; or copy its files to another file system. Do that before the last old system is gone"
+        "back it up, unmount it everywhere, run gfs_fsck and gfs2_convert on a node with RHEL 5 or 6, then "
+        + "`fsck.gfs2 -y`, and mount it as gfs2; or copy its files to another file system. "
+        + "Do that before the last old system is gone"
 
     /// Returns whether it has refused `resource`.
     static func refuses(_ resource: RgmanagerResource, log: ConversionLog) -> Bool {

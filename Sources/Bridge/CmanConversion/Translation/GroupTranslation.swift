@@ -13,7 +13,7 @@ struct GroupTranslation {
 
     private let log: ConversionLog
     private let storage: StorageTranslation
-    private let wrapper: WrapperTranslation
+    private var wrapper: WrapperTranslation
     private var nfs: NFSTranslation
     private var sharing: SharedResourceCheck
     /// By the index of a definition, which may have thousands of references and of actions.

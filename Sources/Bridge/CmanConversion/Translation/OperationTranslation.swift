@@ -45,12 +45,50 @@ enum OperationTranslation {
                     "__enforce_timeouts keeps only the timeouts that an <action> sets"
                 )
             }
-            if operation.name == .monitor, let interval = actions.compactMap({ interval(of: $0, log: log) }).min() {
-                operation.interval = interval
+            if operation.name == .monitor {
+                // A long interval for a deep check leaves the basic one as it was.
+                let keepsBasicCheck = actions.allSatisfy { depth(of: $0) ?? 0 > 0 }
+                let basic = keepsBasicCheck ? [monitorInterval(of: resource.type)] : []
+                let intervals = actions.compactMap { interval(of: $0, log: log) } + basic
+                operation.interval = intervals.min() ?? operation.interval
             }
             if operation.name == .stop, fencesItself { operation.onFail = .fence }
             return operation
         }
+    }
+
+    /// What the `<action>` elements change in the metadata of a wrapped agent.
+    static func wrapperParameters(of element: ConfElement, log: ConversionLog) -> [String: String] {
+        var parameters: [String: String] = [:]
+        parameters["rgmanager_checks"] = checkIntervals(of: element, log: log)
+        for name in [Operation.Name.start, .stop] {
+            let timeout = actions(for: name, of: element).compactMap { $0.takeSeconds("timeout", log: log) }.last
+            parameters["rgmanager_\(name.rawValue)_timeout"] = timeout.map(String.init)
+        }
+        return parameters
+    }
+
+    private static func checkIntervals(of element: ConfElement, log: ConversionLog) -> String? {
+        var settings: [Int?: Int] = [:]
+        for action in actions(for: .monitor, of: element) {
+            guard let seconds = action.peek("interval").flatMap(RgmanagerValue.seconds) else { continue }
+            action.accept("depth")
+            let depth = depth(of: action)
+            if depth == nil { settings = [:] }
+            settings[depth] = seconds
+        }
+        guard settings.count <= ConversionLimits.checkDepths else {
+            let problem = "<\(element.name)> has status checks of more than \(ConversionLimits.checkDepths) depths"
+            log.refuse(element.line, problem, remedy: "remove those that its agent does not know")
+            return nil
+        }
+        let words = settings.sorted { $0.key ?? -1 < $1.key ?? -1 }.map { "\($0.map(String.init) ?? "all")=\($1)" }
+        return words.isEmpty ? nil : words.joined(separator: " ")
+    }
+
+    /// Nil for an action that applies to all depths (`_get_actions_ccs` in rgmanager's reslist.c).
+    private static func depth(of action: ConfElement) -> Int? {
+        action.peek("depth").flatMap { $0.hasPrefix("*") ? nil : max(RgmanagerValue.number($0), 0) }
     }
 
     private static func actions(for operation: Operation.Name, of element: ConfElement) -> [ConfElement] {
@@ -73,7 +111,7 @@ enum OperationTranslation {
     }
 
     /// The shortest interval in the metadata of rgmanager's agent, up to a minute.
-    private static func monitorInterval(of type: ResourceType?) -> Int {
+    static func monitorInterval(of type: ResourceType?) -> Int {
         switch type {
         case .ip: 20
         case .fs, .script, .vm, .nfsserver: 30

@@ -58,7 +58,7 @@ struct QuorumDisk {
         disk.accept("label", "device", "votes", "interval", "tko", "master_wins")
         heuristics = disk.elements("heuristic").map { element in
             Heuristic(
-                words: (element.take("program") ?? "").split(separator: " ").map(String.init),
+                words: Self.words(of: element.take("program") ?? ""),
                 score: max(RgmanagerValue.number(element.take("score")), 1),
                 interval: max(RgmanagerValue.number(element.take("interval")), 1),
                 attempts: max(RgmanagerValue.number(element.take("tko")), 1),
@@ -67,6 +67,13 @@ struct QuorumDisk {
         }
         let configured = RgmanagerValue.number(disk.take("min_score"))
         minimumScore = configured > 0 ? configured : (heuristics.map(\.score).reduce(0, +) + 1) / 2
+    }
+
+    /// Without the redirections that only discard its output.
+    private static func words(of program: String) -> [String] {
+        let redirections: Set<Substring> = [">/dev/null", "1>/dev/null", "2>/dev/null", "&>/dev/null", "2>&1"]
+        let words = program.replacing("> /dev/null", with: ">/dev/null").split(separator: " ")
+        return words.filter { !redirections.contains($0) }.map(String.init)
     }
 
     /// Nil if a node can pass without any ping. Where the scores leave a doubt, the node passes.

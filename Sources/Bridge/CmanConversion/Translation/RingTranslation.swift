@@ -184,7 +184,7 @@ struct RingTranslation {
             let successor =
                 hasLostTieBreaker
                 ? "two_node replaces the quorum disk, and fencing decides which node survives a split"
-                : "a majority of the nodes replaces the quorum disk, so a lone survivor now stops its services"
+                : "a majority of the nodes' votes replaces the quorum disk, so \(costOfMajority)"
             log.note(.changed, disk.line, "\(successor); a quorum device (--qdevice) is the closer match")
             guard hasLostTieBreaker else { return [provider] }
         }
@@ -208,10 +208,18 @@ struct RingTranslation {
         return [provider, "expected_votes: \(conf.expectedVotes)"]
     }
 
+    private var costOfMajority: String {
+        let total = conf.nodes.reduce(0) { $0 + Int($1.votes) }
+        let vital = hasPlainVotes ? [] : conf.nodes.filter { 2 * Int($0.votes) >= total }.map(\.name)
+        guard !vital.isEmpty else { return "a lone survivor now stops its services" }
+        return "all services stop without \(Phrase.list(vital)), unless you make the votes equal"
+    }
+
     /// The algorithm `lms` has one vote fewer than there are nodes, as a disk has by default.
     private func quorumDevice(on host: String) -> [String] {
         if !hasPlainVotes, conf.nodes.contains(where: { $0.votes != 1 }) {
-            log.refuse(root.line, "a quorum device needs one vote for each node", remedy: "omit --qdevice")
+            let remedy = "convert a copy of the file with votes=\"1\" for each, or omit --qdevice"
+            log.refuse(root.line, "a quorum device needs one vote for each node", remedy: remedy)
         }
         log.note(.changed, disk?.line, "the quorum device on \(host) decides which side of a split survives")
         log.note(

@@ -62,8 +62,8 @@ struct ServiceTranslation {
         log.note(
             .changed,
             nil,
-            "a start or stop now fails after \(OperationTranslation.timeout) s, and a monitor after "
-                + "\(OperationTranslation.monitorTimeout) s; monitors make only the basic check of each agent"
+            "a start or stop now fails after \(OperationTranslation.timeout) s, and a native agent's monitor after "
+                + "\(OperationTranslation.monitorTimeout) s; it makes only the basic check"
         )
         log.note(
             .changed,

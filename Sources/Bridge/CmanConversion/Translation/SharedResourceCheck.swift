@@ -38,7 +38,8 @@ struct SharedResourceCheck {
             log.refuse(
                 resource.use.line,
                 "\(name) and \(other) share a volume group, but LVM-activate tags the group as a whole",
-                remedy: "merge the services, or give each a volume group of its own with vgsplit"
+                remedy: "merge the services, or give each a volume group of its own with vgsplit; "
+                    + "if clvmd manages the group, pass it to `convert` with --shared-vg"
             )
         } else {
             log.note(

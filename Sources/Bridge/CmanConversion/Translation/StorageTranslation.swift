@@ -49,7 +49,7 @@ struct StorageTranslation {
         needsLocks = host.isInUse || resources.contains { $0.role?.needsLocks == true }
         hasReplicas = resources.contains { $0.role == .replica }
         let devices =
-            resources.filter { $0.role == .mount }.compactMap { $0.source["device"] } + host.mounts.map(\.device)
+            resources.filter { $0.role == .mount }.compactMap { $0.source["device"] } + host.activeMounts.map(\.device)
         let mounted = devices.compactMap(LogicalVolume.init(device:))
         mountedVolumes = Set(mounted + mounted.map(\.wholeGroup))
         clusteredGroups = host.clusteredGroups.union(host.isMeasured ? [] : mounted.map(\.group))
@@ -91,7 +91,10 @@ struct StorageTranslation {
         for group in host.clusteredGroups.sorted() where exclusiveVolumes[group] == nil {
             demand(volume: LogicalVolume(group: group), on: nodes, above: [])
         }
-        let booted = host.mounts.compactMap { add($0) }
+        for mount in host.mounts where !mount.isAutomatic && !host.isMeasured {
+            log.note(.omitted, nil, "\(mount.directory) of /etc/fstab, which has the option noauto")
+        }
+        let booted = host.activeMounts.compactMap { add($0) }
         needs = services.map { needs(of: $0, besides: booted) }
         guard layers.count <= ConversionLimits.clones else {
             let problem = "needs more than \(ConversionLimits.clones) clones for its storage"
@@ -279,6 +282,8 @@ struct StorageTranslation {
 
     private func noteLocking() {
         log.note(.changed, nil, "no-quorum-policy is freeze, because GFS2 and lvmlockd cannot stop without quorum")
+        let stop = "a clone of the storage kills its remaining users when it stops, and a failed stop fences the node"
+        log.note(.changed, nil, stop)
         log.note(
             .task,
             nil,

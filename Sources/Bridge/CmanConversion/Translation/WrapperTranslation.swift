@@ -35,10 +35,15 @@ struct WrapperTranslation {
     private let log: ConversionLog
     /// What two services can run on one node. Pacemaker's probe for the one would stop that of the other.
     private var shared: Set<Subject> = []
+    /// By the index of a definition, which may have thousands of references and of actions.
+    private var actions: [Int: [String: String]] = [:]
 
     init(services: [RgmanagerService], nodes: [String], requested: Set<String>, log: ConversionLog) {
         self.requested = requested
         self.log = log
+        for type in requested.subtracting(services.flatMap(\.resources).map(\.use.name)).sorted() {
+            log.note(.task, nil, "--wrap \(type) has no effect, because no service has that type: check its spelling")
+        }
         var taken: [Subject: Set<Int>] = [:]
         for service in services {
             let permitted = nodes.indices.filter { service.mayRun(on: nodes[$0]) }
@@ -50,13 +55,22 @@ struct WrapperTranslation {
     }
 
     /// Nil for a resource that gets a native agent. `parent` is the resource that contains it.
-    func translate(_ resource: ResourceTree, below parent: ResourceTree?, in service: RgmanagerService)
+    mutating func translate(_ resource: ResourceTree, below parent: ResourceTree?, in service: RgmanagerService)
         -> AgentTranslation.Result?
     {
         guard let reason = reason(for: resource) else { return nil }
         let element = resource.definition
         log.note(.converted, element.line, "<\(element.name)> keeps its agent, under \(Self.agent.name): \(reason)")
-        let parameters = Self.parameters(of: resource.source, below: parent?.source, in: service.tree.name)
+        var parameters = Self.parameters(of: resource.source, below: parent?.source, in: service.tree.name)
+        let own = actions[element.source.index] ?? OperationTranslation.wrapperParameters(of: element, log: log)
+        actions[element.source.index] = own
+        parameters.merge(own) { $1 }
+        if resource.type == nil, element.actions["status"] == nil {
+            let text =
+                "the monitor runs every \(OperationTranslation.monitorInterval(of: nil)) s; "
+                + "shorten that if the agent's metadata asks for more frequent checks"
+            log.note(.changed, element.line, text)
+        }
         if resource.type == .vm {
             log.note(.changed, element.line, "a virtual machine under the wrapper is restarted instead of migrated")
         }
