@@ -77,6 +77,9 @@ package struct ShellAnswer: Equatable, Sendable {
     /// The end of the output. The validation of cluster.conf quotes the file, so lines with a password are left out.
     package var lastLines: String {
         let lines = output.split(whereSeparator: \.isNewline).filter { !$0.contains("passw") }
-        return String(lines.suffix(3).joined(separator: " ").suffix(400))
+        // After a failed start, cman's init script stops everything again, and reports each of those steps as OK.
+        let end = lines.lastIndex { $0.contains("FAILED") }.map { $0 + 1 } ?? lines.count
+        let rest = lines[end...].filter { !$0.contains("[  OK  ]") && !$0.hasPrefix("Stopping cluster") }
+        return String((lines[..<end] + rest).suffix(3).joined(separator: " ").suffix(400))
     }
 }

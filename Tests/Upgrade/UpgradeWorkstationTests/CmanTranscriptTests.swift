@@ -28,6 +28,13 @@ import Testing
         return answers
     }
 
+    @Test func theCauseOfAFailedStartIsNotLostInItsCleanup() {
+        let steps = ["Stopping cman", "Unloading kernel modules", "Unmounting configfs"].map { "   \($0)... [  OK  ]" }
+        let start = ["   Starting cman... Timed-out waiting for cluster", "[FAILED]", "Stopping cluster: "]
+        let answer = ShellAnswer(status: 1, output: (start + steps).joined(separator: "\r\n"))
+        #expect(answer.lastLines.hasSuffix("Timed-out waiting for cluster [FAILED]"))
+    }
+
     @Test(arguments: ["rhel4", "rhel5", "rhel6"]) func cmanTool(of generation: String) throws {
         var quorate: Set<Bool> = []
         for answer in try answers(to: "cman_tool status", of: generation) where answer.output.contains("Cluster-Member")

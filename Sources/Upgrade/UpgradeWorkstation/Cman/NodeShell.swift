@@ -24,28 +24,32 @@ struct NodeShell: Sendable {
         let reply = transport(Self.script(commands), isRepeatable, timeout)
         if case .failure(let obstacle) = reply { throw obstacle }
         guard let answers = reply.asText.flatMap(Self.answers), answers.count == commands.count else {
-            throw Obstacle(.stepFailed, "its shell gave no usable answer: check that it has head, od and tr")
+            throw Obstacle(.stepFailed, "its shell gave no usable answer: check that it has od, sed and tr")
         }
         return answers
     }
 
     /// It prints a reply as the agent does, with each status and output in hexadecimal, so that no output can pass for
-    /// one. The braces keep the shell from running a script that has arrived only in part.
+    /// one. The braces keep the shell from running a script that has arrived only in part. A shell variable cannot hold a
+    /// NUL, so that separates the outputs, and one pipeline encodes them all.
     ///
     /// Also like the agent, it names each command, and gives a sign of life every second.
     static func script(_ commands: [ShellCommand]) -> String {
         let runs = commands.map { command in
             let name = AgentProtocol.activityMarker + command.text.prefix { !$0.isNewline }
             return """
-                printf '\\n%s\\n' \(Shell.quoted(name))
-                out=$(eval \(Shell.quoted(command.script)) </dev/null 2>/dev/null)
-                all="$all,$(printf '%s:%s' $? "$out" | head -c \(outputLimit) | od -An -v -tx1 | tr -d ' \\n')"
+                printf '\\n%s\\n' \(Shell.quoted(name)) >&3
+                out=$(exec 3>&-; eval \(Shell.quoted(command.script)) </dev/null 2>/dev/null)
+                printf '\\000%.\(outputLimit)s' "$?:$out"
                 """
         }
         return """
-            { all=ok; case $PATH in *:/sbin:/usr/sbin) ;; *) PATH=$PATH:/sbin:/usr/sbin ;; esac; export PATH LC_ALL=C
+            { case $PATH in *:/sbin:/usr/sbin) ;; *) PATH=$PATH:/sbin:/usr/sbin ;; esac; export PATH LC_ALL=C
             (while sleep 1 >/dev/null && echo; do :; done) </dev/null 2>/dev/null & pulse=$!
+            ringbridge_run() { :
             \(runs.joined(separator: "\n"))
+            }
+            { all=ok$(ringbridge_run | od -An -v -tx1 | sed 's/ 00/,/g' | tr -d ' \\n'); } 3>&1
             { kill -9 $pulse; wait $pulse; } 2>/dev/null
             printf '\\n\(AgentProtocol.marker){"reply":{"text":{"_0":"%s"}}}\\n' "$all"; }
 
