@@ -502,8 +502,8 @@ Part.upgrade.tests(
 Part.upgrade.tests(
     "UpgradeWorkstation",
     [
-        "Applications", "CmanConversion", "CmanTools", "DaemonQueries", "EngineKit", "LinuxRuntime",
-        "PacemakerPreflight", "Reporting", "TestSupport",
+        "Applications", "CmanConversion", "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
+        "PacemakerPreflight", "Preflight", "Reporting", "TestSupport",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
     ]
 )

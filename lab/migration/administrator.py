@@ -12,8 +12,9 @@ from lab.driver.administrator import DIRECTORY
 from lab.driver.command import Command, Line
 from lab.driver.installation import HOOKS
 from lab.driver.server import Server
+from lab.driver.site import WORKSTATION
 from lab.migration.cases import Generation
-from lab.migration.configuration import CLUSTER_CONF, SPARE_HOSTS
+from lab.migration.configuration import CLUSTER_CONF, SPARE_HOSTS, public_address
 from lab.migration.site import Site
 
 PATIENT = 180
@@ -81,6 +82,8 @@ class Administrator:
             options.append("--bridge-host=root@bridge")
         elif site.case.is_bridged:
             options += [f"--spare-address={shape.legacy_address(host)}" for host in SPARE_HOSTS]
+        if site.case.gets_quorum_device:
+            options.append(f"--qdevice={public_address(WORKSTATION)}")
         expect(self.call("plan", *options), method="bridge" if site.case.is_bridged else "cutover")
         expect(self.call("apply", DIRECTORY, "--dry-run"), event="dry-run")
 

@@ -52,6 +52,9 @@ class Case:
     course: Course
     has_bridge_host: bool = False
     """Otherwise the bridge runs on upgraded nodes."""
+    has_heavy_node: bool = False
+    """node1 has two votes."""
+    gets_quorum_device: bool = False
     has_storage: bool = False
     """The services are PostgreSQL and Apache on HA-LVM. The remaining settings need that."""
     variant: Variant = Variant.PLAIN
@@ -66,6 +69,8 @@ class Case:
         return (
             f"{self.nodes} nodes of {self.generation}, {self.course}"
             + ", with a host for the bridge" * self.has_bridge_host
+            + ", with two votes for node1" * self.has_heavy_node
+            + ", to a quorum device" * self.gets_quorum_device
             + ", with HA-LVM" * self.has_storage
             + "".join(f", {mistake.name} on the {which} node" for which, mistake in mistakes.items() if mistake)
         )
@@ -113,6 +118,8 @@ CASES = {
     "separate-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_bridge_host=True),
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
+    "rhel6-votes": Case(Generation.RHEL6, 3, Course.UPGRADE, has_heavy_node=True),
+    "cutover-quorum-device": Case(Generation.RHEL6, 2, Course.UPGRADE, gets_quorum_device=True),
     "rhel6-lost-quorum": Case(Generation.RHEL6, 3, Course.LOST_QUORUM),
     # With four nodes, two old ones are left at the handover.
     "four-cutover-rollback": Case(Generation.RHEL6, 4, Course.ROLLBACK),

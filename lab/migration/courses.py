@@ -1,5 +1,6 @@
 """What happens in each case, from the plan to the end."""
 
+import re
 from collections.abc import Callable
 from functools import partial
 from typing import assert_never
@@ -14,6 +15,11 @@ from lab.migration.administrator import IMPATIENT, Administrator, Stuck, expect,
 from lab.migration.cases import Course
 
 CLUSTER_NETWORK = 0
+QNETD = "/usr/bin/corosync-qnetd -f -s off -S lock_file=/run/qnetd,local_socket_file=/run/qnetd.sock"
+CERTIFICATE = (
+    "d=/etc/corosync/qdevice/net/nssdb; mkdir -p $d; certutil -N --empty-password -d $d;"
+    "certutil -S -x -n 'Cluster Cert' -s CN=lab -t u,u,u -z /etc/machine-id -d $d"
+)
 
 Stage = Callable[[Administrator], Line]
 """Takes the upgrade to its next hold, and returns the driver's last line."""
@@ -39,9 +45,25 @@ def follow(administrator: Administrator) -> None:
         administrator.checkpoint(upgraded=False, crossings=2)
     else:
         expect(administrator.drive("apply", "--past-point-of-no-return"), outcome="upgraded")
-        expect(administrator.drive("finish"), outcome="finished")
+        _finish(administrator)
         administrator.checkpoint(upgraded=True, crossings=1)
     administrator.take_inventory()
+
+
+def _finish(administrator: Administrator) -> None:
+    """A quorum device is set up only once the driver has asked for that."""
+    site = administrator.site
+    case = site.case
+    if case.gets_quorum_device:
+        expect(administrator.drive("finish"), outcome="failed")
+        site.workstation.start_program("qnetd", QNETD)
+        for node in site.servers.values():
+            site.shell(node, CERTIFICATE)
+    expect(administrator.drive("finish"), outcome="finished")
+    votes = case.nodes + case.has_heavy_node + case.gets_quorum_device * (case.nodes - 1)
+    for node in site.servers.values():
+        if not re.search(rf"Total votes: +{votes}\b", status := site.shell(node, "corosync-quorumtool").text):
+            raise Stuck(f"{node.host.name} should count {votes} votes: {status}")
 
 
 def _stages(administrator: Administrator) -> tuple[Stage, Stage | None]:

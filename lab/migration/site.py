@@ -119,7 +119,8 @@ class Site(Cluster):
 
     def cluster_conf(self) -> str:
         """The old cluster's first configuration."""
-        return configuration.cluster_conf(self.shape)
+        text = configuration.cluster_conf(self.shape)
+        return text.replace(' votes="1"', ' votes="2"', 1) if self.case.has_heavy_node else text
 
     def keep_doing(self, task: Callable[[], None]) -> None:
         """Repeats a task until the end of the run."""

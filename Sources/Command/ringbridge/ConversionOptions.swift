@@ -21,11 +21,15 @@ struct ConversionOptions: ParsableArguments {
     )
     var fencing: String?
 
-    var isEmpty: Bool { wrap.isEmpty && fencing == nil }
+    @Option(help: ArgumentHelp("From cman: replace the quorum disk with this corosync-qnetd.", valueName: "host"))
+    var qdevice: String?
+
+    var isEmpty: Bool { wrap.isEmpty && fencing == nil && qdevice == nil }
 
     func read() throws -> ConversionRequest {
         var request = ConversionRequest()
         request.wrappedTypes = Set(wrap)
+        request.quorumDevice = qdevice
         request.fencing = try fencing.map {
             try ClusterConf(text: ConfigurationFile.text(of: $0), file: $0, isOnTotem: true)
         }
@@ -47,16 +51,10 @@ struct SiteOptions: ParsableArguments {
     @Option(help: ArgumentHelp("For a cluster.conf: a volume group that clvmd manages.", valueName: "name"))
     var sharedVg: [String] = []
 
-    @Option(
-        help: ArgumentHelp("For a cluster.conf: replace the quorum disk with this corosync-qnetd.", valueName: "host")
-    )
-    var qdevice: String?
-
-    var isEmpty: Bool { fstab == nil && sharedVg.isEmpty && qdevice == nil }
+    var isEmpty: Bool { fstab == nil && sharedVg.isEmpty }
 
     func add(to request: inout ConversionRequest) throws {
         request.storage.mounts = try fstab.map { HostStorage.mounts(in: try ConfigurationFile.text(of: $0)) } ?? []
         request.storage.clusteredGroups = Set(sharedVg)
-        request.quorumDevice = qdevice
     }
 }

@@ -66,12 +66,19 @@ package enum ConfigurationEdit {
         return lines.text
     }
 
-    /// The file of a ring that has only the nodes `ids`. With `two_node`, the first stays quorate while the second
-    /// joins.
+    /// The file of a ring that has only the nodes `ids`, with one vote each. With `two_node`, the first stays quorate
+    /// while the second joins.
     package static func keeping(_ ids: Set<UInt32>, in text: String, _ conf: CorosyncConf) -> String {
-        guard ids.count < conf.nodes.count, let quorum = conf.root.section("quorum") else { return text }
+        guard let quorum = conf.root.section("quorum") else { return text }
         var lines = ConfigurationLines(text)
-        for (section, node) in zip(conf.nodeSections, conf.nodes) where !ids.contains(node.id) { lines.remove(section) }
+        for (section, node) in zip(conf.nodeSections, conf.nodes) {
+            if !ids.contains(node.id) {
+                lines.remove(section)
+            } else if node.votes != 1 {
+                lines.set("quorum_votes", "1", in: section)
+            }
+        }
+        if let device = quorum.section("device") { lines.remove(device) }
         lines.set("expected_votes", nil, in: quorum)
         for key in ["two_node", "wait_for_all"] { lines.set(key, ids.count == 2 ? "1" : nil, in: quorum) }
         return lines.text

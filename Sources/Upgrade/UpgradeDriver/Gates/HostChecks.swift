@@ -27,10 +27,11 @@ extension GateEvaluation {
     }
 
     /// For hosts whose former firewall is no guide. `udpPorts` are by host.
-    func firewalls(passing udpPorts: [String: [UInt16]]) -> [Obstacle] {
+    func firewalls(passing udpPorts: [String: [UInt16]], usesDLM: Bool) -> [Obstacle] {
         site.ask(.readHostSetup, on: udpPorts.keys.sorted(), for: \.asHostSetup).flatMap { answer in
             [answer].obstacles { setup in
-                setup.faults(comparedTo: nil, usesDLM: false, openedByDriver: [], udpPorts: udpPorts[answer.node] ?? [])
+                let ports = udpPorts[answer.node] ?? []
+                return setup.faults(comparedTo: nil, usesDLM: usesDLM, openedByDriver: [], udpPorts: ports)
                     .map { Self.incomplete($0, .firewall) }
             }
         }

@@ -21,7 +21,7 @@ enum CmanCheck: Sendable, Equatable {
     case validation(Int), takeover(Int), stoppedByRgmanager(Int), monitored(Int), serving(Int)
     case portsOnTrial(Int), portsAfterReturn(Int), mounted(Int), data(Int), convertedData(Int)
     case stoppedByPacemaker(Int), startedByRgmanager(Int)
-    case fenceDevices, storageReleased, oldNodesPresent, quorumDiskVotes
+    case fenceDevices, storageReleased, oldNodesPresent, quorumDiskVotes, quorumDeviceSetUp, quorumDeviceVotes
     /// Those of a handover, or else all.
     case replicasInSync(Int?)
     /// The services that have waited for a node.
@@ -72,6 +72,8 @@ enum CmanCheck: Sendable, Equatable {
         case .storageReleased: .storageReleased
         case .oldNodesPresent: .oldNodesPresent
         case .quorumDiskVotes: .quorumDisk
+        case .quorumDeviceSetUp: .certificates
+        case .quorumDeviceVotes: .clusterHealthy
         case .replicasInSync: .replication
         case .resumed: .servicesRun
         }
@@ -98,6 +100,8 @@ extension GateEvaluation {
         case .storageReleased: return storage.locksOnOldNodes()
         case .oldNodesPresent: return storage.fencedOldNodes()
         case .quorumDiskVotes: return sides.missingDiskVotes()
+        case .quorumDeviceSetUp: return sides.missingDeviceSetup(site: site)
+        case .quorumDeviceVotes: return sides.missingDeviceVotes()
         case .replicasInSync(let index):
             return storage.lag(
                 of: index.map { state.storage(of: $0).replicas } ?? state.migration.replicas,
@@ -148,7 +152,8 @@ extension GateEvaluation {
         case .stackStopped(let node): return sides.presence(of: node)
         case .system(let node): return sides.wrongSystem(on: node)
         case .prerequisites(let node): return sides.missingPackages(on: node)
-        case .firewall(let node): return firewalls(passing: state.ports(neededBy: node))
+        case .firewall(let node):
+            return firewalls(passing: state.ports(neededBy: node), usesDLM: state.migration.lockHandover != nil)
         case .joinedRing(let node): return sides.ringMembership(of: node)
         case .joinedPacemaker(let node): return sides.pacemakerMembership(of: node)
         case .joinedCman(let node): return sides.membership(of: state.oldNodes + [node])

@@ -128,8 +128,9 @@ package struct Migration: Codable, Sendable {
 
     // A plan of release ccf11bb has none of the rest.
 
-    /// corosync.conf without the setting that only the bridge needs.
+    /// corosync.conf without the setting that only the bridge needs, or with the votes that a cutover postpones.
     package var finalRing: UpgradePlan.File?
+    package var startsQuorumDevice: Bool?
     package var ports: Ports?
     /// What `plan` has added to the CIB for the time of the upgrade.
     package var temporarySettings: [CIBChange]?

@@ -74,17 +74,20 @@ extension MigrationState {
             let actions = bridgeHosts.reversed().flatMap(\.removal)
             steps.append(Step(.retire, "stop and remove the bridge", gates: [gate], actions: actions))
         }
-        if let file = migration.finalRing {
-            let unedited = GateDefinition(.next, [.clusterHealthy, .clusterConf])
-            let actions = Action.each(.write([file]), on: newNodes) + Action.each(.reload, on: newNodes.suffix(1))
-            let title = "remove the bridge's setting from corosync.conf"
-            steps.append(Step(.write, title, gates: [unedited], actions: actions))
-        }
+        if let file = migration.finalRing { steps.append(writing(file)) }
         var changes = (migration.safeguards ?? []).map { NodeChange.set(CIBChange($0, nil)) }
         changes += (migration.temporarySettings ?? []).map { .migration(.withdraw($0)) } + [.migration(.removeHold)]
         let actions = changes.flatMap { Action.each($0, on: newNodes.suffix(1)) }
         steps.append(Step(.restore, "remove the default that holds the resources", gates: [gate], actions: actions))
         return steps + [release]
+    }
+
+    private func writing(_ ring: UpgradePlan.File) -> Step {
+        let reload = Action.each(.write([ring]), on: newNodes) + Action.each(.reload, on: newNodes.suffix(1))
+        guard migration.startsQuorumDevice != true else { return addingQuorumDevice(after: reload) }
+        let change = plan.method == .bridge ? "remove the bridge's setting from" : "put the configured votes into"
+        let unedited = GateDefinition(.next, [.clusterHealthy, .clusterConf])
+        return Step(.write, "\(change) corosync.conf", gates: [unedited], actions: reload)
     }
 }
 

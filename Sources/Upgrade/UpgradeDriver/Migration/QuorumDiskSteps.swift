@@ -23,6 +23,16 @@ extension MigrationState {
         step.purpose = .rollback
         return [step]
     }
+
+    /// From the reload until the device votes, the quorum needs every node.
+    func addingQuorumDevice(after reload: [Action]) -> Step {
+        // An interrupted attempt may have left the device running on only some nodes, which counts as unhealthy.
+        let health: [CmanCheck] = progress.hasStarted(.write) ? [] : [.clusterHealthy]
+        let ready = GateDefinition(.next, health + [.clusterConf, .quorumDeviceSetUp])
+        let start = [.enable([.quorumDevice]), .start([.quorumDevice])].flatMap { Action.each($0, on: newNodes) }
+        let voting = Action.wait(GateDefinition(.next, [.quorumDeviceVotes]))
+        return Step(.write, "add the quorum device", gates: [ready], actions: reload + start + [voting])
+    }
 }
 
 extension MigrationSnapshot {
@@ -31,5 +41,27 @@ extension MigrationSnapshot {
         let votes = state.oldNodes.compactMap { survey.cman[$0.name]?.membership?.votes }
         guard !votes.contains(where: { $0 > state.votesOfOldSide }) else { return [] }
         return [Obstacle(Problem(.noMargin, "cman does not count the votes of the quorum disk: read qdiskd's log"))]
+    }
+
+    func missingDeviceSetup(site: any UpgradeSite) -> [Obstacle] {
+        let missing = cluster.obstacles(on: state.newNodes) { _, report in
+            report[.quorumDevice].isInstalled
+                ? [] : [Obstacle(.wrongSystem, "has no corosync-qdevice: install it").final]
+        }
+        guard missing.isEmpty else { return missing }
+        return site.ask(.readHostSetup, on: state.newNodes.map(\.name), for: \.asHostSetup).obstacles { setup in
+            let text =
+                "has no readable certificates for the quorum device in \(HostSetup.certificateDirectory): "
+                + "create them with corosync-qdevice-net-certutil"
+            return [.readable, .oldFormat].contains(setup.certificates) ? [] : [Obstacle(.wrongSystem, text).final]
+        }
+    }
+
+    func missingDeviceVotes() -> [Obstacle] {
+        cluster.obstacles(on: state.newNodes) { _, report in
+            guard report.observed.corosync.value?.quorum?.total ?? 0 <= state.plan.nodes.count else { return [] }
+            let text = "lacks the quorum device's votes, so no node may fail: see `corosync-qdevice-tool -s` there"
+            return [Obstacle(Problem(.quorumDevice, text))]
+        }
     }
 }

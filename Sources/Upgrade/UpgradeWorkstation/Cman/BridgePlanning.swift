@@ -49,12 +49,7 @@ extension MigrationPlanner {
         }
         let hasStandby = migration.bridgeHosts.count == Self.hostCount
         migration.ports?.bridge = [conf.port] + (hasStandby ? [StandbySettings.defaultPort] : [])
-        let final = ConfigurationEdit.removingKnetMTU(UpgradeCautions.safeKnetMTU, from: ringText, ring)
-        migration.finalRing = try planner.directory.store(
-            Array(final.utf8),
-            as: "corosync-final.conf",
-            for: UpgradePlan.configurationPath
-        )
+        try storeFinalRing(ConfigurationEdit.removingKnetMTU(UpgradeCautions.safeKnetMTU, from: ringText, ring))
         // The bridge has copies of its own, so that /etc/corosync of a separate host stays as it is.
         let ownRing = ConfigurationEdit.settingKeyFile(NodePaths.bridgeKey, in: ringText, ring)
         migration.bridgeFiles = try [

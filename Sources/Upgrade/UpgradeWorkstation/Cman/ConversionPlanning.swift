@@ -1,12 +1,10 @@
 import BridgeConfiguration
 import BridgePreflight
-import ClusterServices
 import CmanConversion
 import CmanTools
 import Configuration
 import DaemonQueries
 import Glibc
-import Preflight
 import Reporting
 import UpgradeAgent
 import UpgradeDriver
@@ -49,7 +47,7 @@ extension MigrationPlanner {
         guard request.migration.conversion == ConversionRequest() else {
             planner.fail(
                 "options",
-                "--wrap and --fencing have no effect with --converted",
+                "--wrap, --fencing and --qdevice have no effect with --converted",
                 remedy: "pass them to `ringbridge convert`"
             )
             return [:]
@@ -97,37 +95,6 @@ extension MigrationPlanner {
             let remedy = "run `ringbridge convert` on an edited copy, and pass the completed result with --converted"
             planner.note("conversion", "cluster.conf cannot be converted as it is", remedy: remedy)
             throw error
-        }
-    }
-
-    private func planRings(_ text: String, _ ring: CorosyncConf, key: [UInt8]) throws {
-        let file = path(of: .corosyncConf)
-        let listed = Set(ring.nodes.map { "\($0.name) (\($0.id))" })
-        let members = plan.nodes.map { "\($0.name) (\($0.id))" }
-        if listed != Set(members) || !ring.hasVoteQuorum {
-            let remedy = "use votequorum, and the names and ids \(Phrase.commaList(members))"
-            planner.fail("files", "\(file) does not describe this cluster", remedy: remedy)
-        }
-        let hasDevice = ring.root.section("quorum")?.section("device") != nil
-        let isPlain =
-            ring.nodes.allSatisfy { $0.votes == 1 } && ring.quorumOptions.twoNode == (ring.nodes.count == 2)
-            && Int(ring.expectedVotes) == ring.nodes.count
-        if hasDevice || plan.method == .cutover && !isPlain {
-            planner.fail(
-                "quorum",
-                "with the quorum settings of \(file), the ring could lose quorum while it grows",
-                remedy:
-                    "until the end, use one vote for each node, two_node for two, and no device; "
-                    + "pass that with --converted"
-            )
-        }
-        migration.ports = Migration.Ports(ring: ConfigurationEdit.links(of: ring).map { ring.port &+ UInt16($0) })
-        let keyFile = try planner.directory.store(key, as: "authkey", for: ring.keyPath, isSecret: true)
-        migration.rings = try (1...plan.nodes.count).map { count in
-            let ids = Set(plan.nodes.prefix(plan.method == .bridge ? .max : count).map(\.id))
-            let bytes = Array(ConfigurationEdit.keeping(ids, in: text, ring).utf8)
-            let name = "corosync-\(ids.count).conf"
-            return [try planner.directory.store(bytes, as: name, for: UpgradePlan.configurationPath), keyFile]
         }
     }
 

@@ -26,7 +26,16 @@ extension MigrationPlanner {
         hostStorage.isMeasured = true
         planLocks()
         planQuorumDisk()
-        refuseReplicaScripts()
+        // Its remedy would not help then.
+        if !hasLocksOnReplica { refuseReplicaScripts() }
+    }
+
+    private var hasLocksOnReplica: Bool {
+        guard migration.lockUsers != nil else { return false }
+        let devices = surveys.values.flatMap(\.mounted).map(\.device) + hostStorage.mounts.map(\.device)
+        let neighbours = document.services.filter(\.needsLocks).flatMap(\.resources)
+        return neighbours.contains { [.replica, .replicaScript].contains($0.storageRole) }
+            || devices.contains { $0.hasPrefix("/dev/drbd") } || surveys.values.contains(where: \.hasTwoPrimaries)
     }
 
     /// DRBD's init script may stop only when its node leaves, and only `<drbd>` tells which resources to watch.
@@ -100,13 +109,7 @@ extension MigrationPlanner {
         for (name, survey) in surveys { migration.nodes[name]?.locking = survey.locking }
         let directories = Set(hostStorage.mounts.map(\.directory) + configuredMounts)
         migration.lockUsers = directories.sorted().map(CmanReport.lockUser(at:)) + [CmanReport.volumeDaemon]
-        let onReplica = surveys.values.flatMap(\.mounted).map(\.device) + hostStorage.mounts.map(\.device)
-        let hasReplicas = document.services.contains {
-            $0.needsLocks && $0.resources.contains { $0.storageRole == .replica }
-        }
-        if hasReplicas || onReplica.contains(where: { $0.hasPrefix("/dev/drbd") })
-            || surveys.values.contains(where: \.hasTwoPrimaries)
-        {
+        if hasLocksOnReplica {
             planner.fail(
                 "storage",
                 "the clustered storage is on DRBD, which the driver moves only with one primary and without the DLM",

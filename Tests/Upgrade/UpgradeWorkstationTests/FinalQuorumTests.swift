@@ -1,0 +1,31 @@
+import Configuration
+import Preflight
+import Testing
+
+@testable import UpgradeWorkstation
+
+@Suite struct FinalQuorumTests {
+    private static let device = "device {\nmodel: net\nnet {\nhost: 192.0.2.9\nalgorithm: lms\n}\n}"
+
+    @Test(arguments: [
+        ([1, 1], "two_node: 1", FinalQuorum.plain), ([1, 1, 1], "", .plain), ([5, 5, 5], "", .equalVotes),
+        ([1, 1], "", .reloadable), ([1, 1], device, .reloadable), ([1, 1, 1], device, .reloadable),
+        ([1, 1, 1, 1, 2], "expected_votes: 4", .reloadable), ([1, 1, 4], "", .needsRestart),
+        ([1, 1, 1], "expected_votes: 6", .needsRestart),
+    ])
+    func theRingGrowsWithOneVoteForEachNode(votes: [Int], settings: String, expected: FinalQuorum) throws {
+        let nodes = zip(1..., votes).map { "node {\nring0_addr: 192.0.2.\($0)\nnodeid: \($0)\nquorum_votes: \($1)\n}" }
+        let text = """
+            totem {\nversion: 2\ncluster_name: shop\ntransport: knet\n}
+            nodelist {\n\(nodes.joined(separator: "\n"))\n}
+            quorum {\nprovider: corosync_votequorum\n\(settings)\n}
+
+            """
+        let ring = try CorosyncConf(text: text, file: "")
+        #expect(FinalQuorum(ring) == expected)
+        for count in 1...UInt32(votes.count) {
+            let part = try CorosyncConf(text: ConfigurationEdit.keeping(Set(1...count), in: text, ring), file: "")
+            #expect(FinalQuorum(part) == .plain && part.nodes.count == count)
+        }
+    }
+}
