@@ -11,6 +11,7 @@ from pathlib import Path
 from lab.conversion.expected import Cluster
 from lab.conversion.files import CASES, ROOTS, check_commands, check_corosync_conf, convert
 from lab.conversion.judge import Judge
+from lab.conversion.nodes import plan
 from lab.conversion.simulation import Fault, require
 from lab.schedulers.tools import Pacemaker
 
@@ -28,6 +29,7 @@ def _options() -> argparse.Namespace:
         action="store_true",
         help="run the pcs commands too, which adds stub scripts and our agents to the roots",
     )
+    parser.add_argument("--plan", action="store_true", help="run `upgrade plan` too, on modelled nodes")
     options = parser.parse_args()
     options.root = [root.resolve() for root in options.root or ROOTS]
     if os.geteuid() != 0:
@@ -60,6 +62,8 @@ def _judge(path: Path, options: argparse.Namespace, work: Path) -> tuple[str, st
                 check_commands(cib, (output / "pcs-commands.sh").read_text(), installer, pacemaker)
     except Fault as fault:
         return "wrong", f"{stage}: {fault}"
+    if options.plan and (result := plan(cluster, path, work / "nodes")).returncode:
+        return "refused", f"by `plan`:\n{result.stdout}{result.stderr}"
     return "correct", ""
 
 

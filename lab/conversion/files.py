@@ -24,10 +24,13 @@ for file; do [ -e "$file" ] || install -D /tmp/script "$file"; done
 """
 
 
+def program() -> str:
+    return os.environ.get("RINGBRIDGE") or str(BUILD / "ringbridge")
+
+
 def convert(path: Path, output: Path) -> subprocess.CompletedProcess[str]:
-    program = os.environ.get("RINGBRIDGE") or str(BUILD / "ringbridge")
     return subprocess.run(
-        [program, "convert", str(path), "--output", str(output)], capture_output=True, text=True, check=False
+        [program(), "convert", str(path), "--output", str(output)], capture_output=True, text=True, check=False
     )
 
 

@@ -35,7 +35,7 @@ class Judge:
             self._check_dependency(service)
 
     def _check_fencing(self) -> None:
-        is_race = self.cluster.has_quorum_disk and len(self.cluster.nodes) == 2
+        is_race = len(self.cluster.nodes) == 2
         expected = {node: self.cluster.levels(node) or [[CONFIRMATION]] for node in self.cluster.nodes}
         needs_delay = is_race and not any(cut.delay for levels in expected.values() for cuts in levels for cut in cuts)
         delayed = []
@@ -43,7 +43,7 @@ class Judge:
             levels = self.cib.findall(f".//fencing-level[@target='{node}']")
             devices = [level.attrib["devices"].split(",") for level in sorted(levels, key=lambda e: e.attrib["index"])]
             found = [[self._cut(name, node, is_alone=len(names) == 1) for name in names] for names in devices]
-            if is_race:
+            if is_race and self.cluster.has_quorum_disk:
                 found = [[cut for cut in cuts if cut.agent != "fence_heuristics_ping"] for cuts in found]
             if needs_delay:
                 delayed.append(any(cut.delay for cuts in found for cut in cuts))
@@ -67,12 +67,13 @@ class Judge:
         # Pacemaker splits the reboot of a level with several devices into `off` and `on`.
         stays_off = values.get("pcmk_reboot_action" if is_alone else "pcmk_on_action") == "off"
         unfences = pairs(device, "meta_attributes").get("provides") == "unfencing"
+        delays = dict(entry.rpartition(":")[::2] for entry in values.get("pcmk_delay_base", "").split(";"))
         return Cut(
             agent=device.attrib["type"],
             address=values.get("ipaddr"),
             password=values.get("passwd"),
             plug=plugs.get(node, values.get("port")),
-            delay=atoi(values.get("pcmk_delay_base")),
+            delay=atoi(delays.get(node, delays.get(""))),
             stays_off=stays_off or (unfences and not is_alone),
         )
 

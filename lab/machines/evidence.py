@@ -20,6 +20,8 @@ class Kind(StrEnum):
     HARMLESS_FAULT = (
         "harmless-fault"  # a fault that the node must survive, so the judge still counts the node as healthy
     )
+    FENCED = "fenced"  # a fence agent has switched the node's outlet off
+    KILLED = "killed"  # the scenario has killed the driver in this step
     STEP_FAILED = "step-failed"
     STARVED = "starved"  # the host did not run the laboratory for a while
     SPOILED = "spoiled"

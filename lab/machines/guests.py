@@ -31,10 +31,13 @@ class Guests:
         self.switch = switch
         self.nodes = []
         for number in range(1, plan.nodes + 1):
-            disks = [self._data_disk(f"node{number}"), self._disk("sbd.disk", _SBD_DISK_SIZE)]
+            disks = self._disks(f"node{number}")
             self.nodes.append(Machine(f"node{number}", number, directory, recorder, switch, plan.rings, disks))
         self.writers = self.nodes
         self._inspector = Machine("inspector", 0, directory, recorder, switch, 0, [directory / "inspected.disk"])
+
+    def _disks(self, node: str) -> list[Path]:
+        return [self._data_disk(node), self._disk("sbd.disk", _SBD_DISK_SIZE)]
 
     def _data_disk(self, node: str) -> Path:
         return self._disk("data.disk", _DATA_DISK_SIZE)

@@ -18,6 +18,7 @@ CACHE = REPOSITORY / ".build/machines"
 LIBRARIES = "usr/lib/x86_64-linux-gnu"
 COROSYNC2_SHIM = REPOSITORY / "lab/corosync2.c"
 COROSYNC2_DROP_IN = HERE / "corosync2.conf"
+CHKCONFIG = REPOSITORY / "lab/migration/guest/chkconfig"
 
 OLD_SUITE = "bookworm"
 NEW_SUITE = "trixie"
@@ -40,8 +41,12 @@ GUEST_PACKAGES = (
     *("corosync", "pacemaker", "pacemaker-cli-utils", "pacemaker-resource-agents", "resource-agents"),
     *("sbd", "dlm-controld", "gfs2-utils", "lvm2", "lvm2-lockd", "openssh-server"),
     *("drbd-utils", "nfs-kernel-server", "e2fsprogs", "firewalld", "iptables"),
+    *("iputils-ping", "iputils-arping", "libxml2-utils", "xsltproc", "gawk"),
 )
-FENCE_SBD_PACKAGE = {OLD_SUITE: "fence-agents", NEW_SUITE: "fence-agents-sbd"}
+FENCE_PACKAGES = {
+    OLD_SUITE: ("fence-agents",),
+    NEW_SUITE: ("fence-agents-sbd", "fence-agents-dummy", "fence-agents-heuristics-ping"),
+}
 EXCLUDED_PATHS = (
     "/usr/share/man/*",
     "/usr/share/locale/*",
@@ -124,23 +129,33 @@ def prepare_host() -> None:
 
 def image(suite: str, corosync2: Path | None = None) -> Image:
     """Returns the image of a Debian release, in which the corosync 2 under the given prefix replaces Debian's corosync."""
+    if not corosync2:
+        return _image(suite, suite, [], lambda _: None)
+    sources = [COROSYNC2_SHIM, COROSYNC2_DROP_IN, *_corosync2_files(corosync2)]
+    return _image(f"{suite}-corosync2", suite, sources, lambda root: _install_corosync2(corosync2, root))
+
+
+def cman_image(daemons: Path) -> Image:
+    """Returns the old release with the files of RHEL 6's cluster suite, which must be built for that release."""
+    if not (daemons / "etc/init.d/cman").is_file():
+        raise SetupError(f"{daemons} has no etc/init.d/cman; see docs/internals/machines.md")
+    sources = [CHKCONFIG, *daemons.rglob("*")]
+    return _image(f"{OLD_SUITE}-cman", OLD_SUITE, sources, lambda root: _install_cman(daemons, root))
+
+
+def _image(name: str, suite: str, sources: list[Path], install: Callable[[Path], None]) -> Image:
+    """`install` adds `sources` to a root directory."""
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(CACHE / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        options = [f"--include={','.join((*GUEST_PACKAGES, FENCE_SBD_PACKAGE[suite]))}"]
+        options = [f"--include={','.join((*GUEST_PACKAGES, *FENCE_PACKAGES[suite]))}"]
         options += [f"--dpkgopt=path-exclude={path}" for path in EXCLUDED_PATHS]
         tree = _cached(f"{suite}.tree", _digest(options), lambda target: _bootstrap(suite, options, target))
 
-        name = f"{suite}-corosync2" if corosync2 else suite
-        sources = [Path(__file__), *(HERE / "guest").rglob("*")]
-        if corosync2:
-            sources += [COROSYNC2_SHIM, COROSYNC2_DROP_IN, *_corosync2_files(corosync2)]
-        contents = [
-            f"{path.name} {hashlib.sha256(path.read_bytes()).hexdigest()}" for path in sorted(sources) if path.is_file()
-        ]
-        disk = _cached(
-            f"{name}.disk", _digest([tree.name, *contents]), lambda target: _make_disk(tree, corosync2, target)
-        )
+        files = sorted(path for path in (Path(__file__), *(HERE / "guest").rglob("*"), *sources) if path.is_file())
+        contents = [f"{path.name} {hashlib.sha256(path.read_bytes()).hexdigest()}" for path in files]
+        digest = _digest([tree.name, *contents])
+        disk = _cached(f"{name}.disk", digest, lambda target: _make_disk(tree, install, target))
     return Image(name, tree, disk)
 
 
@@ -179,7 +194,7 @@ def _bootstrap(suite: str, options: list[str], target: Path) -> None:
     )
 
 
-def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
+def _make_disk(tree: Path, install: Callable[[Path], None], target: Path) -> None:
     root = target.with_name("root")
     _run("cp", "--archive", "--reflink=auto", tree, root)
     _run("cp", "--recursive", "--no-target-directory", HERE / "guest", root)
@@ -205,9 +220,17 @@ def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
     for verb, units in (("disable", DISABLED_UNITS), ("mask", MASKED_UNITS), ("enable", ("lab-boot", "lab-agent"))):
         _run("chroot", root, "systemctl", "--root=/", verb, *units)
 
-    if corosync2:
-        _install_corosync2(corosync2, root)
+    install(root)
     _run("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-E", "lazy_itable_init=0", "-d", root, target, "2G")
+
+
+def _install_cman(daemons: Path, root: Path) -> None:
+    # Each change of cluster.conf reads all fence agents.
+    unused = [path for path in root.glob("usr/sbin/fence_*") if path.name != "fence_dummy"]
+    _remove(*unused, *root.glob("usr/sbin/crm*"), root / "usr/sbin/cibadmin", root / "usr/share/cluster")
+    _remove(root / "etc/corosync/corosync.conf", root / "etc/lvm", *root.glob("usr/lib/udev/rules.d/*lvm*"))
+    _run("cp", "--archive", "--remove-destination", "--no-target-directory", daemons, root)
+    _run("install", CHKCONFIG, root / "usr/sbin")
 
 
 def _corosync2_files(prefix: Path) -> list[Path]:

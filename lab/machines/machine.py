@@ -51,6 +51,7 @@ class Machine:
     ) -> None:
         self.name = name
         self.number = number
+        self.root_disk = directory / f"{name}.root"
         self._directory = directory
         self._recorder = recorder
         self._switch = list(switch)
@@ -76,7 +77,7 @@ class Machine:
 
     async def boot(self, image: Image, keeps_disk: bool = False) -> None:
         """Boots a fresh installation of the image, or the one that it ran before, and returns when it accepts commands."""
-        root = self._directory / f"{self.name}.root"
+        root = self.root_disk
         if not keeps_disk:
             root.unlink(missing_ok=True)
         (console, console_out), (replies, replies_out), (records, records_out) = os.pipe(), os.pipe(), os.pipe()
@@ -93,7 +94,7 @@ class Machine:
             ),
             *("uml_dir=uml", f"hostfs={self._directory / 'share'}", f"ubda={root.name},{image.disk}"),
             # The flag c shares a disk: the kernel does not lock its file.
-            *(f"ubd{letter}c={disk}" for letter, disk in zip("bc", self._disks, strict=False)),
+            *(f"ubd{letter}c={disk}" for letter, disk in zip("bcd", self._disks, strict=False)),
             *(
                 "con=null",
                 "con0=null,fd:1",

@@ -15,7 +15,7 @@ from lab.machines.guests import Guests
 from lab.machines.machine import Machine, Reply
 
 _NAME = "workstation"
-_NUMBER = 254
+WORKSTATION_NUMBER = 254
 # It only tells the laboratory which node to upgrade.
 _HOOK = "#!/bin/sh\nprintf '%s\\n' \"$1\" > {}\n"
 
@@ -47,7 +47,8 @@ class Workstation:
         settings += f"    UserKnownHostsFile {self._home}/known_hosts\n    StrictHostKeyChecking yes\n"
         (self._home / "ssh_config").write_text(settings)
 
-        _run(*cluster.switch, "ip", "address", "add", f"{configuration.address(_NUMBER, 0)}/24", "dev", "br0")
+        own = configuration.address(WORKSTATION_NUMBER, 0)
+        _run(*cluster.switch, "ip", "address", "add", f"{own}/24", "dev", "br0")
         # The receiving guest would drop the oversized frames of TCP segmentation offload.
         _run(*cluster.switch, "ip", "link", "set", "br0", "gso_max_segs", "1")
 
@@ -72,7 +73,7 @@ class Workstation:
         finally:
             transport.close()
 
-    async def run(self, command: Sequence[str], receive: Callable[[str], None], timeout: float) -> Reply:
+    async def run(self, command: Sequence[str], receive: Callable[[str], None], timeout: float | None) -> Reply:
         """Runs a command, and passes on the lines of its standard output as they come. The reply has its standard error."""
         recorder = self._cluster.recorder
         recorder.command(_NAME, f"$ {shlex.join(command)}")

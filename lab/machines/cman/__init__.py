@@ -1,0 +1,1 @@
+"""Moves guests with the real daemons of RHEL 6 to Pacemaker, and back."""

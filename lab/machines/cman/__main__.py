@@ -1,0 +1,94 @@
+"""Moves guests with RHEL 6's daemons and GFS2, DRBD or a quorum disk to Pacemaker. See docs/internals/machines.md."""
+
+import argparse
+import asyncio
+import os
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+from lab.harness import BUILD, Laboratory, LaboratoryError
+from lab.machines import images
+from lab.machines.cman import judge
+from lab.machines.cman.course import Course
+from lab.machines.cman.features import FEATURES
+from lab.machines.cman.site import Site
+from lab.machines.errors import SetupError, StepError
+from lab.machines.evidence import CLUSTER, Kind, Recorder
+from lab.machines.program import Program, provide
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m lab machines.cman", description=__doc__)
+    parser.add_argument("features", nargs="+", choices=FEATURES, help="what the cluster has")
+    parser.add_argument("--daemons", type=Path, required=True, metavar="DIR", help="the old system's etc and usr")
+    parser.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
+    parser.add_argument("--pause", action="store_true", help="after a failed command, wait and then repeat it")
+    options = parser.parse_args()
+    if not any(FEATURES[name].services for name in options.features):
+        parser.error("add a feature that has a service")
+    return options
+
+
+async def _play(site: Site, course: Course, upgrades: bool) -> None:
+    tasks = []
+    try:
+        await site.start()
+        clients = [asyncio.create_task(site.run_client(each.name, each.address)) for each in site.services]
+        tasks = [asyncio.create_task(site.watch_outlets()), *clients]
+        await course.roll_back()
+        survivor = site.nodes[0]
+        if upgrades:
+            await course.upgrade()
+            survivor = await course.fail_over()
+        for client in clients:
+            client.cancel()
+        await site.inspect_from(survivor)
+    except StepError as error:
+        site.recorder.event(CLUSTER, Kind.STEP_FAILED, str(error))
+    finally:
+        for task in tasks:
+            task.cancel()
+        await site.power_off()
+
+
+def _run(options: argparse.Namespace) -> int:
+    features = [feature for name, feature in FEATURES.items() if name in options.features]
+    images.prepare_host()
+    systems = (images.cman_image(options.daemons.resolve()), images.image(images.NEW_SUITE))
+    (images.CACHE / "runs").mkdir(exist_ok=True)
+    directory = Path(tempfile.mkdtemp(prefix="cman-", dir=images.CACHE / "runs"))
+    print(f"logs in {directory}", flush=True)
+    recorder = Recorder(directory, is_quiet=False)
+
+    def program() -> Program:
+        shutil.rmtree(directory / "share/program", ignore_errors=True)
+        return provide(Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge"), directory / "share", systems[1:])
+
+    try:
+        with Laboratory(directory / "switch") as laboratory:
+            site = Site(features, systems, directory, recorder, laboratory.switch)
+            asyncio.run(_play(site, Course(site, program, options.kill, options.pause), options.kill is None))
+    finally:
+        shutil.rmtree(directory / "share/program", ignore_errors=True)
+        for disk in directory.glob("*.root"):
+            disk.unlink()
+    findings = list(judge.findings(recorder.evidence, {name for feature in features for name in feature.exclusive}))
+    print(*findings, *judge.figures(recorder.evidence), "FAIL" if findings else "PASS", sep="\n")
+    return 1 if findings else 0
+
+
+def main() -> int:
+    """Returns 0 if the run passed, 1 if it failed, and 2 if the laboratory could not tell."""
+    try:
+        return _run(_options())
+    except (SetupError, LaboratoryError) as error:
+        print(f"machines: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,137 @@
+"""The administrator's part: a handover, its rollback, the whole upgrade, and then the loss of a node."""
+
+import asyncio
+import json
+import random
+from collections.abc import Callable
+from typing import Any
+
+from lab.machines.cman.site import Site
+from lab.machines.errors import StepError
+from lab.machines.evidence import CLUSTER, Kind
+from lab.machines.machine import Machine
+from lab.machines.program import Program
+
+_COMMAND_TIMEOUT = 3600
+_QUERY_TIMEOUT = 120
+_AWAITS_SYSTEM = 3
+"""The driver's exit status."""
+_LONGEST_KILL_DELAY = 2.0
+_RESETS = {"release-storage": ("node1",), "start-service": ("node1", "node2"), "restore-storage": ("node2",)}
+"""The nodes that are reset after the driver has been killed in a step."""
+
+
+class Course:
+    """With a seed, the driver is killed once in each step."""
+
+    def __init__(self, site: Site, program: Callable[[], Program], seed: int | None, pauses: bool) -> None:
+        self._site = site
+        self._provide = program
+        self._program = program()
+        self._chance = None if seed is None else random.Random(seed)
+        self._pauses = pauses
+        # The probes of the ports take much of a guest's time, and a run with kills is long enough without them.
+        self._plan_options = [] if seed is None else ["--accept=ports"]
+        self._killed: set[tuple[str, ...]] = set()
+
+    async def roll_back(self) -> None:
+        """Goes as far as the point of no return, and back."""
+        await self._check_old_cluster()
+        await self._hand_over("first")
+        await self._drive("rollback", "first", outcome="rolled-back")
+        await self._check_old_cluster()
+
+    async def upgrade(self) -> None:
+        site = self._site
+        await self._hand_over("second")
+        await self._drive("apply", "second", "--past-point-of-no-return", outcome="upgraded")
+        await self._drive("finish", "second", outcome="finished")
+        checks = ["test ! -e /opt/ringbridge-upgrade", *(feature.check_new for feature in site.features)]
+        await site.on_all(lambda node: node.retry(";".join(checks)))
+
+    async def fail_over(self) -> Machine:
+        """Cuts the power of the node with the first service, and returns the survivor."""
+        site = self._site
+        victim = (await site.owners([service.name for service in site.services]))[site.services[0].name]
+        site.recorder.event(victim.name, Kind.FAULT, "power cut")
+        await victim.power_off()
+        await asyncio.sleep(1)
+        await site.owners([service.name for service in site.services if service.only_node != victim.name])
+        return next(node for node in site.nodes if node is not victim)
+
+    async def _check_old_cluster(self) -> None:
+        site = self._site
+        await site.owners([service.name for service in site.services])
+        checks = [f"chkconfig {name}" for name in site.init_scripts] + [each.check_old for each in site.features]
+        checks.append("clustat | grep 'Local, rgmanager'")
+        await site.on_all(lambda node: node.retry(";".join(checks)))
+
+    async def _hand_over(self, plan: str) -> None:
+        site = self._site
+        options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", "--order=node2,node1"]
+        options += [*self._program.options, *self._plan_options]
+        await self._drive("plan", *options, f"--output={plan}", outcome=None)
+        for _ in range(2):
+            await self._drive("apply", plan, outcome="held")
+        names = [service.name for service in site.services if service.only_node != "node1"]
+        owners = await site.owners(names)
+        if stayed := [name for name in names if owners[name] not in site.upgraded]:
+            raise StepError(f"{', '.join(stayed)} stayed on the old side")
+
+    async def _drive(self, verb: str, *arguments: str, outcome: str | None) -> None:
+        """Repeats a command after each kill, and after each change of a system."""
+        site = self._site
+        further: list[str] = []
+        while True:
+            status, result = await self._call(verb, *arguments, *further)
+            if status is None:
+                for name in _RESETS.get(result["step"], ()):
+                    await site.reset(site.node(name))
+            elif status == _AWAITS_SYSTEM and not further:
+                await (site.upgrade_system if verb == "apply" else site.restore_system)(site.node(result["node"]))
+                further = ["--system-done"]
+            elif status == 0 and outcome in (None, result.get("outcome")):
+                return
+            else:
+                await self._fail(f"`upgrade {verb}` exited with {status}: {json.dumps(result)}")
+
+    async def _fail(self, text: str) -> None:
+        if not self._pauses:
+            raise StepError(text)
+        site = self._site
+        site.recorder.event(CLUSTER, Kind.STEP_FAILED, text)
+        marker = site.directory / "paused"
+        marker.write_text(" ".join([*site.switch, "ssh", "-F", site.workstation.ssh_config]))
+        site.recorder.event(CLUSTER, Kind.NOTE, f"{marker} has the command to log in; remove it to go on")
+        while marker.exists():
+            await asyncio.sleep(1)
+        self._program = await asyncio.to_thread(self._provide)
+
+    async def _call(self, verb: str, *arguments: str) -> tuple[int | None, dict[str, Any]]:
+        """The exit status and the last line, or else None and the line that got the driver killed."""
+        recorder = self._site.recorder
+        lines: list[dict[str, Any]] = []
+        fatal: list[dict[str, Any]] = []
+
+        def receive(text: str) -> None:
+            lines.append(line := json.loads(text))
+            if line.get("event") == "waiting":
+                recorder.event(line.get("node", CLUSTER), Kind.WAITING, line["text"])
+            if line.get("state") != "started":
+                return
+            recorder.event(line.get("node", CLUSTER), Kind.NOTE, f"step {line['step']}")
+            step = (verb, line["step"], line.get("node", ""))
+            if self._chance and step not in self._killed:
+                self._killed.add(step)
+                delay = 0 if fatal else self._chance.uniform(0, _LONGEST_KILL_DELAY)
+                killer.reschedule(asyncio.get_running_loop().time() + delay)
+                fatal.append(line)
+
+        command = [str(self._program.path), "upgrade", verb, *arguments, f"--query-timeout={_QUERY_TIMEOUT}", "--json"]
+        try:
+            async with asyncio.timeout(None) as killer:
+                reply = await self._site.workstation.run(command, receive, _COMMAND_TIMEOUT)
+        except TimeoutError:
+            recorder.event(CLUSTER, Kind.KILLED, fatal[-1]["step"])
+            return None, next((line for line in fatal if line["step"] in _RESETS), fatal[-1])
+        return reply.status, lines[-1] if lines else {"errors": reply.output}

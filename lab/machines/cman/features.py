@@ -1,0 +1,167 @@
+"""What an old cluster can have, and its cluster.conf. node2 is upgraded first."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from lab.machines.configuration import CLUSTER_NAME, address
+from lab.machines.workstation import WORKSTATION_NUMBER
+
+NODES = ("node1", "node2")
+DRBD_DISK = "/dev/ubdb"
+SHARED_DISK = "/dev/ubdc"
+QUORUM_DISK = "/dev/ubdd"
+_RARE_CHECKS = '<action name="status" depth="*" interval="10m"/>'
+"""At their default intervals, the checks of addresses and storage would take all of a guest's processor time."""
+
+
+@dataclass(frozen=True)
+class Service:
+    """An address and a ledger."""
+
+    name: str
+    host_number: int
+    storage: str = ""
+    """Its elements in cluster.conf. Without any, the host's directory stands for a file server."""
+    has_own_agent: bool = False
+    only_node: str | None = None
+
+    @property
+    def address(self) -> str:
+        return address(self.host_number, 0)
+
+    @property
+    def directory(self) -> str:
+        return f"/{'srv' if self.storage else 'lab'}/{self.name}"
+
+    @property
+    def element(self) -> str:
+        if self.has_own_agent:
+            application = f'<ledger name="{self.name}-ledger" directory="{self.directory}"/>'
+        else:
+            application = f'<script name="{self.name}-ledger" file="/etc/init.d/{self.name}"/>'
+        resources = (self.storage or "{}").format(f'<ip address="{self.address}"/>{application}')
+        resources = re.sub(r"<(ip|fs|clusterfs|lvm) ([^>]*)/>", rf"<\1 \2>{_RARE_CHECKS}</\1>", resources)
+        return f'<service name="{self.name}" domain="{self.only_node or "both"}">{resources}</service>'
+
+
+@dataclass(frozen=True)
+class Feature:
+    """The strings are shell scripts."""
+
+    services: tuple[Service, ...] = ()
+    init_scripts: tuple[str, ...] = ()
+    """Those between cman and rgmanager."""
+    exclusive: tuple[str, ...] = ()
+    """The kernel's names for what only one side may use at a time."""
+    on_old_nodes: str = ":"
+    creation: str = ":"
+    """Runs on node1, before cman has ever started."""
+    on_new_nodes: str = ":"
+    check_old: str = ":"
+    check_new: str = ":"
+    """They succeed on each node, before the upgrade and after its rollback, or else after `finish`."""
+    inspection: str = ":"
+    """Checks the disks, once all nodes are off."""
+
+
+def _with_records(device: str, options: str = "defaults") -> str:
+    return f"mount -o {options} {device} /mnt; touch /mnt/records; umount /mnt;"
+
+
+_UNLOCKED = "--config 'global{locking_type=0}'"
+GFS2 = Feature(
+    services=(
+        Service(
+            "files",
+            101,
+            '<clusterfs name="files" device="/dev/san/files" mountpoint="/srv/files" fstype="gfs2"/>{}',
+        ),
+        Service(
+            "db",
+            102,
+            '<lvm name="db" vg_name="san" lv_name="db"/>'
+            '<fs name="db" device="/dev/san/db" mountpoint="/srv/db" fstype="ext4"/>{}',
+        ),
+    ),
+    init_scripts=("clvmd", "gfs2"),
+    exclusive=("files", "home"),
+    on_old_nodes="mkdir /srv/home; echo /dev/san/home /srv/home gfs2 noatime 0 0 >> /etc/fstab",
+    creation=f"vgcreate {_UNLOCKED} -cn san {SHARED_DISK};"
+    f"for name in files home db; do lvcreate {_UNLOCKED} -L 80M -n $name san; done;"
+    # RHEL 6 knows no later format.
+    f"for name in files home; do mkfs.gfs2 -Oq -o format=1801 -j 2 -J 8 -t {CLUSTER_NAME}:$name /dev/san/$name; done;"
+    f"mkfs.ext4 -q /dev/san/db; {_with_records('/dev/san/db')}"
+    f"{_with_records('/dev/san/files', 'lockproto=lock_nolock')}"
+    f"vgchange {_UNLOCKED} -an san; vgchange {_UNLOCKED} --yes -cy san",
+    on_new_nodes="mkdir /srv/home",
+    check_old="mountpoint /srv/home; grep ^/dev/san/home /etc/fstab; vgs --noheadings -o vg_attr san | grep 'c$'",
+    check_new="mountpoint /srv/home; mountpoint /srv/files",
+    # A mount replays the journals of the nodes, which have lost their power.
+    inspection=f"if [ -x /usr/sbin/clvmd ]; then vgchange {_UNLOCKED} -ay san;"
+    "else vgchange --nolocking --lockopt skipgl,skipvg,skiplv -ay san; fi;"
+    "for name in files home; do mount -o lockproto=lock_nolock /dev/san/$name /mnt; umount /mnt;"
+    "fsck.gfs2 -n /dev/san/$name; done; e2fsck -p -E journal_only /dev/san/db; e2fsck -fn /dev/san/db",
+)
+
+_CONFIGURE_DRBD = "cp /lab/r0.res /etc/drbd.d/"
+_IN_SYNC = "drbdadm dstate r0 | grep -x UpToDate/UpToDate"
+DRBD = Feature(
+    services=(
+        Service(
+            "mirror",
+            103,
+            '<drbd name="r0" resource="r0">'
+            '<fs name="mirror" device="/dev/drbd0" mountpoint="/srv/mirror" fstype="ext4"/>{}</drbd>',
+        ),
+    ),
+    init_scripts=("drbd",),
+    exclusive=("drbd0",),
+    on_old_nodes=f"{_CONFIGURE_DRBD}; modprobe drbd; drbdadm create-md r0; drbdadm up r0",
+    # Both disks are empty, so they need no first synchronisation.
+    creation="drbdadm wait-connect r0; drbdadm new-current-uuid --clear-bitmap r0/0; drbdadm primary r0;"
+    f"mkfs.ext4 -q /dev/drbd0; {_with_records('/dev/drbd0')} drbdadm secondary r0",
+    on_new_nodes=_CONFIGURE_DRBD,
+    check_old=_IN_SYNC,
+    check_new=_IN_SYNC,
+    inspection=f"e2fsck -p -E journal_only {DRBD_DISK}; e2fsck -fn {DRBD_DISK}",
+)
+
+QUORUMD = Feature(
+    creation=f"echo y | mkqdisk -c {QUORUM_DISK} -l quorum",
+    check_old="cman_tool status | grep -c '^Total votes: 3$\\|^Expected votes: 3$' | grep -x 2",
+)
+
+FEATURES = {
+    "gfs2": GFS2,
+    "drbd": DRBD,
+    "quorum-disk": QUORUMD,
+    "own-agent": Feature((Service("site", 104, has_own_agent=True),)),
+    "tied": Feature(
+        (Service("first", 105, only_node="node2", has_own_agent=True), Service("last", 106, only_node="node1"))
+    ),
+}
+
+
+def cluster_conf(features: Sequence[Feature]) -> str:
+    """The timeouts are the defaults, unless there is a quorum disk. Each node's outlet is a file."""
+    quorum = '<cman transport="udpu" two_node="1" expected_votes="1"/>'
+    if QUORUMD in features:
+        heuristic = f'<heuristic program="ping -c1 -w3 {address(WORKSTATION_NUMBER, 0)}" interval="4" tko="3"/>'
+        quorum = '<cman transport="udpu" expected_votes="3"/><totem token="42000"/>'
+        quorum += f'<quorumd device="{QUORUM_DISK}" votes="1" interval="2" tko="10">{heuristic}</quorumd>'
+    lines = [f'<cluster name="{CLUSTER_NAME}" config_version="1">', quorum, "<clusternodes>"]
+    for number, node in enumerate(NODES, 1):
+        fence = f'<fence><method name="power"><device name="{node}-outlet"/></method></fence>'
+        lines.append(f'<clusternode name="{node}" nodeid="{number}">{fence}</clusternode>')
+    lines.append("</clusternodes><fencedevices>")
+    for node in NODES:
+        outlet = f'status_file="/lab/{node}.outlet" power_wait="2"'
+        lines.append(f'<fencedevice name="{node}-outlet" agent="fence_dummy" {outlet}/>')
+    lines.append("</fencedevices><rm><failoverdomains>")
+    for name, nodes in (("both", NODES), *((node, (node,)) for node in NODES)):
+        lines.append(f'<failoverdomain name="{name}" restricted="1" ordered="1" nofailback="1">')
+        lines += [f'<failoverdomainnode name="{node}" priority="{rank}"/>' for rank, node in enumerate(nodes, 1)]
+        lines.append("</failoverdomain>")
+    lines += ["</failoverdomains>", *(service.element for feature in features for service in feature.services)]
+    return "\n".join([*lines, "</rm></cluster>", ""])

@@ -1,0 +1,128 @@
+"""Judges a move by its clients and by the kernels' logs. It believes nothing that the driver says."""
+
+import math
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import combinations, pairwise
+
+from lab.machines.evidence import Event, Evidence, Kind
+
+OLD_SYSTEM = "cman"
+"""The end of its image's name."""
+
+_USE_BEGINS = re.compile(
+    r'gfs2: fsid=\w+:(\w+): Trying to join cluster "lock_dlm"|(drbd0): .*role\( Secondary -> Primary \)'
+)
+_USE_ENDS = re.compile(r"dlm: (\w+): leaving the lockspace group|(drbd0): .*role\( Primary -> Secondary \)")
+_DISK_STATE = re.compile(r"drbd0: .*\bdisk\( \w+ -> (\w+) \)")
+
+
+@dataclass
+class Use:
+    """The time for which a node has mounted GFS2, has been DRBD's primary, or has run one process of a service."""
+
+    name: str
+    node: str
+    is_old: bool
+    start: float
+    end: float
+
+
+def findings(evidence: Evidence, storage: set[str]) -> Iterator[str]:
+    """`storage` names the file systems and DRBD devices that both sides must have used."""
+    yield from (f"stuck: {event.detail}" for event in _events(evidence, Kind.STEP_FAILED, Kind.SPOILED))
+    yield from _data(evidence)
+    yield from _storage(evidence, storage)
+    yield from _services(evidence)
+    faults = _events(evidence, Kind.FAULT)
+    fences = _events(evidence, Kind.FENCED)
+    for fence in fences:
+        booted = _boot(evidence, fence.node, fence.time).time
+        if not any(fault.node == fence.node and booted < fault.time < fence.time for fault in faults):
+            yield f"healthy-node-fenced: {fence.node} at {fence.time:.0f} s"
+    if not fences and any(fault.detail == "power cut" for fault in faults):
+        yield "not-fenced: the lost node's outlet was never switched off"
+
+
+def figures(evidence: Evidence) -> Iterator[str]:
+    """The pauses depend on the machine, and fail no run."""
+    kills = len(_events(evidence, Kind.KILLED))
+    yield f"{len(evidence.acknowledgements)} acknowledged writes, {kills} kills of the driver"
+    for name, instances in _instances(evidence).items():
+        pauses = [
+            f"{later.start - earlier.end:.0f} s to {'rgmanager' if later.is_old else 'Pacemaker'} on {later.node}"
+            for earlier, later in pairwise(instances)
+        ]
+        yield f"{name} paused for {', '.join(pauses) or '0 s'}"
+
+
+def _data(evidence: Evidence) -> Iterator[str]:
+    acknowledged = {line.text.partition(" ")[2] for line in evidence.acknowledgements}
+    if evidence.stored is None or not acknowledged:
+        yield "not-checked: the records"
+    elif lost := acknowledged - set(evidence.stored):
+        yield f"lost-write: {len(lost)} records, such as '{min(lost)}'"
+    if [event.detail for event in _events(evidence, Kind.FSCK)] != ["0"]:
+        yield "fsck: the file systems were not found clean"
+
+
+def _storage(evidence: Evidence, expected: set[str]) -> Iterator[str]:
+    uses: list[Use] = []
+    disks: dict[str, str] = {}
+    for line in evidence.log:
+        if match := _DISK_STATE.search(line.text):
+            disks[line.node] = match[1]
+        if match := _USE_BEGINS.search(line.text):
+            downs = [event.time for event in _events(evidence, Kind.DOWN) if event.node == line.node]
+            end = min((time for time in downs if time >= line.time), default=math.inf)
+            uses.append(Use(match[1] or match[2], line.node, _is_old(evidence, line.node, line.time), line.time, end))
+            if match[2] and disks.get(line.node) != "UpToDate":
+                yield f"stale-primary: {line.node} at {line.time:.0f} s"
+        elif match := _USE_ENDS.search(line.text):
+            for use in uses:
+                if (use.name, use.node) == (match[1] or match[2], line.node):
+                    use.end = min(use.end, line.time)
+    for earlier, later in combinations(uses, 2):
+        if earlier.name == later.name and earlier.is_old != later.is_old and later.start <= earlier.end:
+            yield f"both-sides: {earlier.node} and {later.node} used {later.name} at {later.start:.0f} s"
+    for name in sorted(expected):
+        if {use.is_old for use in uses if use.name == name} != {True, False}:
+            yield f"not-checked: the logs do not show {name} on each side"
+
+
+def _services(evidence: Evidence) -> Iterator[str]:
+    """A service may stop to change sides, or because its node goes down. A reset may also fail a handover."""
+    for name, instances in _instances(evidence).items():
+        for earlier, later in pairwise(instances):
+            between = [event for event in evidence.events if earlier.start < event.time < later.start]
+            went_down = any(event.kind is Kind.DOWN and event.node == earlier.node for event in between)
+            met_fault = any(event.kind is Kind.FAULT and event.time > earlier.end for event in between)
+            if later.start < earlier.end:
+                yield f"service-twice: {name} at {later.start:.0f} s"
+            elif earlier.is_old == later.is_old and not went_down and not met_fault:
+                yield f"unplanned-stop: {name} on {earlier.node} at {earlier.end:.0f} s"
+
+
+def _instances(evidence: Evidence) -> dict[str, list[Use]]:
+    sessions: dict[str, Use] = {}
+    services: dict[str, list[Use]] = {}
+    for line in evidence.acknowledgements:
+        session, name, _ = line.text.split()
+        if session not in sessions:
+            sessions[session] = Use(name, line.node, _is_old(evidence, line.node, line.time), line.time, line.time)
+            services.setdefault(name, []).append(sessions[session])
+        sessions[session].end = line.time
+    return services
+
+
+def _is_old(evidence: Evidence, node: str, time: float) -> bool:
+    return _boot(evidence, node, time).detail.endswith(OLD_SYSTEM)
+
+
+def _boot(evidence: Evidence, node: str, time: float) -> Event:
+    return [event for event in _events(evidence, Kind.BOOT) if event.node == node and event.time <= time][-1]
+
+
+def _events(evidence: Evidence, *kinds: Kind) -> list[Event]:
+    return [event for event in evidence.events if event.kind in kinds]
