@@ -9,6 +9,8 @@ package enum ShellChange: Codable, Sendable {
     /// `lowersQuorum` is cman's `leave remove`.
     case stop([InitScript], CmanGeneration, lowersQuorum: Bool)
     case start([InitScript])
+    /// Starts cman without the fence domain. A node that is quorate alone would fence each peer that it cannot see.
+    case join(CmanGeneration)
     case enableAtBoot([InitScript])
     case expectVotes(Int)
     case write(ClusterConfRevision, path: String)
@@ -56,6 +58,11 @@ package enum ShellChange: Codable, Sendable {
             return scripts.map { "chkconfig \($0.rawValue) off && ! ls /etc/rc[2-5].d/S??\($0.rawValue)" } + stops
         case .start(let scripts):
             return scripts.map { "\($0.path) start" + ($0.failsIfRepeated ? " || pidof \($0.rawValue)" : "") }
+        case .join(.kernel): return Self.start([.ccsd, .cman]).scripts
+        // Early updates of RHEL 5 ignore the variable.
+        case .join(.openais): return ["FENCE_JOIN=no \(InitScript.cman.path) start"]
+        // cman/init.d/cman.in:887@rhel6
+        case .join(.corosync): return ["\(InitScript.cman.path) start daemons"]
         case .enableAtBoot(let scripts):
             return scripts.map { "chkconfig \($0.rawValue) on && chkconfig \($0.rawValue)" }
         case .expectVotes(let votes): return ["cman_tool expected -e \(votes)"]

@@ -134,6 +134,24 @@ import UpgradeModel
 
     // MARK: Fence devices
 
+    @Test func aReturningNodeThatFindsNoPeerCannotFence() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        cluster.plan.migration?.nodes["n1"]?.scripts = InitScript.allCases
+        _ = try cluster.driver().apply()
+        var mayFence = false
+        cluster.interceptor = { [unowned cluster] node, request in
+            if case .change(.shell(.start)) = request { mayFence = true }
+            guard case .query(.observeCman) = request, node.name == "n1", node.hasCman else { return nil }
+            var report = cluster.oldSide.report(of: node)
+            report.membership?.members["n2"] = nil
+            return .cman(report)
+        }
+        let outcome = try cluster.driver().rollBack(nil)
+        #expect(outcome.seen.first?.check == .joinedCman && !mayFence, "\(outcome.text)")
+        cluster.interceptor = { _, _ in nil }
+        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack)
+    }
+
     @Test func nothingMovesWhileAPlugCannotBeAsked() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.plan.migration?.checksFencing = true

@@ -103,6 +103,7 @@ final class OldSide {
         case .stop([.rgmanager], _, _): #expect(node.active.isEmpty)
         case .stop: leave(node, by: change.commands(content: []).map(\.text))
         case .start(let scripts): if scripts.contains(.cman), !node.hasCman { join(node) }
+        case .join: if !node.hasCman { join(node) }
         case .enableAtBoot: node.startsAtBoot = true
         case .expectVotes(let votes):
             expected = votes

@@ -11,7 +11,7 @@ from pathlib import Path
 from lab.harness import BUILD, Laboratory, LaboratoryError
 from lab.machines import images
 from lab.machines.cman import judge
-from lab.machines.cman.course import Course
+from lab.machines.cman.course import Choices, Course
 from lab.machines.cman.features import FEATURES
 from lab.machines.cman.site import Site
 from lab.machines.errors import SetupError, StepError
@@ -24,6 +24,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument("features", nargs="+", choices=FEATURES, help="what the cluster has")
     parser.add_argument("--daemons", type=Path, required=True, metavar="DIR", help="the old system's etc and usr")
     parser.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
+    parser.add_argument("--reset", action="store_true", help="reset the old node before the rollback")
+    parser.add_argument("--no-ports", action="store_true", help="spare the guests the driver's probes of the ports")
     parser.add_argument("--pause", action="store_true", help="after a failed command, wait and then repeat it")
     options = parser.parse_args()
     if not any(FEATURES[name].services for name in options.features):
@@ -69,7 +71,8 @@ def _run(options: argparse.Namespace) -> int:
     try:
         with Laboratory(directory / "switch") as laboratory:
             site = Site(features, systems, directory, recorder, laboratory.switch)
-            asyncio.run(_play(site, Course(site, program, options.kill, options.pause), options.kill is None))
+            choices = Choices(options.kill, options.reset, not options.no_ports, options.pause)
+            asyncio.run(_play(site, Course(site, program, choices), options.kill is None))
     finally:
         shutil.rmtree(directory / "share/program", ignore_errors=True)
         for disk in directory.glob("*.root"):

@@ -4,6 +4,7 @@ import asyncio
 import json
 import random
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any
 
 from lab.machines.cman.site import Site
@@ -16,28 +17,39 @@ _COMMAND_TIMEOUT = 3600
 _QUERY_TIMEOUT = 120
 _AWAITS_SYSTEM = 3
 """The driver's exit status."""
+_ADVICE_TO_REBOOT = "must be rebooted"
 _LONGEST_KILL_DELAY = 2.0
 _RESETS = {"release-storage": ("node1",), "start-service": ("node1", "node2"), "restore-storage": ("node2",)}
 """The nodes that are reset after the driver has been killed in a step."""
 
 
-class Course:
-    """With a seed, the driver is killed once in each step."""
+@dataclass(frozen=True)
+class Choices:
+    """The command's options describe them."""
 
-    def __init__(self, site: Site, program: Callable[[], Program], seed: int | None, pauses: bool) -> None:
+    kill_seed: int | None
+    resets_old_node: bool
+    probes_ports: bool
+    pauses: bool
+
+
+class Course:
+    """Types `ringbridge upgrade`, and changes the systems when it asks for that."""
+
+    def __init__(self, site: Site, program: Callable[[], Program], choices: Choices) -> None:
         self._site = site
         self._provide = program
         self._program = program()
-        self._chance = None if seed is None else random.Random(seed)
-        self._pauses = pauses
-        # The probes of the ports take much of a guest's time, and a run with kills is long enough without them.
-        self._plan_options = [] if seed is None else ["--accept=ports"]
+        self._chance = None if choices.kill_seed is None else random.Random(choices.kill_seed)
+        self._choices = choices
         self._killed: set[tuple[str, ...]] = set()
 
     async def roll_back(self) -> None:
         """Goes as far as the point of no return, and back."""
         await self._check_old_cluster()
         await self._hand_over("first")
+        if self._choices.resets_old_node:
+            await self._site.reset(self._site.nodes[0])
         await self._drive("rollback", "first", outcome="rolled-back")
         await self._check_old_cluster()
 
@@ -69,7 +81,9 @@ class Course:
     async def _hand_over(self, plan: str) -> None:
         site = self._site
         options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", "--order=node2,node1"]
-        options += [*self._program.options, *self._plan_options]
+        options += self._program.options
+        if not self._choices.probes_ports:
+            options.append("--accept=ports")
         await self._drive("plan", *options, f"--output={plan}", outcome=None)
         for _ in range(2):
             await self._drive("apply", plan, outcome="held")
@@ -82,6 +96,7 @@ class Course:
         """Repeats a command after each kill, and after each change of a system."""
         site = self._site
         further: list[str] = []
+        has_rebooted = False
         while True:
             status, result = await self._call(verb, *arguments, *further)
             if status is None:
@@ -92,11 +107,14 @@ class Course:
                 further = ["--system-done"]
             elif status == 0 and outcome in (None, result.get("outcome")):
                 return
+            elif _ADVICE_TO_REBOOT in json.dumps(result) and not has_rebooted:
+                has_rebooted = True
+                await site.reset(site.nodes[0])
             else:
                 await self._fail(f"`upgrade {verb}` exited with {status}: {json.dumps(result)}")
 
     async def _fail(self, text: str) -> None:
-        if not self._pauses:
+        if not self._choices.pauses:
             raise StepError(text)
         site = self._site
         site.recorder.event(CLUSTER, Kind.STEP_FAILED, text)

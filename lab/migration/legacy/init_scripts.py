@@ -28,7 +28,9 @@ def run(node: OldNode, words: list[str]) -> Answer | None:
             _stop_ccsd(node)
             return start_ccsd(node)
         case ["cman", "start"]:
-            return _start_cman(node)
+            return _start_cman(node, joins_domain=node.generation is not Generation.RHEL4)
+        case ["cman", "start", "daemons"] if node.generation is Generation.RHEL6:  # cman/init.d/cman.in:887@rhel6
+            return _start_cman(node, joins_domain=False)
         case ["cman", "stop", *options]:
             return _stop_cman(node, options)
         case ["fenced", "start"]:
@@ -73,7 +75,7 @@ def _await_quorum(node: OldNode) -> bool:
     return cman.is_quorate
 
 
-def _start_cman(node: OldNode) -> Answer:
+def _start_cman(node: OldNode, joins_domain: bool) -> Answer:
     cman = node.cman
     node.has_module = True
     if node.generation is Generation.RHEL5:
@@ -84,7 +86,7 @@ def _start_cman(node: OldNode) -> Answer:
         return 1, "Starting cman:[FAILED]\n"
     if not _await_quorum(node):
         return 1, "Timed-out waiting for cluster\n"
-    return DONE if node.generation is Generation.RHEL4 else _join_domain(node)
+    return _join_domain(node) if joins_domain else DONE
 
 
 def _join_domain(node: OldNode) -> Answer:

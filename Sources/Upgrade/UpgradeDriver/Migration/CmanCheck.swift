@@ -156,7 +156,7 @@ extension GateEvaluation {
             return firewalls(passing: state.ports(neededBy: node), usesDLM: state.migration.lockHandover != nil)
         case .joinedRing(let node): return sides.ringMembership(of: node)
         case .joinedPacemaker(let node): return sides.pacemakerMembership(of: node)
-        case .joinedCman(let node): return sides.membership(of: state.oldNodes + [node])
+        case .joinedCman(let node): return sides.cmanMembership(of: node)
         case .departed(let node): return sides.remains(of: node)
         case .validation(let index): return handover(index).disagreements() + handover(index).invalidOnNewNodes()
         case .takeover(let index): return try handover(index).unplaced()

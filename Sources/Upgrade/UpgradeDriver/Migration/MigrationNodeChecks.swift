@@ -4,6 +4,9 @@ import UpgradeModel
 
 /// The checks of a node that changes sides.
 extension MigrationSnapshot {
+    /// How many seconds cman's own init script allows for a join.
+    private static let joinTime = 60.0
+
     /// Without a bridge, a node lowers the quorum when it leaves.
     func margin(without node: UpgradePlan.Node) -> [Obstacle] {
         guard state.plan.method == .bridge else { return [] }
@@ -106,6 +109,17 @@ extension MigrationSnapshot {
             let isComplete = report.system.corosyncMajor ?? 0 >= 3 && report[.pacemaker].isInstalled
             return isComplete ? [] : [Obstacle(.wrongSystem, "needs corosync 3 and Pacemaker: install them").final]
         }
+    }
+
+    /// cman reads the addresses for udpu only when it starts (cman/daemon/cman-preconfig.c:372@rhel6).
+    func cmanMembership(of node: UpgradePlan.Node) -> [Obstacle] {
+        let found = membership(of: state.oldNodes + [node])
+        let isAlone = survey.cman[node.name]?.membership?.members.count == 1
+        guard !found.isEmpty, isAlone, state.migration.generation == .corosync else { return found }
+        let text =
+            "its cman finds no other node, so it stays out of the fence domain: check its network and firewall. "
+            + "Over udpu, each old node that has started cman since \(node.name) left must be rebooted first"
+        return [Obstacle(.notJoined, node: node.name, text).lasting(Self.joinTime)]
     }
 
     func ringMembership(of node: UpgradePlan.Node) -> [Obstacle] {

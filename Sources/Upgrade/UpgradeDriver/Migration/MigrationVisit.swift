@@ -144,12 +144,11 @@ struct MigrationVisit {
         var steps = (isChanged ? [systemStep(.restoreSystem, .restoreSystem)] : []) + [boot]
         steps.append(publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), stopped: [node]))
         let storage = state.rejoiningStorage(node)
-        let start =
-            storage.before + swap(own.newAddress, for: own.oldAddress)
-            + shell(.start(own.scripts.filter { $0 != .rgmanager }))
-        steps.append(
-            visit.repeated(Step(.startCman, actions: start + [.wait(gate(.cman, [.joinedCman(node)]))] + storage.after))
-        )
+        let generation = state.migration.generation
+        let joining = swap(own.newAddress, for: own.oldAddress) + shell(.join(generation))
+        let fencing = shell(.start(own.scripts.filter { $0 == (generation == .kernel ? .fenced : .cman) }))
+        let start = joining + [.wait(gate(.cman, [.joinedCman(node)]))] + fencing
+        steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))
         if isCutover { steps.append(publishing(Step(.publish), returning: [node])) }
         if own.scripts.contains(.rgmanager) {
             steps.append(visit.repeated(Step(.startRgmanager, actions: shell(.start([.rgmanager])))))
