@@ -31,10 +31,24 @@ struct ResourceFitness {
             case "apache": apacheSyntax(of: resource) + apacheSettings(of: resource)
             default: []
             }
-        return own + (resource == members.first ? owners + unmanagedDatabases : [])
+        return own + (resource.needsLocks ? lockRecovery : [])
+            + (resource == members.first ? owners + unmanagedDatabases : [])
     }
 
     // MARK: Storage
+
+    /// dlm_stonith loads Pacemaker's library only when a node fails, under a name that Debian 13 does not have.
+    private var lockRecovery: [Mismatch] {
+        let found = system.output("grep", "-ao", "libstonithd[.]so[.][0-9][0-9]*", "/usr/sbin/dlm_stonith")
+        guard let name = found?.split(separator: "\n").first else { return [] }
+        let installed = ["/usr/lib*", "/usr/lib/*"].flatMap { system.paths("\($0)/libstonithd.so.*") }
+        guard let other = installed.min(), !installed.contains(where: { $0.hasSuffix("/\(name)") }) else { return [] }
+        let link = "/" + (other.split(separator: "/").dropLast() + [name]).joined(separator: "/")
+        let text =
+            "dlm_stonith needs \(name), without which the DLM hangs for good when a node fails: "
+            + "update the DLM's package, or run `\(Shell.line(["ln", "-s", other, link]))`"
+        return [Mismatch(.system, text)]
+    }
 
     private func volumeIdentity(of resource: ConfiguredResource) -> [Mismatch] {
         // The agent's validation objects to a group that is missing.

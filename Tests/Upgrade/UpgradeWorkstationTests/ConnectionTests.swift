@@ -32,8 +32,8 @@ import UpgradeDriver
     }
 
     @Test func aCommandThatHangsIsNamedAndItsNodeIsNotLost() throws {
-        let script = NodeShell.script([ShellCommand("true"), ShellCommand("read line <&3", text: "clustat -x")])
-        let connection = try AgentConnection("/bin/sh", ["-c", "exec 3<&0; \(script)"])
+        let script = NodeShell.script([ShellCommand("true"), ShellCommand("read line <&7", text: "clustat -x")])
+        let connection = try AgentConnection("/bin/sh", ["-c", "exec 7<&0; \(script)"])
         var named: String?
         var failure: Obstacle?
         while named != "clustat -x", MonotonicClock.now() < deadline {

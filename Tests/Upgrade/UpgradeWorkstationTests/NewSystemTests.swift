@@ -67,6 +67,15 @@ import UpgradeDriver
         #expect(causes.map { $0.contains(#"`volume_list = [ "root" ]`"#) } == (isFault ? [true] : []))
     }
 
+    @Test(arguments: [26, 56]) func theDLMNeedsItsVersionOfPacemakersLibrary(installed: Int) {
+        let library = "/usr/lib/x86_64-linux-gnu/libstonithd.so"
+        let outputs = ["grep -ao libstonithd[.]so[.][0-9][0-9]* /usr/sbin/dlm_stonith": "libstonithd.so.26\n"]
+        let system = system(outputs, files: ["\(library).\(installed)": "", "\(library).\(installed).0.0": ""])
+        let mount = resource("Filesystem", ["fstype": "gfs2", "directory": "/www"])
+        let found = mismatches(of: mount, on: system, ServiceFacts())
+        #expect(found.map { $0.hasSuffix("`ln -s \(library).56 \(library).26`") } == (installed == 26 ? [] : [true]))
+    }
+
     @Test func aToolThatFailsIsNoted() {
         let system = system()
         let volumes = resource("LVM-activate", ["vgname": "vg_db", "vg_access_mode": "tagging"])

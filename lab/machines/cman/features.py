@@ -94,7 +94,8 @@ GFS2 = Feature(
     f"mkfs.ext4 -q /dev/san/db; {_with_records('/dev/san/db')}"
     f"{_with_records('/dev/san/files', 'lockproto=lock_nolock')}"
     f"vgchange {_UNLOCKED} -an san; vgchange {_UNLOCKED} --yes -cy san",
-    on_new_nodes="mkdir /srv/home",
+    # Debian 13's dlm_stonith looks for the library of Pacemaker 2.
+    on_new_nodes="mkdir /srv/home; ln -s libstonithd.so.56 /usr/lib/x86_64-linux-gnu/libstonithd.so.26",
     check_old="mountpoint /srv/home; grep ^/dev/san/home /etc/fstab; vgs --noheadings -o vg_attr san | grep 'c$'",
     check_new="mountpoint /srv/home; mountpoint /srv/files",
     # A mount replays the journals of the nodes, which have lost their power.

@@ -162,8 +162,8 @@ class Site(Guests):
     async def _install_old(self, node: Machine) -> None:
         await self._install(node, self._old)
         scripts = ["rm /usr/bin/systemctl; cp /lab/cluster.conf /etc/cluster/; cp /lab/ledger.sh /usr/share/cluster/"]
-        # cman's start would do this too, and could then miss the time to join.
-        scripts.append("ccs_update_schema")
+        # On a guest, the validation can outlast the time to join. `plan` and each reload still validate the file.
+        scripts.append("echo CONFIG_VALIDATION=NONE > /etc/default/cman")
         scripts += [f"chkconfig {name} on" for name in self.init_scripts]
         await node.run(";".join([*scripts, *(feature.on_old_nodes for feature in self.features)]))
 
