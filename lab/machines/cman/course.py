@@ -10,7 +10,7 @@ from typing import Any
 from lab.machines.cman.site import Site
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Kind
-from lab.machines.machine import Machine
+from lab.machines.machine import STEP_TIMEOUT, Machine
 from lab.machines.program import Program
 
 _COMMAND_TIMEOUT = 3600
@@ -67,7 +67,8 @@ class Course:
         victim = (await site.owners([service.name for service in site.services]))[site.services[0].name]
         site.recorder.event(victim.name, Kind.FAULT, "power cut")
         await victim.power_off()
-        await asyncio.sleep(1)
+        events = site.recorder.evidence.events
+        await site.wait(lambda: any(event.kind is Kind.FENCED for event in events), STEP_TIMEOUT)
         await site.owners([service.name for service in site.services if service.only_node != victim.name])
         return next(node for node in site.nodes if node is not victim)
 
