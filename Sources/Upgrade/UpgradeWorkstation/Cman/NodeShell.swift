@@ -30,8 +30,8 @@ struct NodeShell: Sendable {
     }
 
     /// It prints a reply as the agent does, with each status and output in hexadecimal, so that no output can pass for
-    /// one. The braces keep the shell from running a script that has arrived only in part. A shell variable cannot hold a
-    /// NUL, so that separates the outputs, and one pipeline encodes them all.
+    /// one. The braces keep the shell from running a script that has arrived only in part. A shell variable cannot
+    /// hold a NUL, so that separates the outputs, and one pipeline encodes them all.
     ///
     /// Also like the agent, it names each command, and gives a sign of life every second.
     static func script(_ commands: [ShellCommand]) -> String {
