@@ -126,7 +126,7 @@ test-upgrade: setup-interop build-tests
 
 .PHONY: test-conversion
 test-conversion: setup-interop build-tests
-	python3 -m lab.conversion $(OPTIONS)
+	python3 -m lab.conversion --plan $(OPTIONS)
 	python3 -m unittest lab.conversion.test_judge
 
 test-patching: setup-interop build-tests

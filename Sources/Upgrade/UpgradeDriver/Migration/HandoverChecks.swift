@@ -184,11 +184,23 @@ struct HandoverChecks {
             return site.ask(.probeByShell(service.probes), on: nodes, for: \.asProbes).flatMap { answer in
                 let expected = isActive(service, answer.node) ? ProbeResult.success : ProbeResult.notRunning
                 return [answer].obstacles { results in
-                    service.probes.keys.sorted().filter { results[$0]?.monitor != expected }.map {
+                    let surprises = service.probes.keys.sorted().filter { results[$0]?.monitor != expected }
+                    return surprises.filter {
+                        results[$0]?.monitor != ProbeResult.success || !isShared($0, of: service, on: answer.node)
+                    }.map {
                         Self.surprise(results[$0]?.monitor, from: "\($0) of \(service.name)")
                     }
                 }
             }
+        }
+    }
+
+    /// Whether another service that runs on `node` has the same script or NFS share, and so keeps it active.
+    private func isShared(_ resource: String, of service: Migration.Service, on node: String) -> Bool {
+        guard resource.hasPrefix("script ") || resource.hasPrefix("netfs ") else { return false }
+        return state.oldServices.contains { other in
+            other.name != service.name && other.probes.values.contains { $0 == service.probes[resource] }
+                && snapshot.oldOwner(of: other.name) == node
         }
     }
 
