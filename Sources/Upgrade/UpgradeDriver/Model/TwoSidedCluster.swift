@@ -1,8 +1,5 @@
 import CmanTools
-import Testing
 import UpgradeModel
-
-@testable import UpgradeDriver
 
 /// A model of rgmanager beside Pacemaker. After every change, it checks that no service could run twice.
 final class TwoSidedCluster: UpgradeSite {
@@ -65,8 +62,10 @@ final class TwoSidedCluster: UpgradeSite {
     private(set) var started: Set<String> = []
     private var starting: Set<String> = []
     private var records: [String: any PlanRecord] = [:]
+    private let onHarm: (String) -> Void
 
-    init(_ method: UpgradePlan.Method, size: Int, generation: CmanGeneration? = nil) {
+    init(_ method: UpgradePlan.Method, size: Int, generation: CmanGeneration?, onHarm: @escaping (String) -> Void) {
+        self.onHarm = onHarm
         let generation = generation ?? (method == .bridge ? .kernel : .corosync)
         nodes = (1...UInt32(size)).map(Node.init)
         let file = UpgradePlan.File(name: "file", path: "/file", digest: "")
@@ -165,6 +164,10 @@ final class TwoSidedCluster: UpgradeSite {
         return try command(driver())
     }
 
+    func expect(_ invariant: Bool, else harm: @autoclosure () -> String) {
+        if !invariant { onHarm(harm()) }
+    }
+
     // MARK: UpgradeSite
 
     func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
@@ -197,7 +200,8 @@ final class TwoSidedCluster: UpgradeSite {
     {
         let node = self[planned.name]
         guard hook != .convertData else { return conversion(node, run) }
-        #expect(!node.isOn || !node.hasCman && node.units.isEmpty && node.active.isEmpty)
+        let isIdle = !node.hasCman && node.units.isEmpty && node.active.isEmpty
+        expect(!node.isOn || isIdle, else: "\(node.name) got another system as a member")
         node.isNew = hook == .upgradeSystem
         node.isOn = true
         node.hasCman = false
@@ -224,9 +228,9 @@ final class TwoSidedCluster: UpgradeSite {
 
     private func checkSafety() {
         let all = nodes.filter(\.isOn).flatMap(\.active)
-        if all.count != Set(all).count { Issue.record("a service runs twice") }
+        if all.count != Set(all).count { onHarm("a service runs twice") }
         for node in old where !started.isDisjoint(with: node.file.services + oldSide.inEffect.services) {
-            Issue.record("\(node.name) could start one of \(started)")
+            onHarm("\(node.name) could start one of \(started)")
         }
     }
 
@@ -250,7 +254,7 @@ final class TwoSidedCluster: UpgradeSite {
     }
 
     private func make(_ change: NodeChange, on node: Node) {
-        #expect(node.isNew)
+        expect(node.isNew, else: "the old system of \(node.name) got a change for a new one")
         switch change {
         case .start(let units):
             node.units.formUnion(units)
@@ -270,7 +274,8 @@ final class TwoSidedCluster: UpgradeSite {
         case .migration(.startBridge): if !bridges.contains(node.name) { bridges.append(node.name) }
         case .migration(.handBridgeOver): bridges.reverse()
         case .migration(.removeBridge):
-            #expect(bridges.first != node.name || old.isEmpty || ring.allSatisfy { $0 === node })
+            let isSpare = bridges.first != node.name || old.isEmpty || ring.allSatisfy { $0 === node }
+            expect(isSpare, else: "the bridge on \(node.name) was removed while it joined the sides")
             bridges.removeAll { $0 == node.name }
         default: break
         }
@@ -332,7 +337,7 @@ final class TwoSidedCluster: UpgradeSite {
     }
 
     func report(of node: Node) -> NodeReport {
-        #expect(node.isNew)
+        expect(node.isNew, else: "the old system of \(node.name) was asked about Pacemaker")
         let new = ring
         var report = NodeReport()
         report.system.corosync = "3.1.7"

@@ -1,7 +1,4 @@
 import CmanTools
-import Testing
-
-@testable import UpgradeDriver
 
 /// cman, ccsd and rgmanager of a `TwoSidedCluster`, as their sources have them.
 final class OldSide {
@@ -100,7 +97,7 @@ final class OldSide {
             start(service.group, on: cluster[target])
         case .disable(let service): stop(service.group)
         case .enable(let service): start(service.group, on: node)
-        case .stop([.rgmanager], _, _): #expect(node.active.isEmpty)
+        case .stop([.rgmanager], _, _): cluster.expect(node.active.isEmpty, else: "rgmanager stopped with a service")
         case .stop: leave(node, by: change.commands(content: []).map(\.text))
         case .start(let scripts): if scripts.contains(.cman), !node.hasCman { join(node) }
         case .join: if !node.hasCman { join(node) }
@@ -150,7 +147,7 @@ final class OldSide {
     }
 
     private func leave(_ node: Node, by commands: [String]) {
-        #expect(node.active.isEmpty)
+        cluster.expect(node.active.isEmpty, else: "\(node.name) left with a service")
         node.hasCman = false
         node.startsAtBoot = false
         node.ccsd = .stopped
@@ -204,7 +201,7 @@ final class OldSide {
     private func activate(_ activation: Activation, on node: Node) -> Bool {
         switch activation {
         case .reload:
-            #expect(members.allSatisfy { $0.file == node.file })
+            cluster.expect(members.allSatisfy { $0.file == node.file }, else: "cman reloaded files that differ")
             guard node.file.version > version else { return false }
             announce(node.file.version)
             load(node.file, on: node)

@@ -1,0 +1,11 @@
+import CmanTools
+import Testing
+
+@testable import UpgradeDriver
+
+extension TwoSidedCluster {
+    /// Any harm to this cluster fails the test.
+    convenience init(_ method: UpgradePlan.Method, size: Int, generation: CmanGeneration? = nil) {
+        self.init(method, size: size, generation: generation) { Issue.record("\($0)") }
+    }
+}
