@@ -514,8 +514,8 @@ Part.command.cModule("CBuild", [.define("BUILD_COMMIT", to: "\"\(commit)\"")])
 Part.command.module(
     "DemoProgram",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "EngineKit", "LinuxRuntime", "NodeProgram",
-        "StatusAPI", "StatusQueries", "UpgradeDriver", "WireFormat",
+        "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "CmanConversion", "EngineKit",
+        "LinuxRuntime", "NodeProgram", "Reporting", "StatusAPI", "StatusQueries", "UpgradeDriver", "WireFormat",
     ]
 )
 Part.command.module(

@@ -1,44 +1,33 @@
 import UpgradeDriver
 
-/// The driver of `ringbridge upgrade`. Real nodes would need ssh, systemd and root, so here it runs against a model.
+/// The driver upgrades a Pacemaker cluster. Real nodes would need ssh, systemd and root, so it runs against a model.
 extension Demonstration {
     func upgradeByPlan() throws {
-        printLine(
-            """
-            \nThe planner and the gates of `ringbridge upgrade`, \
-            on a model of three nodes with Pacemaker and a database.
-            """
+        console.introduce(
+            "The driver upgrades a Pacemaker cluster",
+            "The driver is real. The cluster is modelled in memory: three nodes with Pacemaker and a database.",
+            .detail
         )
         let cluster = ModelCluster(size: 3)
         let plan = cluster.plan(.relay)
-        begin("ringbridge upgrade plan")
-        printLine(indented(plan.text(in: cluster.survey(plan))))
+        console.begin("ringbridge upgrade plan", .detail)
+        console.quote(plan.text(in: cluster.survey(plan)), .detail)
         cluster.listener = { [self] event in
-            if event.state == .started, !event.text.isEmpty { printLine("   | \(event.line)") }
+            if event.announcesStep { console.quote(event.line, .detail) }
         }
-        func run(_ command: String, expecting expected: DriverOutcome.Kind, _ body: (Driver) throws -> DriverOutcome)
-            throws
-        {
-            begin("ringbridge upgrade \(command)")
+        func run(_ command: DriverCommand, expecting expected: DriverOutcome.Kind) throws {
+            console.begin(command.title, .detail)
             var options = Driver.Options()
-            options.passesPointOfNoReturn = command.hasSuffix("--past-point-of-no-return")
-            var outcome = try body(
-                Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options)
-            )
-            // The model's times are meaningless.
-            outcome.report = []
-            outcome.interruptions = []
-            outcome.withoutRedundancy = []
-            outcome.notes = []
-            printLine(indented(outcome.text))
-            try check(
-                outcome.outcome == expected && cluster.serviceNode != nil
-                    ? cluster.harm.first : "the driver ended as \(outcome.outcome)"
-            )
+            options.passesPointOfNoReturn = command.passesPointOfNoReturn
+            let driver = Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options)
+            let outcome = try command.run(driver)
+            console.quote(outcome.textWithoutTimes, .detail)
+            try check(outcome.outcome == expected ? nil : "the Pacemaker upgrade ended as \(outcome.outcome)")
+            try check(cluster.serviceNode == nil ? "the modelled database is down" : cluster.harm.first)
         }
-        try run("apply", expecting: .held) { try $0.apply() }
-        try run("apply", expecting: .held) { try $0.apply() }
-        try run("apply --past-point-of-no-return", expecting: .upgraded) { try $0.apply() }
-        try run("finish", expecting: .finished) { try $0.finish(restarts: false) }
+        try run(.apply, expecting: .held)
+        try run(.apply, expecting: .held)
+        try run(.applyPastPointOfNoReturn, expecting: .upgraded)
+        try run(.finish, expecting: .finished)
     }
 }

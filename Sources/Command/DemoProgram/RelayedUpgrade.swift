@@ -8,23 +8,22 @@ import LinuxRuntime
 /// routing rules. Only one node can be upgraded this way.
 extension Demonstration {
     func upgradeThroughRelay() throws {
-        printLine(
-            """
-
-            Three ring members use the corosync 2 protocol (node1 node2 node3). node3 is upgraded to the corosync 3 protocol, with a relay.
-            """
+        console.introduce(
+            "The relay keeps corosync 2 and corosync 3 in one ring",
+            "The relay is the real program. The nodes are emulated, as above."
         )
-        begin("start three corosync 2 nodes")
+        console.begin("start three corosync 2 nodes")
         for id in 1...3 { nodes.append(try DemoNode(id, .corosync2, executable: executable, files: files)) }
         let all = DemoNode.View(members: [1, 2, 3], isQuorate: true, votes: 3, needed: 2)
         try waitForViews("they form a ring") { _ in all }
+        showCluster()
         for node in nodes { node.send("listen \(DemoTraffic.port)") }
         // A node that joins the group later misses the earlier messages.
         try wait("all three listen") { nodes.allSatisfy { $0.listenerCount == 3 } }
         for node in nodes { traffic.broadcast(20, from: node, label: "a") }
         try waitForMessages()
 
-        begin("upgrade node3, while the others keep sending")
+        console.begin("upgrade node3 and give it a relay, while the others keep sending")
         try upgradeNode3(
             to: .corosync3,
             meanwhile: DemoNode.View(members: [1, 2], isQuorate: true, votes: 2, needed: 2),
@@ -35,7 +34,9 @@ extension Demonstration {
         )
         let orders = nodes.filter { $0.id != 3 }.map { $0.messages.filter { $0.target == 0 } }
         try check(orders.allSatisfy { $0 == orders.first } ? nil : "node1 and node2 delivered in different orders")
-        try stopRing()
+        try stopNodes()
+        try stopJoiner("relay")
+        forgetCluster()
     }
 
     private func startRelay() throws {
@@ -52,17 +53,5 @@ extension Demonstration {
         try wait("the relay is ready") {
             (try? String(contentsOfFile: log, encoding: .utf8))?.contains("ready") ?? false
         }
-    }
-
-    private func stopRing() throws {
-        for node in nodes { node.send("quit") }
-        try wait("all nodes have left") { nodes.allSatisfy { $0.exitStatus != nil } }
-        for node in nodes {
-            try node.saveEvents()
-            try check(node.exitStatus == 0 ? nil : "\(node.title) exited with status \(node.exitStatus ?? -1)")
-        }
-        joiner?.send(signal: SIGTERM)
-        try wait("the relay has exited") { joiner?.exitStatus() != nil }
-        forgetCluster()
     }
 }

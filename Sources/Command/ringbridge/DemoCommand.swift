@@ -2,14 +2,15 @@ import ArgumentParser
 import DemoProgram
 import FoundationEssentials
 
-/// `ringbridge demo`: a small cluster, upgraded on the loopback interface.
+/// `ringbridge demo`: small clusters, upgraded on this host.
 struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Demonstrate the bridge and the relay with small clusters on this host.",
+        abstract: "Demonstrate the bridge, the relay and the upgrade driver with small clusters on this host.",
         discussion: """
             Upgrades a node from cman to corosync across the bridge, and a node from corosync 2 to 3 through the \
-            relay. The nodes are emulated by `ringbridge node`, on the loopback interface. Needs no root and no \
+            relay. The nodes are emulated by `ringbridge node`, on the loopback interface. Then the driver of \
+            `ringbridge upgrade` moves a modelled cman cluster and its services to Pacemaker. Needs no root and no \
             configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed.
             """
     )
@@ -31,9 +32,12 @@ struct DemoCommand: ParsableCommand {
     )
     var pair: DemoRing?
 
+    @Flag(help: "Also show each node's view, the bridge's status, the driver's steps and a Pacemaker upgrade.")
+    var verbose = false
+
     func run() throws {
         let executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let demonstration = try Demonstration(path: folder, executable: executable, ring: pair)
+        let demonstration = try Demonstration(path: folder, executable: executable, ring: pair, isVerbose: verbose)
         throw ExitCode(demonstration.run() ? 0 : 1)
     }
 }
