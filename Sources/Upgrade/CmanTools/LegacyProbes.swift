@@ -46,6 +46,19 @@ extension LegacyService.Resource {
         }
     }
 
+    fileprivate var probeLabel: String { name == nil ? "\(use.name) \(identity ?? "in line \(use.line)")" : label }
+
+    /// Nil for addresses, virtual machines and block storage, which nothing excuses from having stopped.
+    fileprivate var subject: String? {
+        guard storageRole == nil, self["device"] == nil else { return nil }
+        return switch type {
+        case .ip, .fs, .lvm, .vm: nil
+        case .script: "script \(initScript ?? value("file"))"
+        case .netfs: "netfs \(ServiceFacts.normal(value("mountpoint")))"
+        default: probeLabel
+        }
+    }
+
     /// Oracle's agents may restart what they miss, so these look for the processes that they do.
     private var stockProbe: String? {
         func process(_ name: String, _ options: String) -> String {
@@ -79,12 +92,17 @@ extension LegacyService {
         var probes: [String: String] = [:]
         for resource in resources where resource.needsProbe {
             guard resource.type != .lvm || !lockedGroups.contains(resource["vg_name"] ?? "") else { continue }
-            let label =
-                resource.name == nil
-                ? "\(resource.use.name) \(resource.identity ?? "in line \(resource.use.line)")" : resource.label
-            probes[label] = resource.probe ?? status(of: resource)
+            probes[resource.probeLabel] = resource.probe ?? status(of: resource)
         }
         return probes
+    }
+
+    /// By the same labels, what each resource controls, if another service may control it too.
+    package var subjects: [String: String] {
+        let pairs = resources.filter(\.needsProbe).compactMap { resource in
+            resource.subject.map { (resource.probeLabel, $0) }
+        }
+        return Dictionary(pairs) { first, _ in first }
     }
 
     /// The script for one of `probes`.

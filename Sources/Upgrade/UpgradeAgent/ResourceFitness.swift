@@ -12,6 +12,8 @@ struct ResourceFitness {
         "/usr/bin/pg_ctl", "/usr/lib/postgresql/*/bin/pg_ctl", "/usr/pgsql-*/bin/pg_ctl",
         "/usr/lib/postgresql*/bin/pg_ctl", "/usr/local/pgsql/bin/pg_ctl",
     ]
+    private static let lockFencer = "/usr/sbin/dlm_stonith"
+    private static let libraryDirectories = ["/usr/lib*", "/usr/lib/*", "/usr/local/lib*"]
 
     let system: NodeSystem
     let storage: AbsentStorage
@@ -39,15 +41,22 @@ struct ResourceFitness {
 
     /// dlm_stonith loads Pacemaker's library only when a node fails, under a name that Debian 13 does not have.
     private var lockRecovery: [Mismatch] {
-        let found = system.output("grep", "-ao", "libstonithd[.]so[.][0-9][0-9]*", "/usr/sbin/dlm_stonith")
-        guard let name = found?.split(separator: "\n").first else { return [] }
-        let installed = ["/usr/lib*", "/usr/lib/*"].flatMap { system.paths("\($0)/libstonithd.so.*") }
-        guard let other = installed.min(), !installed.contains(where: { $0.hasSuffix("/\(name)") }) else { return [] }
-        let link = "/" + (other.split(separator: "/").dropLast() + [name]).joined(separator: "/")
-        let text =
-            "dlm_stonith needs \(name), without which the DLM hangs for good when a node fails: "
-            + "update the DLM's package, or run `\(Shell.line(["ln", "-s", other, link]))`"
-        return [Mismatch(.system, text)]
+        let risk = "without which the DLM hangs for good when a node fails"
+        let found = system.output("grep", "-ao", "libstonithd[.]so[.][0-9][0-9]*", Self.lockFencer)
+        guard let name = found?.split(separator: "\n").first else {
+            // `failedTools` would not do, because it is ignored for a volume group that this side cannot read yet.
+            let text =
+                "not checked: \(Self.lockFencer), \(risk), is missing or names no library of Pacemaker: "
+                + "install the DLM's package, or test its fencing and pass --accept validation"
+            return [Mismatch(.system, text)]
+        }
+        let installed = Self.libraryDirectories.flatMap { system.paths("\($0)/libstonithd.so.*") }
+        guard !installed.contains(where: { $0.hasSuffix("/\(name)") }) else { return [] }
+        let remedy = installed.min().map { other in
+            let link = "/" + (other.split(separator: "/").dropLast() + [name]).joined(separator: "/")
+            return "update the DLM's package, or run `\(Shell.line(["ln", "-s", other, link]))`"
+        }
+        return [Mismatch(.system, "dlm_stonith needs \(name), \(risk): \(remedy ?? "install Pacemaker's libraries")")]
     }
 
     private func volumeIdentity(of resource: ConfiguredResource) -> [Mismatch] {

@@ -68,6 +68,19 @@ import UpgradeModel
         #expect(outcome.seen.contains { $0.check == .oldNodesPresent } && !disks.isCloneStarted, "\(outcome.text)")
     }
 
+    @Test func aNodeThatJoinsAfterTheHandoverMustBeFitForGFS2() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster)
+        cluster.editProbe = { node, resource, result in
+            if node.name == "n2", resource == "gfs2" { result.mismatches = [.init(.system, "dlm_stonith needs it")] }
+        }
+        let outcome = try upgrade(cluster)
+        #expect(outcome.text.contains("dlm_stonith needs it") && disks.hasNewMounts, "\(outcome.text)")
+        #expect(!cluster["n2"].units.contains(.pacemaker))
+        cluster.editProbe = { _, _, _ in }
+        #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
+    }
+
     // MARK: DRBD
 
     @Test func drbdChangesOwnerOnlyWithTwoGoodCopies() throws {
@@ -130,6 +143,62 @@ import UpgradeModel
         }
         #expect(try cluster.driver().apply().reason == .firstNode && running.isEmpty)
         #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack && running.count == 3)
+    }
+
+    @Test func aQuorumDeviceNeedsItsServerAndAHealthyCluster() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let server = Endpoint("192.0.2.9", port: 5403)
+        cluster.plan.migration?.finalRing = .init(name: "final", path: "/file", digest: "")
+        cluster.plan.migration?.startsQuorumDevice = true
+        cluster.plan.migration?.quorumServer = server
+        cluster.hostSetup.certificates = .readable
+        _ = try upgrade(cluster)
+        var answer = PortRound.Answer.refused
+        var canStart = false
+        var failures: [String] = []
+        var reloads = 0
+        cluster.interceptor = { [unowned cluster] node, request in
+            switch request {
+            case .query(.probePorts): return .rounds([PortRound(from: node.name, at: 0, [server: .init(answer)])])
+            case .change(.reload): reloads += 1
+            case .change(.start([.quorumDevice])) where !canStart: return .failure(Obstacle(.stepFailed, "it failed"))
+            case .query(.observe):
+                var report = cluster.report(of: node)
+                report.units[.quorumDevice, default: .init()].isInstalled = true
+                report.editPacemaker { $0.failures = failures }
+                guard var ring = report.observed.corosync.value, reloads > 0 else { return .report(report) }
+                let votes = node.units.contains(.quorumDevice)
+                ring.quorum = QuorumMargin(total: votes ? 3 : 2, expected: 3)
+                if !votes { ring.members[0].device = .notRunning }
+                report.observed.corosync = .running(ring)
+                return .report(report)
+            default: break
+            }
+            return nil
+        }
+        func finish() throws -> DriverOutcome { try cluster.driver().finish(restarts: false) }
+        #expect(try finish().text.contains("cannot reach corosync-qnetd") && reloads == 0)
+        answer = .open
+        #expect(try finish().outcome == .failed && reloads == 1)
+        canStart = true
+        failures = ["db_monitor_0 on n1"]
+        #expect(try finish().seen.first?.check == .clusterHealthy && reloads == 1)
+        failures = []
+        #expect(try finish().outcome == .finished)
+    }
+
+    // MARK: Shared resources
+
+    @Test(arguments: [false, true]) func onlyAServiceThatSharesAResourceMayKeepItActive(isShared: Bool) throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        cluster.editServices { service in
+            guard service.group != "app" else { return }
+            service.probes["script of \(service.group)"] = "web"
+            service.subjects = ["script of \(service.group)": isShared ? "/etc/init.d/common" : service.group]
+        }
+        _ = try cluster.driver().apply()
+        let outcome = try cluster.driver().apply()
+        #expect(cluster.active(onNew: true) == (isShared ? all : []), "\(outcome.text)")
     }
 
     // MARK: Fence devices

@@ -1,6 +1,7 @@
 import Configuration
 import Preflight
 import Testing
+import UpgradeDriver
 
 @testable import UpgradeWorkstation
 
@@ -14,18 +15,39 @@ import Testing
         ([1, 1, 1], "expected_votes: 6", .needsRestart),
     ])
     func theRingGrowsWithOneVoteForEachNode(votes: [Int], settings: String, expected: FinalQuorum) throws {
-        let nodes = zip(1..., votes).map { "node {\nring0_addr: 192.0.2.\($0)\nnodeid: \($0)\nquorum_votes: \($1)\n}" }
-        let text = """
-            totem {\nversion: 2\ncluster_name: shop\ntransport: knet\n}
-            nodelist {\n\(nodes.joined(separator: "\n"))\n}
-            quorum {\nprovider: corosync_votequorum\n\(settings)\n}
-
-            """
+        let text = text(votes: votes, settings)
         let ring = try CorosyncConf(text: text, file: "")
         #expect(FinalQuorum(ring) == expected)
         for count in 1...UInt32(votes.count) {
             let part = try CorosyncConf(text: ConfigurationEdit.keeping(Set(1...count), in: text, ring), file: "")
             #expect(FinalQuorum(part) == .plain && part.nodes.count == count)
         }
+    }
+
+    @Test(arguments: [
+        (3, "expected_votes: 1", true), (4, "expected_votes: 3", true), (3, "expected_votes: 2", false),
+        (3, "", false), (2, "two_node: 1\nexpected_votes: 1", false),
+    ])
+    func tooFewExpectedVotesGetAWarning(nodes: Int, settings: String, warns: Bool) throws {
+        let ring = try CorosyncConf(text: text(votes: Array(repeating: 1, count: nodes), settings), file: "")
+        #expect(ring.findingsOnExpectedVotes(isKept: true).count == (warns ? 1 : 0))
+        #expect(ring.findingsOnExpectedVotes(isKept: false).isEmpty)
+    }
+
+    @Test(arguments: [("", 5403), ("\nport: 6000", 6000)]) func theServerHasAPort(setting: String, port: UInt16) throws
+    {
+        let device = Self.device.replacing("algorithm: lms", with: "algorithm: lms\(setting)")
+        let ring = try CorosyncConf(text: text(votes: [1, 1], device), file: "")
+        #expect(ring.quorumServer == Endpoint("192.0.2.9", port: port))
+    }
+
+    private func text(votes: [Int], _ settings: String) -> String {
+        let nodes = zip(1..., votes).map { "node {\nring0_addr: 192.0.2.\($0)\nnodeid: \($0)\nquorum_votes: \($1)\n}" }
+        return """
+            totem {\nversion: 2\ncluster_name: shop\ntransport: knet\n}
+            nodelist {\n\(nodes.joined(separator: "\n"))\n}
+            quorum {\nprovider: corosync_votequorum\n\(settings)\n}
+
+            """
     }
 }

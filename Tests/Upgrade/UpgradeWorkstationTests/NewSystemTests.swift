@@ -76,6 +76,14 @@ import UpgradeDriver
         #expect(found.map { $0.hasSuffix("`ln -s \(library).56 \(library).26`") } == (installed == 26 ? [] : [true]))
     }
 
+    @Test(arguments: [(false, "not checked: /usr/sbin/dlm_stonith"), (true, "dlm_stonith needs libstonithd.so.26")])
+    func theDLMDoesNotPassWithoutItsFencer(hasProgram: Bool, start: String) {
+        let outputs = ["grep -ao libstonithd[.]so[.][0-9][0-9]* /usr/sbin/dlm_stonith": "libstonithd.so.26\n"]
+        let volumes = resource("LVM-activate", ["vgname": "san", "vg_access_mode": "lvmlockd"])
+        let found = mismatches(of: volumes, on: system(hasProgram ? outputs : [:]), ServiceFacts())
+        #expect(found.map { $0.hasPrefix(start) } == [true])
+    }
+
     @Test func aToolThatFailsIsNoted() {
         let system = system()
         let volumes = resource("LVM-activate", ["vgname": "vg_db", "vg_access_mode": "tagging"])

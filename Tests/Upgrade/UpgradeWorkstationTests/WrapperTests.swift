@@ -92,6 +92,14 @@ import Testing
         #expect(try run("monitor", type: "healer", spool: "absent").output.contains("recover of healer.sh failed"))
     }
 
+    @Test(arguments: [("/absent/apache2", 5), ("/bin/sh", 0)])
+    func aStockAgentNeedsOneOfItsPrograms(second: String, status: Int32) throws {
+        let programs = "declare APACHE_HTTPD=/absent/httpd\n\tdeclare APACHE_HTTPD=\"\(second)\"\n"
+        _ = try folder.writeScript("apache.sh", programs + Self.agent.replacing("TYPE", with: "apache"))
+        let answer = try run("validate-all", type: "apache")
+        #expect(answer.status == status && answer.output.contains("/absent/httpd or /absent/apache2") == (status != 0))
+    }
+
     @Test func anIntervalIsNeverEvaluated() throws {
         #expect(try run("validate-all", checks: "a[$(exit)]=1").status == 6)
     }
@@ -131,6 +139,20 @@ import Testing
         #expect(try ask() == [7, 7])
         _ = try folder.write("running", "")
         #expect(try ask() == [0, 7])
+    }
+
+    @Test func servicesShareWhatTheirResourcesControl() throws {
+        let text = """
+            <cluster><rm><resources><queue name='q'/><volume name='v' device='/dev/sdb'/></resources>
+            <service name='a'><script name='x' file='/etc/init.d/app'/><queue ref='q'/><volume ref='v'/>
+            <netfs name='m' mountpoint='/srv/'/><ip address='192.0.2.1'/></service>
+            <service name='b'><script name='y' file='/etc/rc.d/init.d/app'/><queue ref='q'/><volume ref='v'/>
+            <netfs name='n' mountpoint='/srv'/><script name='z' file='/opt/other'/></service></rm></cluster>
+            """
+        let services = try ClusterConfDocument(text, file: "").services
+        let shared = services[0].subjects.filter { services[1].subjects.values.contains($0.value) }
+        #expect(Set(shared.keys) == ["script x", "queue q", "netfs m"])
+        #expect(Set(services[0].probes().keys).isSuperset(of: shared.keys))
     }
 
     @Test(arguments: 0..<3 as Range<UInt64>) func anyAgentIsCopiedUnchanged(seed: UInt64) throws {

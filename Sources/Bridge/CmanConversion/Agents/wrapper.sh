@@ -6,6 +6,8 @@
 # shellcheck disable=SC2154
 
 readonly SUCCESS=0 FAILED=1 UNIMPLEMENTED=3 NOT_INSTALLED=5 NOT_CONFIGURED=6 NOT_RUNNING=7
+readonly PROGRAM_VARIABLES='APACHE_HTTPD LDAP_SLAPD MYSQL_MYSQLD NAMED_NAMED NMBD_COMMAND PSQL_CTL PSQL_POSTMASTER
+    SAMBA_NMBD SAMBA_SMBD SMBD_COMMAND TOMCAT_TOMCAT'
 
 type=$OCF_RESKEY_rgmanager_type
 directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
@@ -243,6 +245,17 @@ status() {
     esac
 }
 
+# The stock agents name each of their programs in a variable, and some have several places for it.
+find_programs() {
+    local variable path paths
+    for variable in $PROGRAM_VARIABLES; do
+        paths=$(sed -En "s,^[[:space:]]*declare $variable=\"?(/[A-Za-z0-9_./-]+)\"?\$,\\1,p" "$agent")
+        [ -n "$paths" ] || continue
+        for path in $paths; do [ ! -x "$path" ] || continue 2; done
+        fail $NOT_INSTALLED "${agent##*/} needs ${paths//$'\n'/ or }: install it, or link it there"
+    done
+}
+
 # The agent's own validation would need the service's storage, and some agents have none.
 validate_all() {
     local file
@@ -251,6 +264,7 @@ validate_all() {
     while read -r file; do
         [ -e "$file" ] || fail $NOT_INSTALLED "${agent##*/} needs $file: install it, or copy it from an old node"
     done < <(sed -En 's,^(\.|source) +(/[A-Za-z0-9_./-]+) *$,\2,p' "$agent")
+    find_programs
     if grep -q 'ccs_tool\|ccs_get\|get_service_ip_keys' "$agent"; then
         command -v xmllint > /dev/null || fail $NOT_INSTALLED "${agent##*/} reads cluster.conf: install xmllint"
         [ -f "$directory/services.xml" ] || fail $NOT_INSTALLED "${agent##*/} needs $directory/services.xml"

@@ -35,7 +35,7 @@ extension RgmanagerResource {
     }
 
     /// The name of a `<script>` in /etc/init.d.
-    var initScript: String? {
+    package var initScript: String? {
         guard type == .script, let file = self["file"],
             let directory = Self.initDirectories.first(where: file.hasPrefix)
         else { return nil }

@@ -7,6 +7,7 @@ enum CmanCheck: Sendable, Equatable {
 
     // The sides.
     case cmanAnswers, cmanHealthy, clusterHealthy, othersHealthy, clusterConf, servicesRun, ports, tags
+    case healthyBesidesQuorumDevice
     case quorumLowered(to: Int)
     // A publication of cluster.conf.
     case published, proxiesAdmitted
@@ -31,7 +32,7 @@ enum CmanCheck: Sendable, Equatable {
         switch self {
         case .cmanAnswers: .cmanAnswers
         case .cmanHealthy: .cmanHealthy
-        case .clusterHealthy: .clusterHealthy
+        case .clusterHealthy, .healthyBesidesQuorumDevice: .clusterHealthy
         case .othersHealthy: .othersHealthy
         case .clusterConf: .clusterConf
         case .servicesRun: .servicesRun
@@ -117,6 +118,8 @@ extension GateEvaluation {
         case .cmanHealthy: return sides.cmanHealth(of: old)
         case .clusterHealthy:
             return sides.pacemakerHealth(of: new) + sides.doubleOwners() + sides.bridgeHealth(between: old, and: new)
+        case .healthyBesidesQuorumDevice:
+            return try evaluate(CmanCheck.clusterHealthy).filter { !$0.isOf(problem: .quorumDevice) }
         // A failure may be the reason for the rollback.
         case .othersHealthy: return sides.pacemakerHealth(of: new).filter { !$0.isOf(problem: .pacemakerFailure) }
         case .clusterConf: return sides.foreignEdits()

@@ -195,11 +195,11 @@ struct HandoverChecks {
         }
     }
 
-    /// Whether another service that runs on `node` has the same script or NFS share, and so keeps it active.
+    /// Whether another service that runs on `node` has the same script, share or application, and so keeps it active.
     private func isShared(_ resource: String, of service: Migration.Service, on node: String) -> Bool {
-        guard resource.hasPrefix("script ") || resource.hasPrefix("netfs ") else { return false }
+        guard let subject = service.subjects?[resource] else { return false }
         return state.oldServices.contains { other in
-            other.name != service.name && other.probes.values.contains { $0 == service.probes[resource] }
+            other.name != service.name && other.subjects?.values.contains(subject) == true
                 && snapshot.oldOwner(of: other.name) == node
         }
     }

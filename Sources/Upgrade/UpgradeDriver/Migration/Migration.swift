@@ -47,6 +47,8 @@ package struct Migration: Codable, Sendable {
         // A plan of release ccf11bb has none of the rest.
 
         package var storage: ServiceStorage?
+        /// For those of `probes` whose resource another service can use too, what that resource controls.
+        package var subjects: [String: String]?
         /// As `plan` measured them, on the node `measuredOn`.
         package var facts: ServiceFacts?
         package var measuredOn: String?
@@ -131,6 +133,8 @@ package struct Migration: Codable, Sendable {
     /// corosync.conf without the setting that only the bridge needs, or with the votes that a cutover postpones.
     package var finalRing: UpgradePlan.File?
     package var startsQuorumDevice: Bool?
+    /// The corosync-qnetd of that device.
+    package var quorumServer: Endpoint?
     package var ports: Ports?
     /// What `plan` has added to the CIB for the time of the upgrade.
     package var temporarySettings: [CIBChange]?

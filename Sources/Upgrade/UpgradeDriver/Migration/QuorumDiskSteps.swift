@@ -27,8 +27,7 @@ extension MigrationState {
     /// From the reload until the device votes, the quorum needs every node.
     func addingQuorumDevice(after reload: [Action]) -> Step {
         // An interrupted attempt may have left the device running on only some nodes, which counts as unhealthy.
-        let health: [CmanCheck] = progress.hasStarted(.write) ? [] : [.clusterHealthy]
-        let ready = GateDefinition(.next, health + [.clusterConf, .quorumDeviceSetUp])
+        let ready = GateDefinition(.next, [.healthyBesidesQuorumDevice, .clusterConf, .quorumDeviceSetUp])
         let start = [.enable([.quorumDevice]), .start([.quorumDevice])].flatMap { Action.each($0, on: newNodes) }
         let voting = Action.wait(GateDefinition(.next, [.quorumDeviceVotes]))
         return Step(.write, "add the quorum device", gates: [ready], actions: reload + start + [voting])
@@ -49,11 +48,20 @@ extension MigrationSnapshot {
                 ? [] : [Obstacle(.wrongSystem, "has no corosync-qdevice: install it").final]
         }
         guard missing.isEmpty else { return missing }
-        return site.ask(.readHostSetup, on: state.newNodes.map(\.name), for: \.asHostSetup).obstacles { setup in
+        let nodes = state.newNodes.map(\.name)
+        let uncertified = site.ask(.readHostSetup, on: nodes, for: \.asHostSetup).obstacles { setup in
             let text =
                 "has no readable certificates for the quorum device in \(HostSetup.certificateDirectory): "
                 + "create them with corosync-qdevice-net-certutil"
             return [.readable, .oldFormat].contains(setup.certificates) ? [] : [Obstacle(.wrongSystem, text).final]
+        }
+        guard uncertified.isEmpty, let server = state.migration.quorumServer else { return uncertified }
+        return site.ask(.probePorts([PortTarget(server)]), on: nodes, for: \.asRounds).obstacles { rounds in
+            guard PortView(of: server, in: rounds).answer?.connects != true else { return [] }
+            let text =
+                "cannot reach corosync-qnetd on TCP port \(server.port) of \(server.address): "
+                + "start it, and check the firewalls"
+            return [Obstacle(Problem(.quorumDevice, text)).lasting(HandoverChecks.lag)]
         }
     }
 

@@ -35,7 +35,7 @@ struct SystemChecks {
         guard unchecked.isEmpty else { return unchecked.map { $0.on(node.name) } }
         // These can move or fail over to the node as soon as it has joined.
         var obstacles: [Obstacle] = []
-        for service in state.services(of: state.journal.released) where service.nodes.contains(node.name) {
+        for service in state.resources(of: state.journal.released) where service.nodes.contains(node.name) {
             let facts = try facts(of: service, on: snapshot.owners[service.name])
             obstacles += unfitness(of: [node.name], for: service, with: facts, in: source)
         }

@@ -215,6 +215,7 @@ extension MigrationPlanner {
         service.nodes = legacy.nodes
         service.wasRunning = owner(of: legacy.name) != nil
         service.probes = legacy.probes(besides: hostStorage.clusteredGroups)
+        service.subjects = legacy.subjects
         for member in groups[0].elements("primitive") {
             let name = member["id"] ?? ""
             service.resources.append(name)

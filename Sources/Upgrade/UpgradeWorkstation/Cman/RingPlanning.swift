@@ -22,6 +22,7 @@ extension MigrationPlanner {
             let remedy = "add the device after `finish`, or pass --method cutover"
             planner.fail("quorum", "the bridge does not work with a quorum device", remedy: remedy)
         }
+        planner.findings += ring.findingsOnExpectedVotes(isKept: isBridged || migration.finalRing != nil)
         migration.ports = Migration.Ports(ring: ConfigurationEdit.links(of: ring).map { ring.port &+ UInt16($0) })
         let keyFile = try planner.directory.store(key, as: "authkey", for: ring.keyPath, isSecret: true)
         migration.rings = try (1...plan.nodes.count).map { count in
@@ -45,6 +46,7 @@ extension MigrationPlanner {
         case .reloadable:
             try storeFinalRing(text)
             migration.startsQuorumDevice = ring.quorumDevice == nil ? nil : true
+            migration.quorumServer = ring.quorumServer
             let change = ring.quorumDevice == nil ? "applies the configured votes" : "adds the quorum device"
             planner.note("quorum", "each upgraded node has one vote until `finish`, which \(change)")
         case .needsRestart:
@@ -78,5 +80,24 @@ enum FinalQuorum {
 }
 
 extension CorosyncConf {
+    private static let quorumServerPort: UInt16 = 5403
+
     fileprivate var quorumDevice: CorosyncSection? { root.section("quorum")?.section("device") }
+
+    var quorumServer: Endpoint? {
+        guard let net = quorumDevice?.section("net"), let host = net.value("host")?.value else { return nil }
+        return Endpoint(host, port: net.value("port").flatMap { UInt16($0.value) } ?? Self.quorumServerPort)
+    }
+
+    /// corosync raises the expected votes only once it has seen more, so the setting counts after a cold start.
+    func findingsOnExpectedVotes(isKept: Bool) -> [Finding] {
+        let total = nodes.map { Int($0.votes) }.reduce(0, +)
+        let quorum = Int(expectedVotes) / 2 + 1
+        guard isKept, !quorumOptions.twoNode, 2 * quorum <= total else { return [] }
+        let summary =
+            "expected_votes stays \(expectedVotes), although the nodes have \(total) votes, "
+            + "which permits a split brain when they start without each other"
+        let remedy = "remove it from the corosync.conf of `ringbridge convert`, and pass that with --converted"
+        return [.warn(summary, remedy: remedy, about: "quorum")]
+    }
 }
