@@ -65,6 +65,29 @@ import UpgradeModel
         #expect(try admin.apply().interruptions.map { $0.end == nil && $0.seconds > 60 } == [true])
     }
 
+    @Test func aPrimaryDoesNotCountWhileAJoinMayHideItsDemotion() throws {
+        try admin.apply()
+        let driver = try admin.driver()
+        var hasPrimary = false
+        var isIdle = true
+        admin.editReports { report in
+            if !hasPrimary { report.instances.removeAll(where: \.isPromoted) }
+            report.editPacemaker { $0.isIdle = isIdle }
+        }
+        func states() -> [Outage.State] {
+            driver.sleep(1)
+            _ = driver.surveyCluster()
+            return driver.outageRecord.outages.map(\.state)
+        }
+        #expect(states() == [.noPrimary])
+        driver.announcedOutages = ["database"]
+        hasPrimary = true
+        isIdle = false
+        #expect(states() == [.noPrimary])
+        isIdle = true
+        #expect(states() == [])
+    }
+
     @Test func anOrdinarySwitchoverAndADisabledResourceAreNoOutage() throws {
         admin.cluster.listener = { #expect($0.event != .outage) }
         try admin.apply()

@@ -60,13 +60,21 @@ extension Driver {
             outage.text = outage.sentence(for: service, clock: site.clock)
             return outage
         }
-        outageRecord = OutageRecord(time: site.now, outages: outages)
+        outageRecord = OutageRecord(time: site.now, outages: outages + unconfirmedEnds(in: snapshot, besides: outages))
         if unasked.isEmpty { lastSnapshot = snapshot }
         for node in silentNodes.sorted() where snapshot.survey.hasAnswer(from: node) {
             silentNodes.remove(node)
             announce("\(node) answers again")
         }
         if isDriving { announceOutages(in: snapshot) }
+    }
+
+    /// When a node joins, the DC rewrites the status without the actions that are running. A primary in the middle of
+    /// its demotion then looks sound, and only the busy DC shows that something is hidden.
+    private func unconfirmedEnds(in snapshot: ClusterSnapshot, besides current: [Outage]) -> [Outage] {
+        guard snapshot.transition?.isEmpty == true else { return [] }
+        let ended = announcedOutages.subtracting(current.map(\.resource))
+        return outageRecord.outages.filter { $0.state == .noPrimary && ended.contains($0.resource) }
     }
 
     /// ssh takes half a minute to give up on a dead node, and no survey ends before that.
