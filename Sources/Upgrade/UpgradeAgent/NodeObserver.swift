@@ -72,11 +72,14 @@ final class NodeObserver {
     }
 
     /// crmadmin goes on waiting for a DC that has left the ring, and the driver would learn of that loss too late.
+    /// A DC that is still a member may only be slow, so each attempt gets twice as long.
     private static func askDC(_ arguments: [String], patience: Interval, until deadline: Instant)
         throws(ClusterTool.Failure) -> ClusterTool.Answer
     {
+        var patience = patience
         while true {
             let end = min(deadline, MonotonicClock.now() + patience)
+            patience = patience + patience
             do { return try ClusterTool.run("crmadmin", arguments, withErrors: true, until: end) } catch {
                 guard (end..<deadline).contains(MonotonicClock.now()) else { throw error }
                 let partition = try ClusterTool.run("crm_node", ["--partition"], withErrors: false, until: deadline)

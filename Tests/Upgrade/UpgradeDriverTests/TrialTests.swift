@@ -57,22 +57,41 @@ import UpgradeModel
         #expect(admin.cluster.forcedCopies == ["node2"])
     }
 
-    @Test(arguments: [false, true]) func aBusyNodeStillWinsTheFenceRace(isBusy: Bool) throws {
+    @Test(arguments: [false, true], [false, true])
+    func aBusyNodeStillWinsTheFenceRace(isBusy: Bool, isInMaintenance: Bool) throws {
         let admin = Administrator.patching(replicating: .pgsqlms)
+        #expect(try admin.driver().dryRun().text.contains("`apply` fences it"))
         var fences: [String] = []
         admin.editReports { report in
             guard !admin.cluster.nodes[0].isOn else { return }
             report.editPacemaker { $0.nodes[0].state = .unclean }
+            report.editPacemaker { $0.isInMaintenance = isInMaintenance }
             report.pendingActions = isBusy ? [PendingAction(.demoting, "database", on: "node2")] : []
         }
         let editor = admin.cluster.interceptor
         admin.cluster.interceptor = { node, request, reply in
-            if case .change(.hastenFencing(let target)) = request { fences.append("\(target) by \(node)") }
-            return editor(node, request, reply)
+            guard case .change(.hastenFencing(let target)) = request else { return editor(node, request, reply) }
+            fences.append("\(target) by \(node)")
+            return .failure(Obstacle(.stepFailed, "No fence device"))
         }
-        inTrial(of: admin) { admin.cluster.nodes[0].isOn = false }
+        var warnings = 0
+        inTrial(of: admin) {
+            admin.cluster.nodes[0].isOn = false
+            admin.cluster.listener = { if $0.text.contains("No fence device") { warnings += 1 } }
+        }
         #expect(try admin.apply().exitStatus == 1)
-        #expect(fences == (isBusy ? ["node1 by node2"] : []))
+        #expect(fences == (isBusy && !isInMaintenance ? ["node1 by node2"] : []) && warnings == fences.count)
+    }
+
+    @Test func aNodeThatWasOnlyStoppedIsNotReportedAsLost() {
+        var pacemaker = PacemakerState()
+        let states: [PacemakerState.NodeState] = [.unclean, .offline, .offline, .offline, .online]
+        pacemaker.nodes = states.indices.map { .init(id: nil, name: "node\($0 + 1)", state: states[$0]) }
+        var report = NodeReport()
+        report.observed.pacemaker = .running(pacemaker)
+        report.clock = 1000
+        report.fencings = ["node2": 995, "node3": 100, "node5": 990]
+        #expect(report.lostNodes == ["node1", "node2"])
     }
 
     @Test func aCopyThatDoesNotFollowEndsTheRun() throws {

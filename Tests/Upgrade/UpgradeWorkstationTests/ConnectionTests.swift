@@ -76,6 +76,15 @@ import UpgradeDriver
         #expect(connection.isOpen)
     }
 
+    @Test func aNodeThatTurnsOutToBeLostIsNoLongerWaitedFor() throws {
+        let connection = try AgentConnection("/bin/sleep", ["600"])
+        var patience: [Interval] = [.seconds(600), .zero]
+        #expect(throws: AgentConnection.Silence.self) {
+            try connection.receive(until: MonotonicClock.now() + .seconds(600), patience: patience.removeFirst())
+        }
+        #expect(patience.isEmpty)
+    }
+
     @Test func aNodeThatDoesNotReadTimesOut() throws {
         let connection = try AgentConnection("/bin/sleep", ["600"])
         let request = [UInt8](repeating: 0, count: 1 << 21)

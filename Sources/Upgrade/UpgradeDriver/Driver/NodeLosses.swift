@@ -32,18 +32,29 @@ extension Driver {
         return survey
     }
 
+    /// Whether an updated node and an unchanged one can try to fence each other.
+    var hasFenceRace: Bool {
+        plan.clusterNodes.count == 2 && plan.hasPacemaker && plan.system != nil && plan.migration == nil
+    }
+
     /// Pacemaker asks for a fence only once its running actions have ended, and a demotion can outlast any fence delay.
     private func winFenceRace(against node: UpgradePlan.Node, on snapshot: ClusterSnapshot) {
-        guard plan.clusterNodes.count == 2, snapshot.state(of: node) == .unclean,
-            let (peer, report, _) = snapshot.nodesWithDC(besides: node).first, !progress.updated.contains(peer.name)
+        guard hasFenceRace, snapshot.state(of: node) == .unclean,
+            let (peer, report, pacemaker) = snapshot.nodesWithDC(besides: node).first,
+            !progress.updated.contains(peer.name)
         else { return }
+        // Pacemaker would then fence nobody, and the administrator relies on that.
+        guard !pacemaker.isInMaintenance else { return }
         // crm_mon does not show each action of a move, or its node.
         let isMoving = [.switchover, .moveServices, .standby].contains(currentStep?.step)
         guard isMoving || report.pendingActions.contains(where: { $0.node != node.name }) else { return }
         let text = "fencing \(node.name) now, because Pacemaker would first wait for its actions on \(peer.name)"
         site.report(DriverEvent(event: .waiting, time: site.now, text: text))
         // After a failure, Pacemaker still makes its own attempt, and the gates wait for that.
-        _ = site.make(.hastenFencing(node: node.name), on: [peer.name])
+        for failure in site.make(.hastenFencing(node: node.name), on: [peer.name]) {
+            let text = "the early fencing of \(node.name) has failed, so Pacemaker must do it (\(failure.sentence))"
+            site.report(DriverEvent(event: .waiting, time: site.now, text: text))
+        }
     }
 
     /// `--accept lost-node` speaks of the past, so a further loss counts again.

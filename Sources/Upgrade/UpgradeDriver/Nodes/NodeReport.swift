@@ -123,6 +123,14 @@ package struct NodeReport: Codable, Sendable {
     package init() {}
 
     package subscript(unit: ServiceUnit) -> UnitState { units[unit] ?? UnitState() }
+
+    /// The nodes that its Pacemaker has yet to fence, or has just fenced.
+    package var lostNodes: [String] {
+        let recently = 60.0
+        let fenced = (fencings ?? [:]).filter { (clock ?? .infinity) - $0.value < recently }
+        let nodes = observed.pacemaker.value?.nodes ?? []
+        return nodes.filter { $0.state == .unclean || $0.state == .offline && fenced[$0.name] != nil }.map(\.name)
+    }
 }
 
 /// The reports of all nodes at one moment.

@@ -11,6 +11,7 @@ package struct DryRun: Encodable, Sendable {
     var holdsAfterFirstNode: Bool
     /// `finish` begins with the first of these.
     var finishingSteps: [UpgradeStep] = []
+    var mayFenceEarly = false
 
     package var text: String {
         guard !steps.isEmpty else { return "No step remains.\n" }
@@ -18,8 +19,11 @@ package struct DryRun: Encodable, Sendable {
             "Dry run: nothing is changed. Before its first change to a node, `apply` writes \(NodePaths.lockOwner),",
             "and without the package \(NodePaths.program(digest: "SHA256")). It logs to \(NodePaths.commandLog).",
             "All remaining steps follow. A run also holds at --limit or --node, and before a point of no return.",
-            "",
         ]
+        if mayFenceEarly {
+            lines.append("If the updated node is lost while the other is busy, `apply` fences it with stonith_admin.")
+        }
+        lines.append("")
         let firstUpgrade = steps.firstIndex { $0.step == .end && $0.purpose == .upgrade }
         let firstOfFinish = steps.firstIndex { finishingSteps.contains($0.step) }
         for (index, step) in steps.enumerated() {
@@ -51,7 +55,8 @@ extension Driver {
             return DryRun(
                 steps: steps,
                 holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty,
-                finishingSteps: method.finishingSteps
+                finishingSteps: method.finishingSteps,
+                mayFenceEarly: hasFenceRace
             )
         } catch let lost as LostConnection {
             throw lost.outcome

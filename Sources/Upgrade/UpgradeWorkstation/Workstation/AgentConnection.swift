@@ -62,10 +62,10 @@ final class AgentConnection {
     }
 
     /// Nil when the output has ended. About once a second, `progress` gets the time without any output, and the
-    /// command that the node has named. Throws `Silence` once that time has reached `patience`.
+    /// command that the node has named. Throws `Silence` once that time has reached `patience`, which may change meanwhile.
     func receive(
         until deadline: Instant,
-        patience: Interval? = nil,
+        patience: @autoclosure () -> Interval? = nil,
         progress: (Interval, String?) -> Void = { _, _ in }
     ) throws -> AgentOutput.Message? {
         defer { errorCount = 0 }
@@ -75,7 +75,7 @@ final class AgentConnection {
             guard !hasEnded else { return nil }
             progress(MonotonicClock.now() - heardAt, output.activity)
             try wait(toWrite: false, until: deadline)
-            if let patience, !hasEnded, MonotonicClock.now() - heardAt >= patience { throw Silence() }
+            if let patience = patience(), !hasEnded, MonotonicClock.now() - heardAt >= patience { throw Silence() }
         }
     }
 

@@ -24,6 +24,8 @@ final class SSHSession: @unchecked Sendable {
     /// How long a query that must not wait does so for a node that has answered before, and for one that is down.
     private static let patience = Interval.seconds(5)
     private static let patienceWhileDown = Interval.milliseconds(900)
+    /// The same for a node that another has lost. Its own sign of life comes every second.
+    private static let patienceOnceLost = Interval.seconds(2)
 
     private let destination: String
     private let settings: Settings
@@ -36,6 +38,8 @@ final class SSHSession: @unchecked Sendable {
     private var outage: Obstacle?
     /// Whether the next request is a query that must not hold up the driver until ssh gives up.
     var isUrgent = false
+    /// Whether another node's answer to the present query says that this one is lost.
+    let isReportedLost = Mutex(false)
     private let currentSilence = Mutex<Interval?>(nil)
     let activities: Mutex<ActivityLog>
 
@@ -95,8 +99,9 @@ final class SSHSession: @unchecked Sendable {
     /// Nil for a first login, which may be slow.
     private var currentPatience: Interval? {
         guard isUrgent else { return nil }
-        if connection != nil { return Self.patience * Int64(settings.slowness.rounded(.up)) }
-        return outage == nil ? nil : Self.patienceWhileDown
+        guard connection != nil else { return outage == nil ? nil : Self.patienceWhileDown }
+        let patience = isReportedLost.withLock { $0 } ? Self.patienceOnceLost : Self.patience
+        return patience * Int64(settings.slowness.rounded(.up))
     }
 
     private func giveUp(_ silent: AgentConnection) -> AgentProtocol.Response {
@@ -130,11 +135,11 @@ final class SSHSession: @unchecked Sendable {
         _ line: [UInt8],
         over connection: AgentConnection,
         timeout: Interval,
-        patience: Interval? = nil
+        patience: @autoclosure () -> Interval? = nil
     ) throws -> AgentOutput.Message? {
         let deadline = MonotonicClock.now() + timeout
         try line.withUnsafeBytes { try connection.send($0, until: deadline) }
-        return try connection.receive(until: deadline, patience: patience) { silence, command in
+        return try connection.receive(until: deadline, patience: patience()) { silence, command in
             let isKnown = connection === self.connection
             if isKnown { currentSilence.withLock { $0 = silence } }
             note(command.map { "`\($0)`" } ?? (isKnown ? "the request over ssh" : "the login over ssh"))

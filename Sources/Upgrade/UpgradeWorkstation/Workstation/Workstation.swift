@@ -85,6 +85,8 @@ package final class Workstation: UpgradeSite {
         let names = Array(Set(names))
         // A lost node must not delay the retreat. In a move from cman, an old sshd may be too slow for this.
         let isUrgent = if case .query = request { silenceListener != nil && migration == nil } else { false }
+        let peers = sessions
+        for peer in peers.values { peer.isReportedLost.withLock { $0 = false } }
         let jobs = names.map { name -> @Sendable () -> AgentProtocol.Response in
             if let request = ShellAgent.Request(request) {
                 let agent = shellAgent(on: name)
@@ -97,7 +99,13 @@ package final class Workstation: UpgradeSite {
             do {
                 let line = try line(request, for: name)
                 let timeout = max(request.timeout, longestQuery)
-                return { session.ask(line, isRepeatable: request.isRepeatable, timeout: timeout) }
+                return {
+                    let response = session.ask(line, isRepeatable: request.isRepeatable, timeout: timeout)
+                    for lost in response.reply.asReport?.lostNodes ?? [] {
+                        peers[lost]?.isReportedLost.withLock { $0 = true }
+                    }
+                    return response
+                }
             } catch {
                 let failure = Obstacle(.stepFailed, "\(error)")
                 return { .init(.failure(failure), log: []) }
