@@ -1,4 +1,4 @@
-"""The same fault on a cluster without Ringbridge, after a switchover by hand."""
+"""The same fault on a cluster without Ringbridge, during or after a switchover by hand."""
 
 import dataclasses
 import fcntl
@@ -25,6 +25,7 @@ def measure(strike: Strike, load: faults.Load, installation: Installation, store
     """Seeds that need the same control share one run, whose result is kept in `store`."""
     roles = ["primary" if load.has_primary else "replica", *["writer"] * load.has_writer]
     roles += [] if load.is_followed else ["early"]
+    roles += [] if load.is_promoted else [f"{strike.delay:.1f}s", *["slow"] * strike.demotes_slowly]
     name = "-".join([str(strike.nodes), strike.fault, *roles])
     file = store / f"{name}.json"
     store.mkdir(exist_ok=True)
@@ -44,7 +45,12 @@ def _run(strike: Strike, load: faults.Load, installation: Installation, director
         if faults.placement(site)[1] != target:
             for options in (("--move", "--node", f"node{target}"), ("--wait",), ("--clear",), ("--wait",)):
                 require(host.run("crm_resource", "--resource", "writer", *options, timeout=TIMEOUT), "move the writer")
-        if load.has_primary:
+        if strike.demotes_slowly:
+            faults.slow_demotion(site)
+        if not load.is_promoted:
+            switchover.begin(site)
+            time.sleep(strike.delay)
+        elif load.has_primary:
             switchover.by_hand(site, awaits_replicas=load.is_followed)
         start = time.time()
         faults.inflict(strike.fault, site, VICTIM)

@@ -27,6 +27,8 @@ class Load:
     has_writer: bool
     is_followed: bool = True
     """False from the start of a switchover until the former primary has its promotion score."""
+    is_promoted: bool = True
+    """False from the start of a switchover until its promotion has ended."""
 
 
 def placement(site: Site) -> tuple[int | None, int | None]:

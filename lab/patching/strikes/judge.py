@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from lab.patching.harm.administrator import REPLICATION_DELAY
 from lab.patching.harm.judge import NOTICED
-from lab.patching.strikes.cases import DEMOTION_TIME, Fault, Strike
+from lab.patching.strikes.cases import Fault, Strike
 
 MARGIN = 15.0
 """By how many seconds an outage may exceed the control's."""
@@ -61,10 +61,8 @@ def outage(times: list[float], start: float, end: float) -> float:
 
 def check(strike: Strike, facts: Facts, control: Cost) -> Iterator[str]:
     """All violations."""
-    # The control's demotion is always quick.
-    margin = MARGIN + DEMOTION_TIME * strike.demotes_slowly
     for name, seconds in facts.cost.outages.items():
-        if seconds > control.outages[name] + margin:
+        if seconds > control.outages[name] + MARGIN:
             yield f"{name} paused for longer than the control's"
     # Which of its last writes an asynchronous replica has is a matter of chance, in the control too.
     excused = max([REPLICATION_DELAY if strike.nodes == 2 else -math.inf, *control.lost])

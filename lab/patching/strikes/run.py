@@ -49,7 +49,12 @@ class Striker:
         # What is moving, or about to, may be on its way to the victim.
         is_moving = self._case.moment is Moment.SWITCHOVER
         has_writer = writer in (self.victim, None) or (is_moving and writer == judge.LAST_NODE)
-        self.load = faults.Load(is_moving, has_writer, is_followed=self._has_followed or not is_moving)
+        self.load = faults.Load(
+            is_moving,
+            has_writer,
+            is_followed=self._has_followed or not is_moving,
+            is_promoted=primary == self.victim or not is_moving,
+        )
         self.time = time.time()
         faults.inflict(self._case.fault, self._site, self.victim)
 
