@@ -36,9 +36,10 @@ class NfsGuests(Guests):
         await self.on_all(lambda node: node.run("modprobe drbd; drbdadm create-md r0; drbdadm up r0"))
         # Both disks are empty, so they need no first synchronisation. The highest id is the worst place for the primary.
         await nodes[-1].retry("drbdadm cstate r0 | grep -x Connected")
+        # With an orphan file, e2fsck objects to any file system that was mounted when the power was cut.
         await nodes[-1].run(
-            "drbdadm new-current-uuid --clear-bitmap r0/0; drbdadm primary r0;"
-            "mkfs.ext4 -q /dev/drbd0; mount /dev/drbd0 /srv/shared; mkdir /srv/shared/export; umount /srv/shared"
+            "drbdadm new-current-uuid --clear-bitmap r0/0; drbdadm primary r0; mkfs.ext4 -q -O ^orphan_file /dev/drbd0;"
+            "mount /dev/drbd0 /srv/shared; mkdir /srv/shared/export; umount /srv/shared"
         )
         await self.client.boot(image)
         await super().connect(self.client)

@@ -179,6 +179,11 @@ def _last_copy(states: list[_State]) -> Iterator[Finding]:
 
 
 def _redundancy(evidence: Evidence, states: list[_State]) -> Iterator[Finding]:
+    if _events(evidence, Kind.HARMFUL_UPDATE):
+        # A retreat reports a failure, and leaves the updated node in standby. Its copy must be able to return.
+        if not _events(evidence, Kind.STEP_FAILED) and len(states[-1].current) < 2:
+            yield Finding(Check.REDUNDANCY, "the updated node's copy has not caught up after the retreat")
+        return
     for event in _events(evidence, Kind.REPORT):
         current = next((state.current for state in reversed(states) if state.time <= event.time), frozenset())
         if len(current) < 2:

@@ -89,6 +89,26 @@ def upgrade(moves=(SWITCHOVER, MOVE), visited="node2", phase="departure", second
     return evidence
 
 
+def retreat():
+    """The primary goes to node1 and back. node1 is in standby from second 300, and has caught up at second 380."""
+    evidence = upgrade()
+    evidence.events = [event for event in evidence.events if event.node != "node2" or event.time == 0]
+    evidence.events.append(Event(60, "node1", Kind.HARMFUL_UPDATE))
+    evidence.log = [line for line in evidence.log if line.time < 230]
+    evidence.log += [
+        Line(209, "node1", DEMOTED),
+        Line(210, "node2", PROMOTED),
+        Line(300, "node1", LEAVING),
+        Line(300, "node2", LEFT),
+        Line(301, "node1", DETACHED),
+        Line(370, "node1", ATTACHED),
+        Line(371, "node1", RESYNCING),
+        Line(380, "node1", RESYNCED),
+        Line(380, "node2", SENT),
+    ]
+    return evidence
+
+
 def without(evidence, node, *texts):
     evidence.log = [line for line in evidence.log if line.node != node or line.text not in texts]
     return evidence
@@ -104,6 +124,13 @@ class ReplicationTests(unittest.TestCase):
         verdict = self.verdict(evidence)
         self.assertIs(verdict.result, Result.FAIL, verdict)
         self.assertRegex("\n".join(finding.text for finding in verdict.findings if finding.check is check), words)
+
+    def test_retreat_must_end_with_two_copies_and_the_former_primary(self):
+        self.assertEqual(self.verdict(retreat()).result, Result.PASS, self.verdict(retreat()))
+        for moment, check, words in ((380, Check.REDUNDANCY, "not caught up"), (210, Check.SWITCHOVERS, "and back")):
+            evidence = retreat()
+            evidence.log = [line for line in evidence.log if line.time != moment]
+            self.assertFails(evidence, check, words)
 
     def test_sound_upgrade_passes_and_is_measured(self):
         evidence = upgrade()
