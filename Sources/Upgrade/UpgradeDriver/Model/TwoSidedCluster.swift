@@ -14,7 +14,7 @@ final class TwoSidedCluster: UpgradeSite {
         var startsAtBoot = true
         var file = ClusterConfRevision(version: 1)
         var ccsd = OldSide.CCSDState.stopped
-        /// When ccsd starts again by itself.
+        /// When ccsd restarts automatically.
         var timer: Double?
         var units: Set<ServiceUnit> = []
         var active: Set<String> = []

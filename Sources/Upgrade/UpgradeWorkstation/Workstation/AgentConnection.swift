@@ -62,7 +62,8 @@ final class AgentConnection {
     }
 
     /// Nil when the output has ended. About once a second, `progress` gets the time without any output, and the
-    /// command that the node has named. Throws `Silence` once that time has reached `patience`, which may change meanwhile.
+    /// command that the node has named. Throws `Silence` once that time has reached `patience`, which may change
+    /// during the wait.
     func receive(
         until deadline: Instant,
         patience: @autoclosure () -> Interval? = nil,
