@@ -15,7 +15,7 @@ extension StatusDocument {
     package mutating func checkServices(cibFile file: String?) throws(ConfigurationError) {
         let given = try file.map(BridgedCIB.init(contentsOf:))
         guard !isOfStandby else {
-            services = .notChecked("this bridge is the standby")
+            services = .notChecked("this is the standby bridge")
             return
         }
         guard let clusterConf else {

@@ -41,7 +41,7 @@ package struct BridgeControl {
             let page = Documentation.path("docs/upgrade/bridge.md#the-standby-bridge")
             throw Failure("the bridge has no standby: see \(page)")
         }
-        let roles = "active on \(pair.peer), and \(pair.host) is the standby"
+        let roles = "active on \(pair.peer), and \(pair.host) has the standby bridge"
         if pair.role == .standby, pair.isPeerActive { return "the bridge is already \(roles)".visible }
         guard pair.role == .active, pair.isReady else {
             throw Failure("cannot hand over: \(pair.summary); check `ringbridge status`")
@@ -53,7 +53,7 @@ package struct BridgeControl {
 
     private func confirm(_ name: String, to pair: StandbyStatus) throws -> String {
         guard name == pair.peer else {
-            throw Failure("this bridge is the standby, and accepts only the name \(pair.peer), not \(name)")
+            throw Failure("this is the standby bridge, which accepts only the name \(pair.peer), not \(name)")
         }
         guard try awaitSilence(of: pair) else {
             throw Failure(
