@@ -13,7 +13,7 @@ struct ResourceFitness {
         "/usr/lib/postgresql*/bin/pg_ctl", "/usr/local/pgsql/bin/pg_ctl",
     ]
     private static let lockFencer = "/usr/sbin/dlm_stonith"
-    private static let libraryDirectories = ["/usr/lib*", "/usr/lib/*", "/usr/local/lib*"]
+    private static let libraryDirectories = ["/usr/lib*", "/usr/lib/*-linux-gnu*"]
 
     let system: NodeSystem
     let storage: AbsentStorage
@@ -51,7 +51,10 @@ struct ResourceFitness {
             return [Mismatch(.system, text)]
         }
         let installed = Self.libraryDirectories.flatMap { system.paths("\($0)/libstonithd.so.*") }
-        guard !installed.contains(where: { $0.hasSuffix("/\(name)") }) else { return [] }
+        // The loader finds a library in any other directory only through its cache.
+        guard !installed.contains(where: { $0.hasSuffix("/\(name)") }),
+            system.output("ldconfig", "-p")?.contains("\t\(name) ") != true
+        else { return [] }
         let remedy = installed.min().map { other in
             let link = "/" + (other.split(separator: "/").dropLast() + [name]).joined(separator: "/")
             return "update the DLM's package, or run `\(Shell.line(["ln", "-s", other, link]))`"

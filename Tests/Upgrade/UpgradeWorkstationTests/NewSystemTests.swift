@@ -84,6 +84,16 @@ import UpgradeDriver
         #expect(found.map { $0.hasPrefix(start) } == [true])
     }
 
+    @Test(arguments: [false, true]) func aLocalLibraryCountsOnlyIfTheLoaderKnowsIt(isCached: Bool) {
+        var outputs = ["grep -ao libstonithd[.]so[.][0-9][0-9]* /usr/sbin/dlm_stonith": "libstonithd.so.26\n"]
+        if isCached {
+            outputs["ldconfig -p"] = "\tlibstonithd.so.26 (libc6,x86-64) => /usr/local/lib/libstonithd.so.26\n"
+        }
+        let system = system(outputs, files: ["/usr/local/lib/libstonithd.so.26": ""])
+        let mount = resource("Filesystem", ["fstype": "gfs2", "directory": "/www"])
+        #expect(mismatches(of: mount, on: system, ServiceFacts()).isEmpty == isCached)
+    }
+
     @Test func aToolThatFailsIsNoted() {
         let system = system()
         let volumes = resource("LVM-activate", ["vgname": "vg_db", "vg_access_mode": "tagging"])
