@@ -51,10 +51,14 @@ struct SiteOptions: ParsableArguments {
     @Option(help: ArgumentHelp("For a cluster.conf: a volume group that clvmd manages.", valueName: "name"))
     var sharedVg: [String] = []
 
-    var isEmpty: Bool { fstab == nil && sharedVg.isEmpty }
+    @Option(help: ArgumentHelp("For a cluster.conf: a DRBD resource with two primaries.", valueName: "name"))
+    var dualPrimary: [String] = []
+
+    var isEmpty: Bool { fstab == nil && sharedVg.isEmpty && dualPrimary.isEmpty }
 
     func add(to request: inout ConversionRequest) throws {
         request.storage.mounts = try fstab.map { HostStorage.mounts(in: try ConfigurationFile.text(of: $0)) } ?? []
         request.storage.clusteredGroups = Set(sharedVg)
+        request.storage.dualPrimaries = Set(dualPrimary).sorted().map { .init($0) }
     }
 }

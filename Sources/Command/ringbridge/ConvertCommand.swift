@@ -121,7 +121,9 @@ struct ConvertCommand: ParsableCommand {
             throw ValidationError("--new-address, --old-address and --first apply only to a cluster.conf")
         }
         guard self.conversion.isEmpty, site.isEmpty else {
-            throw ValidationError("--wrap, --fencing, --fstab, --shared-vg and --qdevice apply only to a cluster.conf")
+            throw ValidationError(
+                "--wrap, --fencing, --fstab, --shared-vg, --dual-primary and --qdevice apply only to a cluster.conf"
+            )
         }
         let files = ConversionFiles(
             old: old,

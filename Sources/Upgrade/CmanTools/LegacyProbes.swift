@@ -49,15 +49,7 @@ extension LegacyService.Resource {
     fileprivate var probeLabel: String { name == nil ? "\(use.name) \(identity ?? "in line \(use.line)")" : label }
 
     /// Nil for addresses, virtual machines and block storage, which nothing excuses from having stopped.
-    fileprivate var subject: String? {
-        guard storageRole == nil, self["device"] == nil else { return nil }
-        return switch type {
-        case .ip, .fs, .lvm, .vm: nil
-        case .script: "script \(initScript ?? value("file"))"
-        case .netfs: "netfs \(ServiceFacts.normal(value("mountpoint")))"
-        default: probeLabel
-        }
-    }
+    fileprivate var subject: String? { type == .netfs ? "netfs \(ServiceFacts.normal(value("mountpoint")))" : program }
 
     /// Oracle's agents may restart what they miss, so these look for the processes that they do.
     private var stockProbe: String? {
@@ -87,12 +79,16 @@ extension LegacyService {
     /// The variable from which a probe takes the text of the wrapper, so that a plan has no copy for each.
     private static let wrapper = "ringbridge_wrapper"
 
-    /// By a label for the resource. The old side's LVM cannot read `lockedGroups` once lvmlockd has them.
-    package func probes(besides lockedGroups: Set<String> = []) -> [String: String] {
+    /// By a label for the resource. What belongs to the `storage` of the nodes has checks of its own.
+    package func probes(besides storage: HostStorage = HostStorage()) -> [String: String] {
+        // A shared script may tell its services apart by this.
+        let service = "export OCF_RESKEY_service_name=\(Shell.quoted(resources.first?.name ?? "")); "
         var probes: [String: String] = [:]
         for resource in resources where resource.needsProbe {
-            guard resource.type != .lvm || !lockedGroups.contains(resource["vg_name"] ?? "") else { continue }
-            probes[resource.probeLabel] = resource.probe ?? status(of: resource)
+            if resource.type == .lvm, storage.clusteredGroups.contains(resource["vg_name"] ?? "") { continue }
+            if resource.storageRole == .replica, storage.isDualPrimary(resource["resource"]) { continue }
+            let variables = resource.type == .script ? service : ""
+            probes[resource.probeLabel] = variables + (resource.probe ?? status(of: resource))
         }
         return probes
     }

@@ -4,7 +4,7 @@ import Reporting
 package struct NodeLocking: Codable, Sendable, Equatable {
     /// In the order of their start.
     package enum Script: String, Codable, Sendable, CaseIterable {
-        case cmirrord, clvmd, gfs2
+        case drbd, cmirrord, clvmd, gfs2
 
         var path: String { "/etc/init.d/\(rawValue)" }
     }
@@ -29,6 +29,9 @@ package enum StorageChange: Codable, Sendable {
     /// Leaving in good order keeps the primary from fencing the node.
     case disconnect(replicas: [String])
     case reconnect
+    /// Unlike DRBD's init script, this promotes nothing.
+    case connect(replicas: [String])
+    case setPrimary(Bool, replicas: [String])
 
     static let fstab = "/etc/fstab"
     /// A line that mounts GFS2, as an extended regular expression.
@@ -79,6 +82,17 @@ package enum StorageChange: Codable, Sendable {
         case .disconnect(let replicas):
             return replicas.map { ShellCommand("[ ! -e /proc/drbd ] || \(Shell.line(["drbdadm", "down", $0]))") }
         case .reconnect: return [ShellCommand("/etc/init.d/drbd start")]
+        case .connect(let replicas):
+            return replicas.map(Shell.word).map { replica in
+                let change = "drbdadm up \(replica)"
+                let script = """
+                    [ -e /proc/drbd ] || modprobe drbd || exit
+                    case $(drbdadm role \(replica)) in Primary* | Secondary*) ;; *) \(change) ;; esac
+                    """
+                return ShellCommand(script, text: change)
+            }
+        case .setPrimary(let isPrimary, let replicas):
+            return replicas.map { ShellCommand(Shell.line(["drbdadm", isPrimary ? "primary" : "secondary", $0])) }
         }
     }
 
@@ -107,7 +121,20 @@ package enum StorageProbe {
         "runs clvmd": "pidof clvmd; s=$?; [ $s = 1 ] && exit 7; exit $s",
     ]
 
-    package static func isPrimary(_ replica: String) -> String { drbd("role", replica, matches: "Primary*") }
+    /// Without its module, DRBD has no role.
+    package static func isPrimary(_ replica: String) -> String {
+        "[ -e /proc/drbd ] || exit 7; " + drbd("role", replica, matches: "Primary*")
+    }
+
+    /// LVM would then write to one copy only.
+    package static func exposesDisk(_ replica: String) -> String {
+        """
+        disks=$(\(Shell.line(["drbdadm", "sh-ll-dev", replica]))) || exit 1
+        command -v lvm || exit 7
+        volumes=$(lvm lvmdiskscan -l) || exit 1
+        for v in $volumes; do for d in $disks; do [ ! "$v" -ef "$d" ] || exit 0; done; done; exit 7
+        """
+    }
 
     /// Without a connection, the peer's disk is DUnknown or Outdated.
     package static func isInSync(_ replica: String) -> String { drbd("dstate", replica, matches: "UpToDate/UpToDate") }

@@ -4,7 +4,7 @@ import CmanConversion
 package struct StorageSurvey {
     private static let daemons: [NodeLocking.Script] = [.cmirrord, .clvmd]
     /// How many queries come first that must succeed. The others answer with their status.
-    private static let listings = 4
+    private static let listings = 5
 
     /// `init` takes their answers.
     package static var queries: [ShellCommand] {
@@ -12,7 +12,9 @@ package struct StorageSurvey {
             "[ ! -e \(StorageChange.fstab) ] || cat \(StorageChange.fstab)", "cat /proc/mounts",
             "! pidof clvmd >/dev/null || vgs --noheadings -o vg_name,vg_attr",
             "! pidof clvmd >/dev/null || lvs --noheadings -o vg_name,segtype",
-            "grep -q Primary/Primary /proc/drbd", "pidof qdiskd", "[ -x /etc/init.d/qdiskd ] && chkconfig qdiskd",
+            "[ -e /proc/drbd ] || exit 0; all=$(drbdadm sh-resources) || exit; "
+                + "for r in $all; do echo $r $(drbdadm role $r | head -n 1); done",
+            "pidof qdiskd", "[ -x /etc/init.d/qdiskd ] && chkconfig qdiskd",
         ]
         scripts += daemons.map { "pidof \($0.rawValue)" }
         scripts += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
@@ -25,7 +27,8 @@ package struct StorageSurvey {
     package var clusteredGroups: Set<String>
     /// Those with a volume that needs cmirrord.
     package var mirroredGroups: Set<String>
-    package var hasTwoPrimaries: Bool
+    /// The resources of DRBD whose primary the node is.
+    package var primaries: Set<String>
     package var locking = NodeLocking()
     package var quorumDisk: QuorumDaemon?
     /// The queries that have failed.
@@ -34,7 +37,7 @@ package struct StorageSurvey {
     package init(answers: [ShellAnswer]) {
         var rest = answers[...]
         func succeeds() -> Bool { rest.removeFirst().status == 0 }
-        func groups(where test: (String) -> Bool) -> Set<String> {
+        func names(where test: (String) -> Bool) -> Set<String> {
             Set(CmanOutput.rows(rest.removeFirst().output).filter { $0.count == 2 && test($0[1]) }.map { $0[0] })
         }
         failures = zip(Self.queries, answers.prefix(Self.listings)).filter { $1.status != 0 }.map(\.0.text)
@@ -42,9 +45,9 @@ package struct StorageSurvey {
         mounted = HostStorage.mounts(in: rest.removeFirst().output)
         let directories = Set(mounted.map(\.directory))
         configured = entries.filter { $0.isAutomatic || directories.contains($0.directory) }
-        clusteredGroups = groups { $0.hasSuffix("c") }
-        mirroredGroups = groups { $0 == "mirror" }.intersection(clusteredGroups)
-        hasTwoPrimaries = succeeds()
+        clusteredGroups = names { $0.hasSuffix("c") }
+        mirroredGroups = names { $0 == "mirror" }.intersection(clusteredGroups)
+        primaries = names { $0.hasPrefix("Primary") }
         let runsQuorumDisk = succeeds()
         let daemon = QuorumDaemon(isEnabledAtBoot: succeeds())
         quorumDisk = runsQuorumDisk ? daemon : nil

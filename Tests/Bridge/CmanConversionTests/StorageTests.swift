@@ -74,6 +74,24 @@ import Testing
         #expect(cib.attributes("with-rsc-role", of: "rsc_colocation") == ["Promoted"])
     }
 
+    @Test func allStorageFollowsDRBDWithTwoPrimaries() throws {
+        var sample = Sample(
+            manager: """
+                <service name='a'><script name='d' file='/etc/init.d/drbd'/>\(Self.mount)</service>
+                <service name='b'><ip address='192.0.2.1'/></service>
+                """
+        )
+        #expect(try sample.converted().report.contains("convert again with --dual-primary"))
+        sample.request.storage.dualPrimaries = [.init("r0")]
+        let cib = try CIBElements(sample.converted())
+        #expect(cib.values(of: "promoted-max") == ["2"] && cib.values(of: "adjust_master_score") == ["0 0 1000 10000"])
+        let chain: Set = [
+            "drbd-r0-clone < lvm-san-clone", "lvm-san-clone < gfs2-www-clone", "gfs2-www-clone < a",
+            "drbd-r0-clone < b",
+        ]
+        #expect(cib.orders.isSuperset(of: chain) && !cib.attributes("class", of: "primitive").contains("service"))
+    }
+
     @Test(arguments: 0..<20 as Range<UInt64>) func anyTableGivesOnlyItsGFSMounts(seed: UInt64) {
         var random = RandomSource(seed: seed)
         let parts = ["gfs2", "gfs", "#", " ", " ", "\t", "\n", "/", "/a", "\\040", ",", "noauto", "é"]

@@ -17,10 +17,11 @@ import UpgradeModel
     // MARK: GFS2
 
     /// The driver dies at every fifth step. All steps take a minute.
-    @Test(.exhaustive, arguments: [false, true]) func gfs2IsNeverOnBothSides(rollsBack: Bool) throws {
+    @Test(.exhaustive, arguments: [false, true], [nil] + DualPrimaryDisks.Start.allCases)
+    func gfs2IsNeverOnBothSides(rollsBack: Bool, replicas: DualPrimaryDisks.Start?) throws {
         for life in stride(from: 0, to: Int.max, by: 5) {
             let cluster = TwoSidedCluster(.cutover, size: 2)
-            let disks = SharedDisks(cluster)
+            let disks = SharedDisks(cluster, replicas: replicas)
             cluster.life = life
             for _ in 0..<2 { _ = try? cluster.driver().apply() }
             if cluster.life >= 0, rollsBack { _ = try? cluster.driver().rollBack(nil) }
@@ -36,6 +37,7 @@ import UpgradeModel
             let mounts: Set<String> = rollsBack ? ["n1", "n2"] : []
             #expect(disks.hasNewMounts != rollsBack, "\(life)")
             #expect(disks.oldMounts == mounts && disks.armed == mounts, "\(life): \(disks.oldMounts), \(disks.armed)")
+            if let replicas = disks.replicas { #expect(replicas.oldPrimaries == mounts, "\(life)") }
         }
     }
 
@@ -119,6 +121,27 @@ import UpgradeModel
         #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack && roles() == ["Started", "Unpromoted"])
     }
 
+    @Test(arguments: DualPrimaryDisks.Start.allCases)
+    func storageReturnsIfPacemakerDoesNotPromoteIt(start: DualPrimaryDisks.Start) throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster, replicas: start)
+        disks.replicas?.canPromote = false
+        _ = try cluster.driver().apply()
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.text.contains("is not yet a primary of DRBD's r0"), "\(outcome.text)")
+        #expect(cluster.active(onNew: false) == all && disks.locks == .clvmd && disks.replicas?.oldPrimaries == ["n2"])
+        disks.replicas?.canPromote = true
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn && disks.hasNewMounts)
+        #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
+    }
+
+    @Test func aNewSystemMustHideTheDiskBelowDRBDFromLVM() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster, replicas: .boot)
+        disks.replicas?.exposesDisk = true
+        #expect(try cluster.driver().apply().text.contains("global_filter") && cluster["n1"].units.isEmpty)
+    }
+
     // MARK: The quorum disk
 
     @Test func theQuorumDiskGoesFirstAndReturnsLast() throws {
@@ -178,6 +201,8 @@ import UpgradeModel
         }
         func finish() throws -> DriverOutcome { try cluster.driver().finish(restarts: false) }
         #expect(try finish().text.contains("cannot reach corosync-qnetd") && reloads == 0)
+        let unchecked = try cluster.driver { $0.accepted = [.certificates] }.finish(restarts: false)
+        #expect(unchecked.seen.first?.check == .quorumServer && reloads == 0)
         answer = .open
         #expect(try finish().outcome == .failed && reloads == 1)
         canStart = true
@@ -258,6 +283,15 @@ import UpgradeModel
         for _ in 0..<2 { _ = try returned.driver().apply() }
         let rollback = try returned.driver().rollBack(nil)
         #expect(rollback.outcome == .rolledBack && returned["n\(node)"].active.contains("web"), "\(rollback.text)")
+    }
+
+    @Test func theOnlyNodeStopsOnlyWithConsent() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 1)
+        let held = try cluster.driver().apply()
+        #expect(held.reason == .pointOfNoReturn && cluster.active(onNew: false) == all, "\(held.text)")
+        let outcome = try cluster.driver(passing: true).apply()
+        #expect(outcome.outcome == .upgraded && cluster.active(onNew: true) == all, "\(outcome.text)")
+        #expect(try cluster.driver().finish(restarts: false).outcome == .finished)
     }
 
     @Test func aServiceThatHasMovedBeforeItsNodeStartsWithIt() throws {

@@ -22,9 +22,12 @@ final class SharedDisks {
     /// The old nodes on which something else keeps the mount busy.
     var busy: Set<String> = []
     var hasProbes = true
+    /// Nil on a SAN.
+    let replicas: DualPrimaryDisks?
 
-    init(_ cluster: TwoSidedCluster) {
+    init(_ cluster: TwoSidedCluster, replicas: DualPrimaryDisks.Start? = nil) {
         self.cluster = cluster
+        self.replicas = replicas.map { DualPrimaryDisks(cluster, startedBy: $0) }
         oldMounts = Set(cluster.plan.order)
         armed = oldMounts
         var clone = Migration.Service(name: "\(Self.clone)-clone", group: Self.clone)
@@ -34,6 +37,7 @@ final class SharedDisks {
         storage.hasLocks = true
         storage.volumeGroups = ["san"]
         storage.clones = [clone]
+        storage.replicas = self.replicas.map { [$0.replica] } ?? []
         cluster.plan.migration?.handovers[0].storage = storage
         cluster.plan.migration?.lockUsers = [CmanReport.lockUser(at: "/www")]
         for name in cluster.plan.order { cluster.plan.migration?.nodes[name]?.locking = NodeLocking() }
@@ -50,6 +54,7 @@ final class SharedDisks {
         // One that cman rejects for its version mounts when the administrator starts it again.
         oldMounts = armed.intersection(cluster.oldSide.members.map(\.name))
         cluster.rebootOldNodes()
+        replicas?.rebootOldNodes()
         checkSafety()
     }
 
@@ -62,6 +67,13 @@ final class SharedDisks {
     /// Nil leaves the answer to the cluster.
     private func reply(to request: AgentRequest, on node: TwoSidedCluster.Node) -> AgentReply? {
         defer { checkSafety() }
+        if let reply = replicas?.reply(
+            to: request,
+            on: node,
+            isInUse: node.isNew ? isCloneStarted : oldMounts.contains(node.name)
+        ) {
+            return reply
+        }
         switch request {
         case .change(let change) where cluster.life > 0: return make(change, on: node)
         case .query(.observeCman):

@@ -111,6 +111,34 @@ import UpgradeDriver
         #expect(HandoverSchedule(services, order: order, isBridged: false).downtime(as: .critical).count == 1)
     }
 
+    @Test func servicesThatCanRunOneProgramOnOneNodeMoveTogether() throws {
+        let text = """
+            <cluster><rm><service name='a'><script name='x' file='/etc/init.d/app'/></service>
+            <service name='b'><script name='y' file='/etc/rc.d/init.d/app'/></service>
+            <service name='c'><netfs name='m' mountpoint='/srv'/></service>
+            <service name='d'><netfs name='n' mountpoint='/srv'/></service></rm></cluster>
+            """
+        var services = try ClusterConfDocument(text, file: "").services
+        func sets() -> [String] {
+            HandoverSchedule(services, order: ["1", "2"], isBridged: false).handovers.map(\.names)
+        }
+        for index in services.indices { services[index].nodes = ["1", "2"] }
+        #expect(sets() == ["service:a and service:b", "service:c", "service:d"])
+        services[0].nodes = ["1"]
+        services[1].nodes = ["2"]
+        #expect(sets().count == 4)
+    }
+
+    @Test func theServiceThatSetsUpTheStorageStopsLast() throws {
+        let text = """
+            <cluster><rm><vm name='guest'/>
+            <service name='disks'><script name='x' file='/etc/init.d/clvmd'/></service></rm></cluster>
+            """
+        let services = try ClusterConfDocument(text, file: "").services
+        let schedule = HandoverSchedule(services, order: ["1", "2"], isBridged: false, sharesLocks: true)
+        #expect(schedule.handovers.map { $0.services.map(\.name) } == [["service:disks", "vm:guest"]])
+    }
+
     @Test func readsTheToolsOfBothGenerations() {
         let kernel = CmanStatus(
             "Protocol version: 5.0.1\nMembership state: Cluster-Member\nTotal_votes: 1\nQuorum: 2  Activity blocked\n"

@@ -13,4 +13,10 @@ import Testing
         #expect((resource.probe != nil) == isProbed)
         #expect(service.probes().isEmpty != isProbed)
     }
+
+    @Test func aScriptLearnsWhichServiceIsMeant() throws {
+        let text = "<cluster><rm><service name='a b'><script name='s' file='/opt/s'/></service></rm></cluster>"
+        let probes = try ClusterConfDocument(text, file: "").services[0].probes()
+        #expect(probes["script s"]?.hasPrefix("export OCF_RESKEY_service_name='a b'; ") == true)
+    }
 }

@@ -149,14 +149,16 @@ package struct HandoverSchedule {
 
     private static func sets(of services: [LegacyService], sharingLocks: Bool) -> [[LegacyService]] {
         let byName = Dictionary(services.map { ($0.name, $0) }) { first, _ in first }
-        let links = services.map { service in
+        // The others may use that storage without a `depend`, so it stops last.
+        let ordered = services.filter(\.providesStorage) + services.filter { !$0.providesStorage }
+        let links = ordered.map { service in
             ConvertedService(
                 name: service.name,
                 group: "",
                 resources: [],
                 startsAutomatically: true,
                 dependency: service.dependency,
-                storage: SharedStorage.all(in: service.resources).union(sharingLocks ? [.locks] : [])
+                storage: service.sharedParts.union(sharingLocks ? [.locks] : [])
             )
         }
         var seen: Set<String> = []

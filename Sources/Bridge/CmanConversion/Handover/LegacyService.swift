@@ -17,6 +17,17 @@ package struct LegacyService: Sendable {
     /// Whether it has GFS, or the init script of clvmd or GFS.
     package var needsLocks: Bool { resources.contains { $0.storageRole?.needsLocks == true } }
 
+    /// Whether it has the init script of DRBD, clvmd or GFS, and so sets up storage for other services.
+    var providesStorage: Bool { resources.contains { $0.type == .script && $0.storageRole != nil } }
+
+    /// What it cannot have on one side while another service has the same on the other.
+    var sharedParts: Set<SharedStorage> {
+        let programs = resources.compactMap(\.program).flatMap { program in
+            nodes.map { SharedStorage.program(program, node: $0) }
+        }
+        return SharedStorage.all(in: resources).union(programs)
+    }
+
     /// What the wrapper needs to call the agent of one of its `resources`.
     package func wrapperParameters(of resource: Resource) -> [String: String] {
         let parent = resources.first { $0.children.contains { $0.use.index == resource.use.index } }

@@ -12,11 +12,25 @@ package struct HostStorage: Sendable, Equatable {
         package var nodes: [String]?
     }
 
+    /// A resource of DRBD that is primary on both of its nodes.
+    package struct DualPrimary: Sendable, Equatable {
+        package var resource: String
+        /// Nil for all.
+        package var nodes: [String]?
+
+        package init(_ resource: String, nodes: [String]? = nil) {
+            self.resource = resource
+            self.nodes = nodes
+        }
+    }
+
     private static let bootOptions: Set<Substring> = ["defaults", "auto", "noauto", "_netdev", "nofail"]
 
     package var mounts: [Mount] = []
     /// The volume groups that clvmd manages.
     package var clusteredGroups: Set<String> = []
+    /// Nothing shows which volumes and mounts are on which of these, so all count as being on each.
+    package var dualPrimaries: [DualPrimary] = []
     /// Whether those are all. Otherwise, any group with GFS2 on it counts too.
     package var isMeasured = false
 
@@ -26,7 +40,9 @@ package struct HostStorage: Sendable, Equatable {
     var activeMounts: [Mount] { mounts.filter { $0.isAutomatic || isMeasured } }
 
     /// Any service may then depend on it.
-    package var isInUse: Bool { !activeMounts.isEmpty || !clusteredGroups.isEmpty }
+    package var isInUse: Bool { !activeMounts.isEmpty || !clusteredGroups.isEmpty || !dualPrimaries.isEmpty }
+
+    package func isDualPrimary(_ resource: String?) -> Bool { dualPrimaries.contains { $0.resource == resource } }
 
     /// `table` has the format of fstab(5).
     package static func mounts(in table: String) -> [Mount] {

@@ -43,6 +43,16 @@ extension RgmanagerResource {
         return Identifiers.isPlain(name) ? name : nil
     }
 
+    /// The script or application that it controls, which another service can have too.
+    package var program: String? {
+        guard storageRole == nil, self["device"] == nil else { return nil }
+        return switch type {
+        case .service, .ip, .fs, .lvm, .vm, .netfs, .nfsexport, .nfsclient, .nfsserver: nil
+        case .script: "script \(initScript ?? self["file"] ?? "")"
+        default: "\(use.name) \(identity ?? "in line \(use.line)")"
+        }
+    }
+
     /// The attributes that are its agent's parameters. rgmanager itself reads those with two underscores.
     var parameters: [String: String] {
         definition.attributes.filter { !$0.value.isEmpty && $0.key != "ref" && !$0.key.hasPrefix("__") }

@@ -8,11 +8,19 @@ struct StorageTranslation {
     /// A clone, before it has an id.
     private enum Layer: Hashable {
         case locking
-        /// DRBD's init script, which promotes both nodes.
+        /// DRBD's init script, which promotes resources whose names are not known.
         case replicaScript
         case replica(resource: String)
         case volume(LogicalVolume)
         case mount(directory: String)
+
+        /// Whether it follows all that is primary on two nodes.
+        var holdsData: Bool {
+            switch self {
+            case .volume, .mount: true
+            case .locking, .replicaScript, .replica: false
+            }
+        }
     }
 
     private struct Demand {
@@ -37,6 +45,8 @@ struct StorageTranslation {
     private var layers: [Layer] = []
     private var demands: [Layer: Demand] = [:]
     private var mounts: [String: AgentTranslation.Result] = [:]
+    /// The layers that promote DRBD on both nodes.
+    private var dualPrimaries: [Layer] = []
     /// By service, the layers that it needs on its own node.
     private var needs: [[Layer]] = []
 
@@ -83,11 +93,7 @@ struct StorageTranslation {
             // An unmount would hang without quorum.
             cib.properties["no-quorum-policy"] = "freeze"
         }
-        if needsLocks, !hasReplicas {
-            for service in services where service.resources.contains(where: { $0.role == .replicaScript }) {
-                demand(.replicaScript, on: nodes.filter(service.mayRun))
-            }
-        }
+        demandDualPrimaries()
         for group in host.clusteredGroups.sorted() where exclusiveVolumes[group] == nil {
             demand(volume: LogicalVolume(group: group), on: nodes, above: [])
         }
@@ -105,6 +111,20 @@ struct StorageTranslation {
     }
 
     // MARK: What is needed
+
+    private mutating func demandDualPrimaries() {
+        for primary in host.dualPrimaries {
+            let layer = Layer.replica(resource: primary.resource)
+            demand(layer, on: primary.nodes ?? nodes)
+            noteReplica(on: primary.nodes ?? nodes, line: nil)
+            dualPrimaries.append(layer)
+        }
+        guard needsLocks, !hasReplicas, dualPrimaries.isEmpty else { return }
+        for service in services where service.resources.contains(where: { $0.role == .replicaScript }) {
+            demand(.replicaScript, on: nodes.filter(service.mayRun))
+            dualPrimaries = [.replicaScript]
+        }
+    }
 
     private mutating func add(_ mount: HostStorage.Mount) -> Layer? {
         guard mount.type == "gfs2" else {
@@ -125,7 +145,7 @@ struct StorageTranslation {
             if replaces(resource), resource.role != .mount, resource.role != .replica { retire(resource) }
             if resource.role == .mount {
                 needed.append(mount(resource, of: service, on: permitted, above: replicas))
-            } else if resource.role == .replicaScript, demands[.replicaScript] != nil {
+            } else if resource.role == .replicaScript, dualPrimaries == [.replicaScript] {
                 needed.append(.replicaScript)
             } else if let volume = Self.volume(of: resource) {
                 if !isClustered(group: volume.group) { noteUnknownGroup(of: resource) }
@@ -134,6 +154,8 @@ struct StorageTranslation {
                 needed += [.locking] + layers.filter { if case .volume = $0 { true } else { false } }
             }
         }
+        // It may use DRBD's device itself, or a volume that it activates.
+        if !host.dualPrimaries.isEmpty, !needed.contains(where: \.holdsData) { needed += dualPrimaries }
         var seen: Set<Layer> = []
         return needed.filter { seen.insert($0).inserted }
     }
@@ -145,17 +167,21 @@ struct StorageTranslation {
         let layer = Layer.replica(resource: AgentTranslation(element: element, log: log).required("resource"))
         demand(layer, on: permitted)
         demands[layer]?.users.insert(service.qualifiedName)
+        noteReplica(on: permitted, line: element.line)
+        return layer
+    }
+
+    private func noteReplica(on permitted: [String], line: Int?) {
         log.note(
             .task,
-            element.line,
+            line,
             "install drbd-utils and DRBD's configuration on upgraded nodes, and do not start DRBD at boot; replace the "
                 + "handler rhcs_fence or obliterate-peer.sh with crm-fence-peer.sh and crm-unfence-peer.sh",
             covering: .allBut("that DRBD's fence-peer handler on upgraded nodes is crm-fence-peer.sh")
         )
         if permitted.count > 2 {
-            log.note(.task, element.line, "ban the clone of DRBD from each node that does not have its disk")
+            log.note(.task, line, "ban the clone of DRBD from each node that does not have its disk")
         }
-        return layer
     }
 
     private mutating func mount(
@@ -204,7 +230,7 @@ struct StorageTranslation {
             log.refuse(line, "\(directory) is the mount point of two devices", remedy: "name its device in one way")
         }
         mounts[directory] = mounts[directory] ?? agent
-        var below = [.locking] + replicas + (demands[.replicaScript] == nil ? [] : [.replicaScript])
+        var below = [.locking] + replicas + dualPrimaries
         if let volume = LogicalVolume(device: device) {
             below += foundations(of: volume, on: permitted, above: replicas)
         } else if LogicalVolume.mayHide(behind: device) {
@@ -228,8 +254,7 @@ struct StorageTranslation {
 
     @discardableResult
     private mutating func demand(volume: LogicalVolume, on permitted: [String], above replicas: [Layer]) -> Layer {
-        let script: [Layer] = demands[.replicaScript] == nil ? [] : [.replicaScript]
-        demand(.volume(volume), on: permitted, above: [.locking] + replicas + script)
+        demand(.volume(volume), on: permitted, above: [.locking] + replicas + dualPrimaries)
         return .volume(volume)
     }
 
@@ -266,6 +291,9 @@ struct StorageTranslation {
                 element.line,
                 "clvmd is gone: convert again with --shared-vg for each group that it manages"
             )
+        } else if resource.role == .replicaScript, dualPrimaries == [.replicaScript] {
+            let text = "convert again with --dual-primary for each resource of DRBD, so that Pacemaker promotes it"
+            log.note(.task, element.line, text)
         }
     }
 
@@ -324,13 +352,12 @@ struct StorageTranslation {
             }
         }
         func link(_ id: String, to layer: Layer, on permitted: some Sequence<String>) {
-            guard let clone = ids[layer] else { return }
+            // What only some of a service's nodes set up at boot cannot be what the service needs.
+            guard let clone = ids[layer], demands[layer]?.nodes.isSuperset(of: permitted) == true else { return }
             if case .replica = layer {
                 cib.add(.startAfterPromotion(of: clone, then: id), named: "\(id)-after-\(clone)")
                 return cib.add(.colocateWithPromoted(resource: id, with: clone), named: "\(id)-with-\(clone)")
             }
-            // A mount that only some of a service's nodes have in /etc/fstab cannot be what the service needs.
-            guard demands[layer]?.nodes.isSuperset(of: permitted) == true else { return }
             cib.add(.order(first: clone, then: id, isSymmetrical: true), named: "\(id)-after-\(clone)")
             cib.add(.colocate(resource: id, with: clone), named: "\(id)-with-\(clone)")
         }
@@ -389,14 +416,18 @@ struct StorageTranslation {
     private func replica(_ resource: String, _ demand: Demand, identifiers: inout Identifiers)
         -> PacemakerConfiguration.Clone
     {
+        let primaries = host.isDualPrimary(resource) ? 2 : min(demand.users.count, 2)
+        var parameters = ["drbd_resource": resource]
+        // By default, the agent lets a copy be promoted while it still resynchronises from the other primary.
+        if primaries > 1 { parameters["adjust_master_score"] = "0 0 1000 10000" }
         let primitive = Primitive(
             id: identifiers.make("drbd-\(resource)"),
             agent: Self.replicaAgent,
-            parameters: ["drbd_resource": resource],
+            parameters: parameters,
             operations: OperationTranslation.promotable
         )
         let meta = [
-            "promotable": "true", "notify": "true", "clone-max": "2", "promoted-max": "\(min(demand.users.count, 2))",
+            "promotable": "true", "notify": "true", "clone-max": "2", "promoted-max": "\(primaries)",
             "target-role": "Unpromoted",
         ]
         let id = identifiers.make("\(primitive.id)-clone")

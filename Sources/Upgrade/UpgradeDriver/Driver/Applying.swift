@@ -18,7 +18,8 @@ extension Driver {
             }
             try method.verify()
             guard let remedy = method.requestToFinish else { return try conclude(.upgrade) }
-            return DriverOutcome(.upgraded, "All \(plan.nodes.count) nodes are upgraded.", remedy: remedy)
+            let subject = plan.nodes.count == 1 ? "\(plan.order[0]) is" : "All \(plan.nodes.count) nodes are"
+            return DriverOutcome(.upgraded, "\(subject) upgraded.", remedy: remedy)
         }
     }
 

@@ -57,6 +57,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case storageReleased = "storage-released"
     case oldNodesPresent = "old-nodes-present"
     case quorumDisk = "quorum-disk"
+    case quorumServer = "quorum-server"
 
     /// When a gate evaluates a check.
     enum Phase {
@@ -73,7 +74,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
         .probes, .capabilities, .fencing, .validation, .ports, .inactive, .data, .tags, .convertedData,
-        .lostNode, .follow, .hostSettings, .oldNodesPresent,
+        .lostNode, .follow, .hostSettings, .oldNodesPresent, .quorumServer,
     ]
 
     var phase: Phase {
@@ -83,7 +84,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .always
         case .monitored, .mounted, .ports: .dependent
         case .validation, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .inactive, .data, .tags,
-            .storageReleased, .fencing:
+            .storageReleased, .fencing, .quorumServer:
             .probe
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
@@ -180,6 +181,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .storageReleased: "no old node uses GFS2 or clvmd, or would after a reboot"
         case .oldNodesPresent: "no old node is fenced"
         case .quorumDisk: "cman counts the votes of the quorum disk"
+        case .quorumServer: "every node reaches the port of corosync-qnetd"
         case .dcKnown: "the DC's version is known"
         }
     }

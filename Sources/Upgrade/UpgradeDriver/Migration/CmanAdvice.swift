@@ -46,6 +46,11 @@ extension CmanMethod: MethodAdvice {
     func pointOfNoReturn(at node: UpgradePlan.Node, on snapshot: ClusterSnapshot) -> DriverOutcome {
         let later = migration.handovers.filter { $0.position == plan.nodes.count }.map(\.names)
         let exception = later.isEmpty ? "" : " but \(Phrase.list(later))"
+        guard plan.nodes.count > 1 else {
+            let summary = "\(node.name) is the only node, so its stop ends the rollback, and stops every service."
+            let remedy = "Back it up, then run \(DriverOutcome.commandOfConsent)."
+            return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
+        }
         let summary =
             "Pacemaker has all services\(exception). "
             + "\(node.name) is the last node with cman, so its stop ends the rollback."

@@ -23,6 +23,10 @@ enum CmanCheck: Sendable, Equatable {
     case portsOnTrial(Int), portsAfterReturn(Int), mounted(Int), data(Int), convertedData(Int)
     case stoppedByPacemaker(Int), startedByRgmanager(Int)
     case fenceDevices, storageReleased, oldNodesPresent, quorumDiskVotes, quorumDeviceSetUp, quorumDeviceVotes
+    case quorumServer
+    /// The roles of DRBD below the clustered storage. Only the new side has to be waited for to be promoted.
+    case promoted, demotedOnOldSide, demotedOnNewSide
+    case disksHidden(Node)
     /// Those of a handover, or else all.
     case replicasInSync(Int?)
     /// The services that have waited for a node.
@@ -39,7 +43,7 @@ enum CmanCheck: Sendable, Equatable {
         case .ports, .portsOnTrial, .portsAfterReturn: .ports
         case .tags: .tags
         case .inactive: .inactive
-        case .mounted: .mounted
+        case .mounted, .promoted: .mounted
         case .data: .data
         case .convertedData: .convertedData
         case .quorumLowered: .quorumLowered
@@ -62,18 +66,19 @@ enum CmanCheck: Sendable, Equatable {
         case .joinedPacemaker: .joinedPacemaker
         case .joinedCman: .joinedCman
         case .departed: .departed
-        case .validation: .validation
+        case .validation, .disksHidden: .validation
         case .takeover: .takeover
         case .stoppedByRgmanager: .stoppedByRgmanager
         case .monitored: .monitored
         case .serving: .serving
-        case .stoppedByPacemaker: .stoppedByPacemaker
+        case .stoppedByPacemaker, .demotedOnNewSide: .stoppedByPacemaker
         case .startedByRgmanager: .startedByRgmanager
         case .fenceDevices: .fencing
-        case .storageReleased: .storageReleased
+        case .storageReleased, .demotedOnOldSide: .storageReleased
         case .oldNodesPresent: .oldNodesPresent
         case .quorumDiskVotes: .quorumDisk
         case .quorumDeviceSetUp: .certificates
+        case .quorumServer: .quorumServer
         case .quorumDeviceVotes: .clusterHealthy
         case .replicasInSync: .replication
         case .resumed: .servicesRun
@@ -99,6 +104,11 @@ extension GateEvaluation {
         switch check {
         case .fenceDevices: return FenceChecks(of: state, site: site).obstacles
         case .storageReleased: return storage.locksOnOldNodes()
+        case .promoted: return storage.secondaries(of: state.migration.dualPrimaries, on: state.newNodes)
+        case .demotedOnOldSide: return storage.primaries(of: state.migration.dualPrimaries, on: state.oldNodes)
+        case .demotedOnNewSide: return storage.primaries(of: state.migration.dualPrimaries, on: state.newNodes)
+        case .disksHidden(let node): return storage.exposedDisks(on: node)
+        case .quorumServer: return sides.silentQuorumServer(site: site)
         case .oldNodesPresent: return storage.fencedOldNodes()
         case .quorumDiskVotes: return sides.missingDiskVotes()
         case .quorumDeviceSetUp: return sides.missingDeviceSetup(site: site)
@@ -170,7 +180,7 @@ extension GateEvaluation {
         case .stoppedByPacemaker(let index):
             let active = handover(index).activeOnNewNodes()
             return active.isEmpty
-                ? storage.primaries(of: state.storage(of: index).replicas, on: state.newNodes) : active
+                ? storage.primaries(of: state.storage(of: index).singlePrimaries, on: state.newNodes) : active
         case .startedByRgmanager(let index): return handover(index).notStartedByRgmanager()
         }
     }

@@ -93,7 +93,7 @@ final class CmanMethod: MethodProcedure {
 
     /// The services are down by then, and a busy mount may last.
     private func hasFailedOnStorage(_ failure: DriverOutcome) -> Bool {
-        [.releaseStorage, .shareVolumes].contains(driver.currentStep?.step)
+        [.connectReplicas, .releaseStorage, .shareVolumes].contains(driver.currentStep?.step)
             && failure.seen.contains { $0.isOf(.stepFailed) }
     }
 

@@ -38,17 +38,8 @@ struct HandoverProcedure {
         ]
         var released: [CmanCheck] = [.published, .stoppedByRgmanager(index)] + presence + inSync
         if storage.hasLocks {
-            let release = state.releasingLocks(on: state.oldNodes) + [.wait(gate(.trial, [.storageReleased]))]
-            steps.append(
-                step(
-                    .releaseStorage,
-                    gates: [gate(.release, released)],
-                    actions: release + state.settingClustered(false, in: index)
-                )
-            )
+            steps += releasingStorage(once: released)
             released.append(.storageReleased)
-            let sharing = state.settingShared(true, in: index)
-            if !sharing.isEmpty { steps.append(step(.shareVolumes, actions: sharing)) }
         }
         let start = step(
             .startService,
@@ -67,24 +58,30 @@ struct HandoverProcedure {
         }
         steps.append(step(.monitorService, actions: [.wait(trial)]))
         // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
-        return steps.filter { !isDone($0.id == .disableService ? .removeService : $0.id) }
+        return steps.filter { step in
+            switch step.id {
+            case .disableService: !isDone(.removeService)
+            case .connectReplicas: !isDone(.startService)
+            default: !isDone(step.id)
+            }
+        }
     }
 
     /// The remaining steps towards rgmanager, also from the middle of a handover.
     var backward: [Step] {
         let isReleased = state.journal.released.contains(index)
-        let isRemoved = state.journal.removed.contains(index) || current?.started.contains(.restoreService) == true
+        let isRemoved = state.journal.removed.contains(index) || hasStarted(.restoreService)
         // Nothing is stopped unless rgmanager can take it.
         var ready: [CmanCheck] = [.cmanAnswers, .clusterConf] + (current == nil ? [.othersHealthy] : [])
         // Until Pacemaker has promoted its copy, the old side's has all writes.
         if isReleased { ready += inSync }
         if state.journal.converted.contains(index) { ready.append(.convertedData(index)) }
-        var steps = [step(.handBack, gates: [gate(.handover, ready)])]
+        var steps = connecting + [step(.handBack, gates: [gate(.handover, ready)])]
         if isReleased {
             var stops = services.reversed().flatMap { setRole(of: $0.group, to: "Stopped") }
             stops += storage.clones.reversed().flatMap { setRole(of: $0.name, to: "Stopped") }
-            stops += storage.replicas.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
-            if current?.started.contains(.startService) == true {
+            stops += storage.singlePrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
+            if hasStarted(.startService) {
                 stops += (storage.clones + services).flatMap {
                     Action.each(.migration(.endStarts(group: $0.group)), on: state.newNodes)
                 }
@@ -93,29 +90,70 @@ struct HandoverProcedure {
         }
         if isRemoved {
             // Once cluster.conf may have the service, rgmanager may have started it.
-            let isPending = isReleased && current?.started.contains(.restoreService) != true
+            let isPending = isReleased && !hasStarted(.restoreService)
             let checks: [CmanCheck] = [.cmanAnswers] + (isPending ? [.stoppedByPacemaker(index)] + inSync : [])
-            if storage.hasLocks {
-                let volumes = state.settingShared(false, in: index) + state.settingClustered(true, in: index)
-                steps.append(
-                    step(
-                        .restoreStorage,
-                        gates: [gate(.release, checks)],
-                        actions: volumes + state.resumingLocks(on: state.oldNodes)
-                    )
-                )
-            }
+            if storage.hasLocks { steps += restoringStorage(once: checks) }
             steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks)])))
         }
         let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager(index)])
         steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
         let started = storage.replicas.map(\.clone) + storage.clones.map(\.name) + services.map(\.group)
-        let cleanup = (isReleased ? started : []).flatMap { inPacemaker(.migration(.forgetFailures(group: $0))) }
-        let release = current?.started.contains(.holdApplication) == true ? holdApplications(as: nil) : []
+        let tried = isReleased || hasStarted(.promoteReplicas) ? started : []
+        let cleanup = tried.flatMap { inPacemaker(.migration(.forgetFailures(group: $0))) }
+        let release = hasStarted(.holdApplication) ? holdApplications(as: nil) : []
         let checks: [CmanCheck] = [.startedByRgmanager(index)] + (state.plan.hasPorts ? [.portsAfterReturn(index)] : [])
         steps.append(step(.verifyService, actions: [.wait(gate(.recover, checks))] + release + cleanup))
-        return steps.filter { !isDone($0.id == .enableService ? .verifyService : $0.id) }
+        return steps.filter { !isDone([.connectReplicas, .enableService].contains($0.id) ? .verifyService : $0.id) }
     }
+
+    // MARK: The clustered storage
+
+    /// Every run repeats this, because an old node may have rebooted.
+    private var connecting: [Step] {
+        guard !storage.dualPrimaries.isEmpty else { return [] }
+        return [step(.connectReplicas, gates: [gate(.release, [.cmanAnswers])], actions: state.connectingOldNodes)]
+    }
+
+    /// Only a primary of DRBD can change a volume group, and the two sides never have one each.
+    private func releasingStorage(once released: [CmanCheck]) -> [Step] {
+        var release = state.releasingLocks(on: state.oldNodes) + [.wait(gate(.trial, [.storageReleased]))]
+        let unclustering = state.settingClustered(false, in: index)
+        if !unclustering.isEmpty { release += state.settingPrimary(true, on: state.oldNodes) + unclustering }
+        release += state.settingPrimary(false, on: state.oldNodes)
+        var steps = connecting + [step(.releaseStorage, gates: [gate(.release, released)], actions: release)]
+        var primaries: [GateDefinition] = []
+        if !storage.dualPrimaries.isEmpty {
+            primaries = [gate(.trial, [.promoted])]
+            let promotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Started") }
+            let free = gate(.release, released + [.storageReleased, .demotedOnOldSide])
+            steps.append(step(.promoteReplicas, gates: [free], actions: promotion + primaries.map(Action.wait)))
+        }
+        let sharing = state.settingShared(true, in: index)
+        return steps + (sharing.isEmpty ? [] : [step(.shareVolumes, gates: primaries, actions: sharing)])
+    }
+
+    private func restoringStorage(once stopped: [CmanCheck]) -> [Step] {
+        let unsharing = state.settingShared(false, in: index)
+        let resumption = state.settingClustered(true, in: index) + state.resumingLocks(on: state.oldNodes)
+        guard !storage.dualPrimaries.isEmpty else {
+            return [step(.restoreStorage, gates: [gate(.release, stopped)], actions: unsharing + resumption)]
+        }
+        let isReleased = state.journal.released.contains(index)
+        var steps: [Step] = []
+        var free = stopped
+        if !unsharing.isEmpty, isReleased || hasStarted(.shareVolumes) {
+            steps.append(step(.unshareVolumes, gates: [gate(.release, stopped + [.promoted])], actions: unsharing))
+        }
+        if isReleased || hasStarted(.promoteReplicas) {
+            let demotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
+            steps.append(step(.demoteReplicas, gates: [gate(.release, stopped)], actions: demotion))
+            free += [.demotedOnNewSide] + (stopped.contains(.replicasInSync(index)) ? [] : inSync)
+        }
+        let promotion = state.settingPrimary(true, on: state.oldNodes)
+        return steps + [step(.restoreStorage, gates: [gate(.release, free)], actions: promotion + resumption)]
+    }
+
+    // MARK: Helpers
 
     private var services: [Migration.Service] { state.services(of: [index]) }
     private var storage: Migration.Storage { state.storage(of: index) }
@@ -123,6 +161,7 @@ struct HandoverProcedure {
     private var current: MigrationProgress.Handover? { state.journal.handover }
 
     private func isDone(_ step: UpgradeStep) -> Bool { current?.done.contains(step) == true }
+    private func hasStarted(_ step: UpgradeStep) -> Bool { current?.started.contains(step) == true }
 
     /// rgmanager may start a service as soon as cluster.conf has it, and enables a failed one only after a disable.
     private func enabling(_ service: Migration.Service) -> [Action] {

@@ -86,7 +86,8 @@ struct MigrationVisit {
         let files = state.migration.rings[position]
         // A new system may have started the stack with a configuration of its own.
         let installation = NodeChange.install(files, enabled: [], relayPorts: nil)
-        let fit = gate(.corosync, [.system(node), .prerequisites(node), .firewall(node)])
+        let disks: [CmanCheck] = state.migration.replicas.isEmpty ? [] : [.disksHidden(node)]
+        let fit = gate(.corosync, [.system(node), .prerequisites(node), .firewall(node)] + disks)
         let agents: [NodeChange] = state.migration.agents.map { [.migration(.installAgents($0))] } ?? []
         let stage = Step(.stage, gates: [fit], actions: ([.stop, .setCIBAside, installation] + agents).flatMap(send))
         // A rollback has masked the stack.

@@ -27,7 +27,10 @@ extension MigrationState {
     /// From the reload until the device votes, the quorum needs every node.
     func addingQuorumDevice(after reload: [Action]) -> Step {
         // An interrupted attempt may have left the device running on only some nodes, which counts as unhealthy.
-        let ready = GateDefinition(.next, [.healthyBesidesQuorumDevice, .clusterConf, .quorumDeviceSetUp])
+        let ready = GateDefinition(
+            .next,
+            [.healthyBesidesQuorumDevice, .clusterConf, .quorumDeviceSetUp, .quorumServer]
+        )
         let start = [.enable([.quorumDevice]), .start([.quorumDevice])].flatMap { Action.each($0, on: newNodes) }
         let voting = Action.wait(GateDefinition(.next, [.quorumDeviceVotes]))
         return Step(.write, "add the quorum device", gates: [ready], actions: reload + start + [voting])
@@ -48,14 +51,17 @@ extension MigrationSnapshot {
                 ? [] : [Obstacle(.wrongSystem, "has no corosync-qdevice: install it").final]
         }
         guard missing.isEmpty else { return missing }
-        let nodes = state.newNodes.map(\.name)
-        let uncertified = site.ask(.readHostSetup, on: nodes, for: \.asHostSetup).obstacles { setup in
+        return site.ask(.readHostSetup, on: state.newNodes.map(\.name), for: \.asHostSetup).obstacles { setup in
             let text =
                 "has no readable certificates for the quorum device in \(HostSetup.certificateDirectory): "
                 + "create them with corosync-qdevice-net-certutil"
             return [.readable, .oldFormat].contains(setup.certificates) ? [] : [Obstacle(.wrongSystem, text).final]
         }
-        guard uncertified.isEmpty, let server = state.migration.quorumServer else { return uncertified }
+    }
+
+    func silentQuorumServer(site: any UpgradeSite) -> [Obstacle] {
+        guard let server = state.migration.quorumServer else { return [] }
+        let nodes = state.newNodes.map(\.name)
         return site.ask(.probePorts([PortTarget(server)]), on: nodes, for: \.asRounds).obstacles { rounds in
             guard PortView(of: server, in: rounds).answer?.connects != true else { return [] }
             let text =

@@ -53,10 +53,34 @@ struct StorageChecks {
     }
 
     func primaries(of replicas: [Migration.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        wrongRoles(of: replicas, on: nodes, ifPrimary: true)
+    }
+
+    func secondaries(of replicas: [Migration.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        wrongRoles(of: replicas, on: nodes, ifPrimary: false)
+    }
+
+    func exposedDisks(on node: UpgradePlan.Node) -> [Obstacle] {
+        state.migration.replicas.filter { $0.nodes.contains(node.name) }.flatMap { replica in
+            let probe = [
+                "lets LVM use the disk below DRBD's \(replica.resource)": StorageProbe.exposesDisk(replica.resource)
+            ]
+            return ask(probe, on: [node.name]) { condition, holds in
+                let text = "\(condition), which bypasses the replication: reject it in `global_filter` of lvm.conf"
+                return holds ? [Obstacle(.wrongSystem, text).final] : []
+            }
+        }
+    }
+
+    private func wrongRoles(of replicas: [Migration.Replica], on nodes: [UpgradePlan.Node], ifPrimary: Bool)
+        -> [Obstacle]
+    {
         replicas.flatMap { replica in
-            let probe = ["is the primary of DRBD's \(replica.resource)": StorageProbe.isPrimary(replica.resource)]
-            return ask(probe, on: nodes.map(\.name).filter(replica.nodes.contains)) { condition, holds in
-                holds ? [Obstacle(.notMoved, "\(condition): see `crm_mon -1rf`")] : []
+            let role = "a primary of DRBD's \(replica.resource)"
+            let text = "is \(ifPrimary ? "still" : "not yet") \(role): read its kernel's log, and see `crm_mon -1rf`"
+            let probe = ["is \(role)": StorageProbe.isPrimary(replica.resource)]
+            return ask(probe, on: nodes.map(\.name).filter(replica.nodes.contains)) { _, holds in
+                holds == ifPrimary ? [Obstacle(.notMoved, text)] : []
             }
         }
     }

@@ -12,6 +12,10 @@ extension Migration {
         package var replicas: [Replica] = []
 
         package init() {}
+
+        /// Those below the clustered storage. The driver promotes them, because no service does.
+        var dualPrimaries: [Replica] { replicas.filter { $0.isDualPrimary == true } }
+        var singlePrimaries: [Replica] { replicas.filter { $0.isDualPrimary != true } }
     }
 
     /// A resource of DRBD, which replicates across the sides.
@@ -19,6 +23,7 @@ extension Migration {
         package var resource: String
         package var clone: String
         package var nodes: [String]
+        package var isDualPrimary: Bool?
 
         package init(_ resource: String, clone: String, nodes: [String]) {
             self.resource = resource
@@ -28,6 +33,8 @@ extension Migration {
     }
 
     var replicas: [Replica] { handovers.flatMap { $0.storage?.replicas ?? [] } }
+
+    var dualPrimaries: [Replica] { handovers.flatMap { $0.storage?.dualPrimaries ?? [] } }
 
     var lockHandover: Int? { handovers.firstIndex { $0.storage?.hasLocks == true } }
 }
@@ -55,12 +62,20 @@ extension MigrationState {
 
     func settingClustered(_ isClustered: Bool, in handover: Int) -> [Action] {
         let groups = storage(of: handover).volumeGroups
-        return groups.isEmpty ? [] : change(.setClustered(isClustered, groups: groups), on: oldNodes.suffix(1))
+        return groups.isEmpty ? [] : change(.setClustered(isClustered, groups: groups), on: holders(oldNodes).suffix(1))
     }
 
     func settingShared(_ isShared: Bool, in handover: Int) -> [Action] {
         let groups = storage(of: handover).volumeGroups
-        return groups.isEmpty ? [] : change(.setShared(isShared, groups: groups), on: Array(newNodes.prefix(1)))
+        return groups.isEmpty
+            ? [] : change(.setShared(isShared, groups: groups), on: Array(holders(newNodes).prefix(1)))
+    }
+
+    /// A service with DRBD's init script takes DRBD down when it stops, and after `release` no boot starts it.
+    var connectingOldNodes: [Action] { changeDualPrimaries(on: oldNodes) { .connect(replicas: $0) } }
+
+    func settingPrimary(_ isPrimary: Bool, on nodes: [UpgradePlan.Node]) -> [Action] {
+        changeDualPrimaries(on: nodes) { .setPrimary(isPrimary, replicas: $0) }
     }
 
     /// Before the cman of `node` stops. Its services must have stopped, and rgmanager leaves GFS2 mounted.
@@ -75,9 +90,28 @@ extension MigrationState {
     /// What a node that returns to the old side does before its cman starts, and after. A backup from before the
     /// upgrade would mount GFS2 at its next boot.
     func rejoiningStorage(_ node: UpgradePlan.Node) -> (before: [Action], after: [Action]) {
-        let replication = replicas(on: node).isEmpty ? [] : change(.reconnect, on: [node])
+        var replication = replicas(on: node).isEmpty ? [] : change(.reconnect, on: [node])
         let hasMoved = migration.lockHandover.map { manager(of: $0) != .rgmanager } == true
+        let role = settingPrimary(!hasMoved, on: [node])
+        if !role.isEmpty {
+            // The init script would promote the copy at once.
+            let connection = change(.connect(replicas: replicas(on: node)), on: [node])
+            let inSync = Action.wait(GateDefinition(.cman, [.replicasInSync(nil)]))
+            replication = hasMoved ? connection + role : connection + [inSync] + role + replication
+        }
         return hasMoved ? (releasingLocks(on: [node]), replication) : ([], replication + resumingLocks(on: [node]))
+    }
+
+    /// Those that can reach all of the clustered storage.
+    private func holders(_ nodes: [UpgradePlan.Node]) -> [UpgradePlan.Node] {
+        nodes.filter { node in migration.dualPrimaries.allSatisfy { $0.nodes.contains(node.name) } }
+    }
+
+    private func changeDualPrimaries(on nodes: [UpgradePlan.Node], _ make: ([String]) -> StorageChange) -> [Action] {
+        nodes.flatMap { node in
+            let resources = migration.dualPrimaries.filter { $0.nodes.contains(node.name) }.map(\.resource)
+            return resources.isEmpty ? [] : change(make(resources), on: [node])
+        }
     }
 
     private func replicas(on node: UpgradePlan.Node) -> [String] {

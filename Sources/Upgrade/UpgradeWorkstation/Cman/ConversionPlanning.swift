@@ -143,7 +143,8 @@ extension MigrationPlanner {
                 }
                 let members = service.resources.compactMap { resources[$0] }
                 Self.describe(&service, legacy, members)
-                let isReplicated = legacy.resources.contains { $0.storageRole == .replica }
+                let isReplicated =
+                    !hostStorage.dualPrimaries.isEmpty || legacy.resources.contains { $0.storageRole == .replica }
                 let hidden = members.filter { $0.type == "LVM-activate" && (isReplicated || $0.needsLocks) }
                 if !hidden.isEmpty { service.hiddenVolumes = hidden.map(\.id) }
                 return service
@@ -169,7 +170,11 @@ extension MigrationPlanner {
     private func safeguarded(_ configuration: CIBElement) -> CIBElement {
         var safeguards = Safeguards(configuration: configuration)
         let isBridged = plan.method == .bridge
-        if isBridged { safeguards.freeze() } else { safeguards.delayFencing(of: plan.order[0]) }
+        if isBridged {
+            safeguards.freeze()
+        } else if plan.nodes.count > 1 {
+            safeguards.delayFencing(of: plan.order[0])
+        }
         guard !safeguards.changes.isEmpty else { return configuration }
         // A cluster of two goes on needing its delay.
         let isTemporary = isBridged || plan.nodes.count > 2
@@ -214,7 +219,7 @@ extension MigrationPlanner {
         var service = Migration.Service(name: legacy.name, group: id)
         service.nodes = legacy.nodes
         service.wasRunning = owner(of: legacy.name) != nil
-        service.probes = legacy.probes(besides: hostStorage.clusteredGroups)
+        service.probes = legacy.probes(besides: hostStorage)
         service.subjects = legacy.subjects
         for member in groups[0].elements("primitive") {
             let name = member["id"] ?? ""

@@ -7,7 +7,8 @@ import UpgradeDriver
 extension MigrationPlanner {
     /// What it costs, in sentences.
     var outlook: [String] {
-        var lines = ["\(Phrase.list(plan.order)) get a new system, in this order"]
+        let change = plan.order.count == 1 ? "gets a new system" : "get a new system, in this order"
+        var lines = ["\(Phrase.list(plan.order)) \(change)"]
         for handover in migration.handovers {
             for service in handover.services {
                 guard let owner = owner(of: service.name) else {
@@ -52,10 +53,10 @@ extension MigrationPlanner {
             steps.append(tasks.compactMap(\.self).joined(separator: "; "))
         }
         steps += schedule.handovers.filter { $0.position == plan.order.count }.map { "hand \($0.names) over" }
-        let holds = [
-            "`apply` holds after \(plan.order[0]), so that you can test it.",
-            "Point of no return: the stop of \(plan.order.last ?? ""). `apply` holds before it.",
-        ]
+        var holds = ["Point of no return: the stop of \(plan.order.last ?? ""). `apply` holds before it."]
+        if plan.order.count > 1 {
+            holds.insert("`apply` holds after \(plan.order[0]), so that you can test it.", at: 0)
+        }
         let list = steps.enumerated().map { "  \($0 + 1). \($1)" }
         return (["Method: \(plan.method.rawValue)", ""] + list + [""] + holds).map { "\($0.visible)\n" }.joined()
     }

@@ -133,7 +133,9 @@ final class MigrationPlanner {
             let remedy = "omit --new-address, --spare-address and --bridge-host"
             planner.fail("method", "the method cutover has no bridge, and keeps the addresses", remedy: remedy)
         }
-        if conf.nodes.count < 2 { planner.fail("nodes", "the cluster has only one node", remedy: "schedule downtime") }
+        guard conf.nodes.count == 1 else { return }
+        let summary = "the cluster has one node, so its services are down during the upgrade, which has no rollback"
+        planner.findings.append(.warn(summary, remedy: "schedule downtime, and back the node up", about: "nodes"))
     }
 
     /// The nodes with the most services come last, so that few services move twice.

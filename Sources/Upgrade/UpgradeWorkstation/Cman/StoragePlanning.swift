@@ -6,7 +6,7 @@ import Reporting
 import UpgradeAgent
 import UpgradeDriver
 
-/// Plans the move of GFS2, clvmd and DRBD, and the removal of a quorum disk.
+/// Plans the move of GFS2 and clvmd, and the removal of a quorum disk.
 extension MigrationPlanner {
     private static let useCutover = "pass --method cutover"
 
@@ -25,34 +25,8 @@ extension MigrationPlanner {
         }
         hostStorage.isMeasured = true
         planLocks()
+        planReplicas()
         planQuorumDisk()
-        // Its remedy would not help then.
-        if !hasLocksOnReplica { refuseReplicaScripts() }
-    }
-
-    private var hasLocksOnReplica: Bool {
-        guard migration.lockUsers != nil else { return false }
-        let devices = surveys.values.flatMap(\.mounted).map(\.device) + hostStorage.mounts.map(\.device)
-        let neighbours = document.services.filter(\.needsLocks).flatMap(\.resources)
-        return neighbours.contains { [.replica, .replicaScript].contains($0.storageRole) }
-            || devices.contains { $0.hasPrefix("/dev/drbd") } || surveys.values.contains(where: \.hasTwoPrimaries)
-    }
-
-    /// DRBD's init script may stop only when its node leaves, and only `<drbd>` tells which resources to watch.
-    private func refuseReplicaScripts() {
-        let hasReplicas = document.services.flatMap(\.resources).contains { $0.storageRole == .replica }
-        for handover in schedule.handovers {
-            for service in handover.services
-            where service.resources.contains(where: { $0.storageRole == .replicaScript }) {
-                let leavesFirst = plan.order.prefix(handover.position).count(where: service.nodes.contains) == 1
-                guard !hasReplicas || service.nodes.count > 1 || !leavesFirst else { continue }
-                planner.fail(
-                    "storage",
-                    "\(service.name) runs DRBD's init script, so its stop would end the replication to the other side",
-                    remedy: "start DRBD at boot instead, and give the services a <drbd> for each resource"
-                )
-            }
-        }
     }
 
     private func add(_ survey: StorageSurvey, of name: String) {
@@ -109,13 +83,6 @@ extension MigrationPlanner {
         for (name, survey) in surveys { migration.nodes[name]?.locking = survey.locking }
         let directories = Set(hostStorage.mounts.map(\.directory) + configuredMounts)
         migration.lockUsers = directories.sorted().map(CmanReport.lockUser(at:)) + [CmanReport.volumeDaemon]
-        if hasLocksOnReplica {
-            planner.fail(
-                "storage",
-                "the clustered storage is on DRBD, which the driver moves only with one primary and without the DLM",
-                remedy: "schedule downtime, and load the result of `ringbridge convert` by hand"
-            )
-        }
     }
 
     private func planQuorumDisk() {
@@ -207,36 +174,6 @@ extension MigrationPlanner {
             $0["rsc"] == clone && $0["score"] == "-INFINITY"
         }
         return plan.order.filter { name in !bans.contains { $0["node"] == name } }
-    }
-
-    private func replicas(of handover: HandoverSchedule.Handover, among clones: [CIBElement]) -> [Migration.Replica] {
-        var users: [String: [LegacyService]] = [:]
-        for service in handover.services {
-            for resource in service.resources where resource.storageRole == .replica {
-                users[resource["resource"] ?? "", default: []].append(service)
-            }
-        }
-        return users.sorted { $0.key < $1.key }.compactMap { resource, services in
-            let clone = clones.first {
-                ConfiguredResource.all(in: $0, on: "").contains { $0["drbd_resource"] == resource }
-            }
-            let nodes = services[0].nodes
-            let upgraded = plan.order.prefix(handover.position).count(where: nodes.contains)
-            guard let id = clone?["id"], clone?.value(of: "target-role", in: "meta_attributes") == "Unpromoted" else {
-                let remedy = "add a promotable clone of ocf:linbit:drbd with target-role=Unpromoted"
-                planner.fail("storage", "\(path(of: .cib)) has no secondary for DRBD's \(resource)", remedy: remedy)
-                return nil
-            }
-            guard services.count == 1, nodes.count == 2, upgraded == 1 else {
-                planner.fail(
-                    "storage",
-                    "DRBD's \(resource) would not have one copy on each side when \(services[0].name) moves",
-                    remedy: "use it in one service, restrict that to the two nodes with its disks, or change --order"
-                )
-                return nil
-            }
-            return Migration.Replica(resource, clone: id, nodes: nodes)
-        }
     }
 
     /// Sentences without their full stop.

@@ -1,0 +1,108 @@
+import CmanTools
+import Testing
+import UpgradeModel
+
+@testable import UpgradeDriver
+
+/// DRBD with two primaries below `SharedDisks`. Only a primary can read or write, and one that is in use stays one.
+final class DualPrimaryDisks {
+    enum Start: CaseIterable {
+        /// What runs the init script, which promotes the node.
+        case boot, service
+    }
+
+    private unowned let cluster: TwoSidedCluster
+    private let start: Start
+    private var connected: Set<String>
+    private var startsAtBoot: Set<String>
+    private(set) var oldPrimaries: Set<String>
+    private(set) var isPromoted = false
+    var canPromote = true
+    var exposesDisk = false
+
+    init(_ cluster: TwoSidedCluster, startedBy start: Start) {
+        self.cluster = cluster
+        self.start = start
+        connected = Set(cluster.plan.order)
+        oldPrimaries = connected
+        startsAtBoot = connected
+    }
+
+    var replica: Migration.Replica {
+        var replica = Migration.Replica("r0", clone: "drbd-clone", nodes: cluster.plan.order)
+        replica.isDualPrimary = true
+        return replica
+    }
+
+    func rebootOldNodes() {
+        let old = cluster.nodes.filter { !$0.isNew && $0.hasCman }
+        let starting = old.filter { start == .boot ? startsAtBoot.contains($0.name) : $0.file.services.contains("db") }
+        connected = Set(starting.map(\.name))
+        oldPrimaries = connected
+        checkSafety()
+    }
+
+    /// Nil leaves the answer to others. `isInUse` is whether the node has GFS2 mounted.
+    func reply(to request: AgentRequest, on node: TwoSidedCluster.Node, isInUse: Bool) -> AgentReply? {
+        switch request {
+        case .change(let change) where cluster.life > 0:
+            make(change, on: node, isInUse: isInUse)
+            checkSafety()
+            return nil
+        case .query(.probeByShell(let probes)) where probes.values.contains { $0.contains("drbdadm") }:
+            return .probes(probes.mapValues { ProbeResult(monitor: holds($0, on: node) ? 0 : 7, validation: nil) })
+        default: return nil
+        }
+    }
+
+    private var isInSync: Bool {
+        cluster.nodes.allSatisfy { $0.isNew ? $0.units.contains(.pacemaker) : connected.contains($0.name) }
+    }
+
+    private func isPrimary(_ node: TwoSidedCluster.Node) -> Bool {
+        node.isNew ? isPromoted : oldPrimaries.contains(node.name)
+    }
+
+    private func holds(_ probe: String, on node: TwoSidedCluster.Node) -> Bool {
+        switch probe {
+        case StorageProbe.isInSync("r0"): isInSync
+        case StorageProbe.isPrimary("r0"): isPrimary(node)
+        case StorageProbe.exposesDisk("r0"): exposesDisk
+        default: false
+        }
+    }
+
+    private func checkSafety() { #expect(!isPromoted || oldPrimaries.isEmpty, "each side has a primary") }
+
+    private func takeDown(on node: String) {
+        connected.remove(node)
+        oldPrimaries.remove(node)
+    }
+
+    private func make(_ change: NodeChange, on node: TwoSidedCluster.Node, isInUse: Bool) {
+        switch change {
+        case .shell(.storage(.release)): startsAtBoot.remove(node.name)
+        case .shell(.storage(.resume)):
+            #expect(isPrimary(node))
+            startsAtBoot.insert(node.name)
+        case .shell(.storage(.setClustered)), .shell(.storage(.setShared)): #expect(isPrimary(node))
+        case .shell(.storage(.connect)): connected.insert(node.name)
+        case .shell(.storage(.disconnect)): takeDown(on: node.name)
+        case .shell(.disable("service:db")) where start == .service: takeDown(on: node.name)
+        case .shell(.enable("service:db")) where start == .service, .shell(.storage(.reconnect)):
+            connected.insert(node.name)
+            oldPrimaries.insert(node.name)
+        case .shell(.storage(.setPrimary(true, _))):
+            #expect(!node.isNew && isInSync)
+            oldPrimaries.insert(node.name)
+        case .shell(.storage(.setPrimary(false, _))):
+            #expect(!isInUse)
+            oldPrimaries.remove(node.name)
+        case .set(let change) where change.setting == .meta(resource: replica.clone, name: "target-role"):
+            let promotes = change.value == "Started"
+            #expect(promotes ? isPromoted || isInSync : !isInUse)
+            isPromoted = promotes && canPromote
+        default: break
+        }
+    }
+}
