@@ -1,7 +1,8 @@
 """Runs `upgrade plan` on nodes that are modelled from a cluster.conf.
 
 The nodes are read-only systems whose tools print fixed answers, in the formats of RHEL 6. Each service runs on its best
-node. A volume group with GFS2 is clustered. Nothing listens on a port, and the storage is empty.
+node. A volume group with GFS2 is clustered, and DRBD below GFS2 has two primaries. Nothing listens on a port, and the
+storage is empty.
 """
 
 import os
@@ -85,6 +86,7 @@ class _Node:
         for service in sorted(cluster.services, key=lambda service: owners.get(service.name) == name):
             for resource in (*service.storage, *service.resources):
                 self._add(resource, is_active=owners.get(service.name) == name)
+        self._add_drbd(cluster)
         for tool, answers in self._answers.items():
             cases = [f"{pattern}) printf %s {shlex.quote(text)} ;;" for pattern, text in answers.items()]
             self._script(f"/usr/local/bin/{tool}", "\n".join(['case "$*" in', *cases, "*) exit 1 ;; esac"]))
@@ -127,6 +129,18 @@ class _Node:
             state = "started" if service.name in owners else "disabled"
             ET.SubElement(groups, "group", name=service.name, state_str=state, owner=owners.get(service.name, "none"))
         self._answers["clustat"]["-x"] = ET.tostring(status, encoding="unicode")
+
+    def _add_drbd(self, cluster: Cluster) -> None:
+        names = [element.get("resource", "") for element in cluster.root.iterfind(".//drbd[@resource]")]
+        scripts = {Path(element.get("file", "")).name for element in cluster.root.iter("script")}
+        mounts = [each for service in cluster.services for each in service.storage if each.is_gfs2]
+        is_below_locks = "drbd" in scripts and bool(mounts or "clvmd" in scripts)
+        if is_below_locks or any(mount.values["device"].startswith("/dev/drbd") for mount in mounts):
+            names = names or ["r0"]
+            self._answers["drbdadm"] = defaultdict(str, {"role*": "Primary/Primary", "dstate*": "UpToDate/UpToDate"})
+        if names:
+            self.files["/proc/drbd"] = ""
+            self._answers["drbdadm"]["sh-resources"] = " ".join(names)
 
     def _add(self, resource: Resource, is_active: bool) -> None:
         values = resource.attributes

@@ -44,13 +44,16 @@ def sbd_settings(plan: Plan) -> str:
     return f"{device}SBD_WATCHDOG_DEV=/dev/lab/watchdog\nSBD_WATCHDOG_TIMEOUT={plan.watchdog}\n"
 
 
-def drbd_resource(plan: Plan) -> str:
+def drbd_resource(plan: Plan, is_dual_primary: bool = False) -> str:
     """It has no fencing policy, so nothing but the driver keeps a stale replica from being promoted."""
     hosts = "".join(f"    on node{n} {{ address {address(n, 0)}:7789; }}\n" for n in range(1, plan.nodes + 1))
+    rate = "4M" if is_dual_primary else "250K"
+    startup = "    startup { become-primary-on both; }\n" * is_dual_primary
     return (
-        "resource r0 {\n    device /dev/drbd0;\n    disk /dev/ubdb;\n    meta-disk internal;\n"
-        "    disk { c-plan-ahead 0; c-min-rate 0; resync-rate 250K; on-io-error detach; }\n"
+        f"resource r0 {{\n    device /dev/drbd0;\n    disk /dev/ubdb;\n    meta-disk internal;\n{startup}"
+        f"    disk {{ c-plan-ahead 0; c-min-rate 0; resync-rate {rate}; on-io-error detach; }}\n"
         '    net { protocol C; cram-hmac-alg sha1; shared-secret "lab"; ping-timeout 100; timeout 200;'
+        f"{' allow-two-primaries;' * is_dual_primary}"
         f" ping-int 25; connect-int 25; }}\n{hosts}}}\n"
     )
 

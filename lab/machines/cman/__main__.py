@@ -30,6 +30,8 @@ def _options() -> argparse.Namespace:
     options = parser.parse_args()
     if not any(FEATURES[name].services for name in options.features):
         parser.error("add a feature that has a service")
+    if sum("drbd0" in FEATURES[name].exclusive for name in set(options.features)) > 1:
+        parser.error("choose only one feature with DRBD")
     return options
 
 
@@ -77,7 +79,8 @@ def _run(options: argparse.Namespace) -> int:
         shutil.rmtree(directory / "share/program", ignore_errors=True)
         for disk in directory.glob("*.root"):
             disk.unlink()
-    findings = list(judge.findings(recorder.evidence, {name for feature in features for name in feature.exclusive}))
+    storage = {name for feature in features for name in feature.exclusive}
+    findings = list(judge.findings(recorder.evidence, storage, any(feature.storage_services for feature in features)))
     print(*findings, *judge.figures(recorder.evidence), "FAIL" if findings else "PASS", sep="\n")
     return 1 if findings else 0
 

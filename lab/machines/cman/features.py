@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from lab.machines.configuration import CLUSTER_NAME, address
 from lab.machines.workstation import WORKSTATION_NUMBER
@@ -25,6 +25,7 @@ class Service:
     """Its elements in cluster.conf. Without any, the host's directory stands for a file server."""
     has_own_agent: bool = False
     only_node: str | None = None
+    autostarts: bool = True
 
     @property
     def address(self) -> str:
@@ -42,7 +43,8 @@ class Service:
             application = f'<script name="{self.name}-ledger" file="/etc/init.d/{self.name}"/>'
         resources = (self.storage or "{}").format(f'<ip address="{self.address}"/>{application}')
         resources = re.sub(r"<(ip|fs|clusterfs|lvm) ([^>]*)/>", rf"<\1 \2>{_RARE_CHECKS}</\1>", resources)
-        return f'<service name="{self.name}" domain="{self.only_node or "both"}">{resources}</service>'
+        policy = f'domain="{self.only_node or "both"}" autostart="{self.autostarts:d}"'
+        return f'<service name="{self.name}" {policy}>{resources}</service>'
 
 
 @dataclass(frozen=True)
@@ -50,6 +52,9 @@ class Feature:
     """The strings are shell scripts."""
 
     services: tuple[Service, ...] = ()
+    storage_services: str = ""
+    """The elements of services without a client."""
+    is_dual_primary: bool = False
     init_scripts: tuple[str, ...] = ()
     """Those between cman and rgmanager."""
     exclusive: tuple[str, ...] = ()
@@ -57,6 +62,8 @@ class Feature:
     on_old_nodes: str = ":"
     creation: str = ":"
     """Runs on node1, before cman has ever started."""
+    enabling: str = ":"
+    """Is repeated on node1 until it succeeds, once rgmanager runs."""
     on_new_nodes: str = ":"
     check_old: str = ":"
     check_new: str = ":"
@@ -70,6 +77,25 @@ def _with_records(device: str, options: str = "defaults") -> str:
 
 
 _UNLOCKED = "--config 'global{locking_type=0}'"
+_LINK_LIBRARY = "ln -s libstonithd.so.56 /usr/lib/x86_64-linux-gnu/libstonithd.so.26"
+"""Debian 13's dlm_stonith looks for the library of Pacemaker 2."""
+
+
+def _make_gfs2(group: str, name: str) -> str:
+    """RHEL 6 knows no later format."""
+    return f"mkfs.gfs2 -Oq -o format=1801 -j 2 -J 8 -t {CLUSTER_NAME}:{name} /dev/{group}/{name};"
+
+
+def _inspect_gfs2(group: str, names: str) -> str:
+    """A mount replays the journals of the nodes, which have lost their power."""
+    return (
+        f"if [ -x /usr/sbin/clvmd ]; then vgchange {_UNLOCKED} -ay {group};"
+        f"else vgchange --nolocking --lockopt skipgl,skipvg,skiplv -ay {group}; fi;"
+        f"for name in {names}; do mount -o lockproto=lock_nolock /dev/{group}/$name /mnt; umount /mnt;"
+        f"fsck.gfs2 -n /dev/{group}/$name; done"
+    )
+
+
 GFS2 = Feature(
     services=(
         Service(
@@ -89,24 +115,20 @@ GFS2 = Feature(
     on_old_nodes="mkdir /srv/home; echo /dev/san/home /srv/home gfs2 noatime 0 0 >> /etc/fstab",
     creation=f"vgcreate {_UNLOCKED} -cn san {SHARED_DISK};"
     f"for name in files home db; do lvcreate {_UNLOCKED} -L 80M -n $name san; done;"
-    # RHEL 6 knows no later format.
-    f"for name in files home; do mkfs.gfs2 -Oq -o format=1801 -j 2 -J 8 -t {CLUSTER_NAME}:$name /dev/san/$name; done;"
+    f"{_make_gfs2('san', 'files')}{_make_gfs2('san', 'home')}"
     f"mkfs.ext4 -q /dev/san/db; {_with_records('/dev/san/db')}"
     f"{_with_records('/dev/san/files', 'lockproto=lock_nolock')}"
     f"vgchange {_UNLOCKED} -an san; vgchange {_UNLOCKED} --yes -cy san",
-    # Debian 13's dlm_stonith looks for the library of Pacemaker 2.
-    on_new_nodes="mkdir /srv/home; ln -s libstonithd.so.56 /usr/lib/x86_64-linux-gnu/libstonithd.so.26",
+    on_new_nodes=f"mkdir /srv/home; {_LINK_LIBRARY}",
     check_old="mountpoint /srv/home; grep ^/dev/san/home /etc/fstab; vgs --noheadings -o vg_attr san | grep 'c$'",
     check_new="mountpoint /srv/home; mountpoint /srv/files",
-    # A mount replays the journals of the nodes, which have lost their power.
-    inspection=f"if [ -x /usr/sbin/clvmd ]; then vgchange {_UNLOCKED} -ay san;"
-    "else vgchange --nolocking --lockopt skipgl,skipvg,skiplv -ay san; fi;"
-    "for name in files home; do mount -o lockproto=lock_nolock /dev/san/$name /mnt; umount /mnt;"
-    "fsck.gfs2 -n /dev/san/$name; done; e2fsck -p -E journal_only /dev/san/db; e2fsck -fn /dev/san/db",
+    inspection=f"{_inspect_gfs2('san', 'files home')}; e2fsck -p -E journal_only /dev/san/db; e2fsck -fn /dev/san/db",
 )
 
 _CONFIGURE_DRBD = "cp /lab/r0.res /etc/drbd.d/"
 _IN_SYNC = "drbdadm dstate r0 | grep -x UpToDate/UpToDate"
+_FIRST_PROMOTION = "drbdadm wait-connect r0; drbdadm new-current-uuid --clear-bitmap r0/0; drbdadm primary r0;"
+"""Both disks are empty, so they need no first synchronisation."""
 DRBD = Feature(
     services=(
         Service(
@@ -119,13 +141,47 @@ DRBD = Feature(
     init_scripts=("drbd",),
     exclusive=("drbd0",),
     on_old_nodes=f"{_CONFIGURE_DRBD}; modprobe drbd; drbdadm create-md r0; drbdadm up r0",
-    # Both disks are empty, so they need no first synchronisation.
-    creation="drbdadm wait-connect r0; drbdadm new-current-uuid --clear-bitmap r0/0; drbdadm primary r0;"
-    f"mkfs.ext4 -q /dev/drbd0; {_with_records('/dev/drbd0')} drbdadm secondary r0",
+    creation=f"{_FIRST_PROMOTION} mkfs.ext4 -q /dev/drbd0; {_with_records('/dev/drbd0')} drbdadm secondary r0",
     on_new_nodes=_CONFIGURE_DRBD,
     check_old=_IN_SYNC,
     check_new=_IN_SYNC,
     inspection=f"e2fsck -p -E journal_only {DRBD_DISK}; e2fsck -fn {DRBD_DISK}",
+)
+
+_HIDE_DISK = f"""sed -i '/^devices {{/a global_filter = [ "r|^{DRBD_DISK}$|" ]' /etc/lvm/lvmlocal.conf"""
+_TWO_PRIMARIES = f"mountpoint /srv/pair; {_IN_SYNC}; grep Primary/Primary /proc/drbd"
+GFS2_ON_DRBD = Feature(
+    services=(Service("pair", 107, "{}"),),
+    is_dual_primary=True,
+    init_scripts=("drbd", "clvmd", "gfs2"),
+    exclusive=("drbd0", "pair"),
+    on_old_nodes=f"echo 'devices {{' > /etc/lvm/lvmlocal.conf; echo '}}' >> /etc/lvm/lvmlocal.conf; {_HIDE_DISK};"
+    f"{DRBD.on_old_nodes}; echo /dev/mirrored/pair /srv/pair gfs2 noatime 0 0 >> /etc/fstab",
+    creation=f"{_FIRST_PROMOTION} vgcreate {_UNLOCKED} -cn mirrored /dev/drbd0;"
+    f"lvcreate {_UNLOCKED} -L 48M -n pair mirrored; {_make_gfs2('mirrored', 'pair')}"
+    f"{_with_records('/dev/mirrored/pair', 'lockproto=lock_nolock')}"
+    f"vgchange {_UNLOCKED} -an mirrored; vgchange {_UNLOCKED} --yes -cy mirrored; drbdadm secondary r0",
+    on_new_nodes=f"{_CONFIGURE_DRBD}; {_HIDE_DISK}; {_LINK_LIBRARY}",
+    check_old=f"{_TWO_PRIMARIES}; grep ^/dev/mirrored /etc/fstab; vgs --noheadings -o vg_attr mirrored | grep 'c$'",
+    check_new=_TWO_PRIMARIES,
+    inspection=_inspect_gfs2("mirrored", "pair"),
+)
+
+
+def _storage_services(scripts: Sequence[str]) -> str:
+    definitions = "".join(f'<script name="{name}" file="/etc/init.d/{name}"/>' for name in scripts)
+    chain = "".join(f'<script ref="{name}">' for name in scripts) + "</script>" * len(scripts)
+    services = "".join(f'<service name="storage-{node}" domain="{node}">{chain}</service>' for node in NODES)
+    return f"<resources>{definitions}</resources>{services}"
+
+
+# The layout of many clusters of virtual machines: a service on each node runs the three init scripts.
+STORAGE_SERVICES = replace(
+    GFS2_ON_DRBD,
+    services=(Service("pair", 107, "{}", autostarts=False),),
+    storage_services=_storage_services(GFS2_ON_DRBD.init_scripts),
+    init_scripts=(),
+    enabling="clustat | grep -c 'storage-.*started' | grep -x 2; clusvcadm -e pair",
 )
 
 QUORUMD = Feature(
@@ -136,6 +192,8 @@ QUORUMD = Feature(
 FEATURES = {
     "gfs2": GFS2,
     "drbd": DRBD,
+    "gfs2-on-drbd": GFS2_ON_DRBD,
+    "storage-services": STORAGE_SERVICES,
     "quorum-disk": QUORUMD,
     "own-agent": Feature((Service("site", 104, has_own_agent=True),)),
     "tied": Feature(
@@ -165,4 +223,5 @@ def cluster_conf(features: Sequence[Feature]) -> str:
         lines += [f'<failoverdomainnode name="{node}" priority="{rank}"/>' for rank, node in enumerate(nodes, 1)]
         lines.append("</failoverdomain>")
     lines += ["</failoverdomains>", *(service.element for feature in features for service in feature.services)]
+    lines += [feature.storage_services for feature in features]
     return "\n".join([*lines, "</rm></cluster>", ""])

@@ -29,11 +29,14 @@ class Use:
     end: float
 
 
-def findings(evidence: Evidence, storage: set[str]) -> Iterator[str]:
-    """`storage` names the file systems and DRBD devices that both sides must have used."""
+def findings(evidence: Evidence, storage: set[str], restarts_drbd: bool = False) -> Iterator[str]:
+    """`storage` names the file systems and DRBD devices that both sides must have used.
+
+    With `restarts_drbd`, rgmanager runs DRBD's init script, which promotes a copy that still reads from its peer.
+    """
     yield from (f"stuck: {event.detail}" for event in _events(evidence, Kind.STEP_FAILED, Kind.SPOILED))
     yield from _data(evidence)
-    yield from _storage(evidence, storage)
+    yield from _storage(evidence, storage, restarts_drbd)
     yield from _services(evidence)
     faults = _events(evidence, Kind.FAULT)
     fences = _events(evidence, Kind.FENCED)
@@ -67,7 +70,7 @@ def _data(evidence: Evidence) -> Iterator[str]:
         yield "fsck: the file systems were not found clean"
 
 
-def _storage(evidence: Evidence, expected: set[str]) -> Iterator[str]:
+def _storage(evidence: Evidence, expected: set[str], restarts_drbd: bool) -> Iterator[str]:
     uses: list[Use] = []
     disks: dict[str, str] = {}
     for line in evidence.log:
@@ -77,7 +80,8 @@ def _storage(evidence: Evidence, expected: set[str]) -> Iterator[str]:
             downs = [event.time for event in _events(evidence, Kind.DOWN) if event.node == line.node]
             end = min((time for time in downs if time >= line.time), default=math.inf)
             uses.append(Use(match[1] or match[2], line.node, _is_old(evidence, line.node, line.time), line.time, end))
-            if match[2] and disks.get(line.node) != "UpToDate":
+            is_stock = restarts_drbd and uses[-1].is_old and disks.get(line.node) == "Inconsistent"
+            if match[2] and disks.get(line.node) != "UpToDate" and not is_stock:
                 yield f"stale-primary: {line.node} at {line.time:.0f} s"
         elif match := _USE_ENDS.search(line.text):
             for use in uses:

@@ -18,6 +18,7 @@ from lab.machines.workstation import Workstation
 
 HERE = Path(__file__).parent
 _DRBD_DISK_SIZE = 32 << 20
+_DUAL_PRIMARY_DISK_SIZE = 64 << 20
 _QUORUM_DISK_SIZE = 10 << 20
 _OUTLET_PERIOD = 0.2
 _NETWORK_UNIT = """[Unit]
@@ -42,6 +43,7 @@ class Site(Guests):
         recorder: Recorder,
         switch: Sequence[str],
     ) -> None:
+        self._is_dual_primary = any(feature.is_dual_primary for feature in features)
         super().__init__(Plan(nodes=len(NODES), upgrade="none"), directory, recorder, switch)
         self.features = features
         self.services = [service for feature in features for service in feature.services]
@@ -51,7 +53,7 @@ class Site(Guests):
         self._old, self._new = systems
 
     def _disks(self, node: str) -> list[Path]:
-        own = self._disk(f"{node}.disk", _DRBD_DISK_SIZE)
+        own = self._disk(f"{node}.disk", _DUAL_PRIMARY_DISK_SIZE if self._is_dual_primary else _DRBD_DISK_SIZE)
         return [own, self._data_disk(node), self._disk("quorum.disk", _QUORUM_DISK_SIZE)]
 
     def node(self, name: str) -> Machine:
@@ -69,6 +71,8 @@ class Site(Guests):
         for node in self.nodes:
             await node.run("/etc/init.d/rgmanager start")
             await node.retry("grep 'Initializing Services' /var/log/cluster/rgmanager.log")
+        for feature in self.features:
+            await self.nodes[0].retry(feature.enabling)
 
     async def upgrade_system(self, node: Machine) -> None:
         """Keeps the old root disk as the backup."""
@@ -149,7 +153,7 @@ class Site(Guests):
             unit = _NETWORK_UNIT.format(configuration.address(node.number, 0))
             (self.share / f"{node.name}.service").write_text(unit)
         (self.share / "cluster.conf").write_text(cluster_conf(self.features))
-        (self.share / "r0.res").write_text(configuration.drbd_resource(self.plan))
+        (self.share / "r0.res").write_text(configuration.drbd_resource(self.plan, self._is_dual_primary))
 
     async def _install(self, node: Machine, image: Image) -> None:
         await node.boot(image)
