@@ -195,6 +195,15 @@ class Host:
         """Where this machine finds an absolute path of the running host."""
         return Path(f"/proc/{self._init}/root{inside}")
 
+    def changed_files(self) -> list[str]:
+        """The files and links of the root file system that differ from the system's: those of the layers, and later ones."""
+        # Only the parent of init still has the directory in which Boot.swift assembles the root.
+        parent = Path(f"/proc/{self._init}/stat").read_bytes().rpartition(b")")[2].split()[1].decode()
+        output = run(["find", f"/proc/{parent}/root/sys/upper", "-type", "f,l", "-printf", "/%P\\n"])
+        if output.code:
+            raise LaboratoryError(f"cannot list the changed files of {self.name}: {output.errors.strip()}")
+        return output.text.splitlines()
+
     def run(self, *arguments: str, timeout: float = 10) -> Output:
         """Runs a program of the host's system. After a timeout, the exit status is in TIMED_OUT."""
         if not self.is_on:

@@ -103,6 +103,8 @@ class Services:
         self._processes: dict[str, _Process] = {}
         self._starting: dict[str, threading.Lock] = defaultdict(threading.Lock)
         self._is_over = False
+        self.restarts = True
+        """Whether `Restart` is obeyed."""
         self.is_awake = threading.Event()
         """Cleared while the host is paused."""
         self.is_awake.set()
@@ -142,6 +144,10 @@ class Services:
     def names(self) -> list[str]:
         """The services that have been started in this boot."""
         return list(self._processes)
+
+    def main_pid(self, name: str) -> int:
+        """The ID that the host gave the main process of a service at its last start."""
+        return self._processes[name].pid
 
     def is_active(self, name: str) -> bool:
         """Whether the service has a process."""
@@ -270,7 +276,7 @@ class Services:
             return
         if process.starts_again:
             self.start(name)
-        elif (delay := self.unit(name).restart_delay(int(code))) is not None:
+        elif self.restarts and (delay := self.unit(name).restart_delay(int(code))) is not None:
             time.sleep(delay)
             self.is_awake.wait()
             if not process.is_stopping:
