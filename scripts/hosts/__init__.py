@@ -1,4 +1,4 @@
-"""Hosts in namespaces of one machine, on which commands run as an operator types them: for scripts/test-guide and scripts/soak.
+"""Hosts in namespaces of one machine, on which commands run as an operator types them: for scripts/test-guide.
 
 A host has its own network, processes and name. It sees the machine's /etc and /usr, and what it changes there stays in its own memory.
 `systemctl` and `scp` are the stand-ins of this folder. No namespace has a name: each lasts as long as a pipe from the script is open, and
