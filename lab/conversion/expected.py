@@ -45,6 +45,8 @@ class Service:
     """In start order, without `storage`."""
     storage: list[Resource]
     """The GFS2 mounts and DRBD resources that must be ready on its node first."""
+    dropped: list[Resource]
+    """The scripts that only rgmanager runs."""
     ranks: dict[str, int]
     """The nodes that may run it. The lowest rank wins."""
     fails_back: bool
@@ -124,12 +126,17 @@ class Cluster:
                 ranks[member.attrib["name"]] = priority if 0 < priority < OUTSIDE_DOMAIN else 0
         resources = list(self._resources(use, {}))
         storage = [each for each in resources if each.is_gfs2 or each.tag == "drbd"]
-        gone = (*LOCK_SCRIPTS, *["drbd"] * bool(self.root.findall(".//drbd") or self.root.findall(".//clusterfs")))
-        own = [each for each in resources if each not in storage and not (each.tag == "script" and each.agent in gone)]
+        if use.tag == "vm":
+            mounts = self.root.iterfind("rm/service//clusterfs")
+            storage += [next(self._resources(mount, {})) for mount in mounts]
+        gone = self._dropped_scripts()
+        dropped = [each for each in resources if each.tag == "script" and each.agent in gone]
+        own = [each for each in resources if each not in storage and each not in dropped]
         return Service(
             name=f"{use.tag}:{values['name']}",
             resources=own or [Resource("Dummy", {}, "service", {})],
             storage=storage,
+            dropped=dropped,
             ranks=ranks,
             fails_back=not atoi(domain.get("nofailback")),
             autostart=atoi(values.get("autostart", "1")) != 0,
@@ -139,6 +146,16 @@ class Cluster:
             depend=values.get("depend"),
             soft=values.get("depend_mode") == "soft" and self.root.find("rm[@central_processing='1']") is not None,
         )
+
+    def _dropped_scripts(self) -> set[str]:
+        """Clones do their work, or for libvirtd the node."""
+        scripts = {Path(script.get("file", "")).name for script in self.root.iter("script")}
+        dropped = set(LOCK_SCRIPTS)
+        if self.root.findall(".//drbd") or self.root.findall(".//clusterfs") or scripts & dropped:
+            dropped.add("drbd")
+        if self.root.findall(".//vm"):
+            dropped.add("libvirtd")
+        return dropped
 
     def _resources(self, use: ET.Element, inherited: dict[str, str]) -> Iterator[Resource]:
         values = self._attributes(use)

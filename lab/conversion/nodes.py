@@ -84,7 +84,7 @@ class _Node:
         self._add_rgmanager(cluster, owners)
         # What is active comes last, and so decides for a resource that two services share.
         for service in sorted(cluster.services, key=lambda service: owners.get(service.name) == name):
-            for resource in (*service.storage, *service.resources):
+            for resource in (*service.storage, *service.dropped, *service.resources):
                 self._add(resource, is_active=owners.get(service.name) == name)
         self._add_drbd(cluster)
         for tool, answers in self._answers.items():

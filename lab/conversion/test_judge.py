@@ -36,6 +36,7 @@ WRONG_CIBS = [
     ("storage", '<rsc_colocation id="web-with.*', "", "without its storage"),
     ("storage", 'value="shared"', 'value="exclusive"', "web starts after"),
     ("storage", 'operation="lt"', 'operation="gt"', "is cut off"),
+    ("machines", '<rsc_colocation id="mail-with-gfs2.*', "", "without its storage"),
     ("applications", r"(?s)<rsc_colocation.*</rsc_colocation>", "", "is not alone"),
 ]
 

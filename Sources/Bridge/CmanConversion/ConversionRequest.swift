@@ -26,7 +26,7 @@ package struct ConversionRequest: Sendable, Equatable {
             log.refuse(at: node.place, "the cluster has no node \(node.name)", remedy: "use \(Phrase.shortList(names))")
         }
         for resource in storage.dualPrimaries.map(\.resource) where !Identifiers.isPlain(resource) {
-            log.refuse(nil, "\(resource) is not a resource of DRBD", remedy: "use a name from `drbdadm sh-resources`")
+            log.refuse(nil, "\(resource) is not a resource of DRBD", remedy: "pass one --dual-primary for each name")
         }
         guard let quorumDevice, !Identifiers.isPlain(quorumDevice.replacing(":", with: ".")) else { return }
         log.refuse(nil, "--qdevice \(quorumDevice) is not a host", remedy: "give a name or an IP address")

@@ -48,10 +48,12 @@ struct SiteOptions: ParsableArguments {
     )
     var fstab: String?
 
-    @Option(help: ArgumentHelp("For a cluster.conf: a volume group that clvmd manages.", valueName: "name"))
+    @Option(help: ArgumentHelp("For a cluster.conf: a volume group that clvmd manages. Repeatable.", valueName: "name"))
     var sharedVg: [String] = []
 
-    @Option(help: ArgumentHelp("For a cluster.conf: a DRBD resource with two primaries.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("For a cluster.conf: a DRBD resource with two primaries. Repeatable.", valueName: "name")
+    )
     var dualPrimary: [String] = []
 
     var isEmpty: Bool { fstab == nil && sharedVg.isEmpty && dualPrimary.isEmpty }

@@ -37,11 +37,16 @@ extension LegacyService.Resource {
             let script = Shell.quoted(value("file"))
             let variables = "OCF_RESKEY_name=\(Shell.quoted(value("name"))) OCF_RESKEY_file=\(script)"
             return "\(variables) \(script) status; s=$?; [ $s = 0 -o $s -ge 126 ] && exit $s; exit 7"
-        case .vm: return Self.search("virsh list", "F", Shell.quoted(" \(value("name")) "))
+        case .vm:
+            // A service may have stopped libvirtd, which qemu outlives. Xen answers without it.
+            let file = Shell.quoted("/var/run/libvirt/qemu/\(value("name")).pid")
+            let isOrphaned = "[ -d /var/run/libvirt/qemu ] && [ ! -d /proc/xen ] && { pidof libvirtd; [ $? = 1 ]; }"
+            return "if \(isOrphaned); then \(Self.isRunning(file)); else "
+                + Self.search("virsh list", "F", Shell.quoted(" \(value("name")) ")) + "; fi"
         case .apache, .mysql, .postgres:
             // generate_name_for_pid_file in rgmanager's utils/config-utils.sh.
             let file = Shell.quoted("/var/run/cluster/\(use.name)/\(use.name):\(value("name")).pid")
-            return "[ -s \(file) ] && kill -0 \"$(head -n 1 \(file))\" || exit 7"
+            return Self.isRunning(file)
         default: return stockProbe
         }
     }
@@ -69,6 +74,10 @@ extension LegacyService.Resource {
     }
 
     private func value(_ attribute: String) -> String { self[attribute] ?? "" }
+
+    private static func isRunning(_ pidFile: String) -> String {
+        "[ -s \(pidFile) ] && kill -0 \"$(head -n 1 \(pidFile))\" || exit 7"
+    }
 
     private static func search(_ listing: String, _ options: String, _ pattern: String) -> String {
         "list=$(\(listing)) || exit 1; printf '%s\\n' \"$list\" | grep -q\(options) -e \(pattern) || exit 7"

@@ -8,6 +8,14 @@ import Testing
         #expect(try CIBElements(sample.converted()).values(of: "host_list") == (isKept ? ["gw"] : []))
     }
 
+    @Test(arguments: [(2, true), (3, false)]) func scoresThatACountCannotExpressAreReported(least: Int, isLost: Bool)
+        throws
+    {
+        let pings = "<heuristic program='ping -c1 gw' score='2'/><heuristic program='ping -c1 dns' score='1'/>"
+        let sample = Sample(settings: "<quorumd label='q' min_score='\(least)'>\(pings)</quorumd>")
+        #expect(try sample.converted().report.contains("the scores are lost") == isLost)
+    }
+
     @Test func aNodeThatBecomesIndispensableIsNamed() throws {
         let text = Sample(settings: "<quorumd label='q'/>").text.replacing("nodeid='1'", with: "nodeid='1' votes='2'")
         #expect(try ClusterConversion(text: text, file: "").report.contains("all services stop without n1"))

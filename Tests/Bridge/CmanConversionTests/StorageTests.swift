@@ -92,6 +92,28 @@ import Testing
         #expect(cib.orders.isSuperset(of: chain) && !cib.attributes("class", of: "primitive").contains("service"))
     }
 
+    @Test func aServiceFollowsWhatAnotherSetsUpForIt() throws {
+        let conversion = try Sample(
+            manager: """
+                <vm name='guest' path='/etc/libvirt/qemu'/>
+                <service name='a'><apache name='a' server_root='/www/site'/></service>
+                <service name='b'><apache name='b' server_root='/www2'/></service>
+                <service name='disks'>\(Self.mount)</service>
+                <service name='virt'><script name='l' file='/etc/init.d/libvirtd'/></service>
+                """
+        ).converted()
+        let orders = try CIBElements(conversion).orders
+        #expect(orders.isSuperset(of: ["gfs2-www-clone < guest", "lvm-san-clone < guest", "gfs2-www-clone < a"]))
+        #expect(!orders.contains { $0.hasSuffix("< b") } && conversion.services[4].resources == ["virt-dummy"])
+        let sets = ConvertedService.handoverSets(of: conversion.services).map { $0.map(\.group) }
+        #expect(sets == [["guest", "a", "disks", "virt"], ["b"]] && conversion.report.contains("libvirtd leaves"))
+    }
+
+    @Test func aMountOnDRBDNeedsItsResource() throws {
+        let sample = Sample.service("<clusterfs name='w' device='/dev/drbd0' mountpoint='/www' fstype='gfs2'/>")
+        #expect(try sample.converted().report.contains("nothing promotes /dev/drbd0"))
+    }
+
     @Test(arguments: 0..<20 as Range<UInt64>) func anyTableGivesOnlyItsGFSMounts(seed: UInt64) {
         var random = RandomSource(seed: seed)
         let parts = ["gfs2", "gfs", "#", " ", " ", "\t", "\n", "/", "/a", "\\040", ",", "noauto", "é"]

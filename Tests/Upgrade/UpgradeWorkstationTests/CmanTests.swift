@@ -139,6 +139,19 @@ import UpgradeDriver
         #expect(schedule.handovers.map { $0.services.map(\.name) } == [["service:disks", "vm:guest"]])
     }
 
+    @Test func libvirtdMovesWithTheVirtualMachinesAndStopsAfterThem() throws {
+        let text = """
+            <cluster><rm><vm name='guest'/>
+            <service name='virt'><script name='x' file='/etc/init.d/libvirtd'/></service></rm></cluster>
+            """
+        let schedule = HandoverSchedule(
+            try ClusterConfDocument(text, file: "").services,
+            order: ["1", "2"],
+            isBridged: false
+        )
+        #expect(schedule.handovers.map { $0.services.map(\.name) } == [["service:virt", "vm:guest"]])
+    }
+
     @Test func readsTheToolsOfBothGenerations() {
         let kernel = CmanStatus(
             "Protocol version: 5.0.1\nMembership state: Cluster-Member\nTotal_votes: 1\nQuorum: 2  Activity blocked\n"

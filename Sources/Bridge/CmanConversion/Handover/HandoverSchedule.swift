@@ -149,8 +149,9 @@ package struct HandoverSchedule {
 
     private static func sets(of services: [LegacyService], sharingLocks: Bool) -> [[LegacyService]] {
         let byName = Dictionary(services.map { ($0.name, $0) }) { first, _ in first }
-        // The others may use that storage without a `depend`, so it stops last.
-        let ordered = services.filter(\.providesStorage) + services.filter { !$0.providesStorage }
+        let needs = UndeclaredNeeds(among: services.flatMap(\.resources))
+        // The others may need these without a `depend`, so they stop last.
+        let ordered = services.filter(\.preparesNode) + services.filter { !$0.preparesNode }
         let links = ordered.map { service in
             ConvertedService(
                 name: service.name,
@@ -158,7 +159,9 @@ package struct HandoverSchedule {
                 resources: [],
                 startsAutomatically: true,
                 dependency: service.dependency,
-                storage: service.sharedParts.union(sharingLocks ? [.locks] : [])
+                storage: service.sharedParts.union(needs.links(of: service.resources)).union(
+                    sharingLocks ? [.locks] : []
+                )
             )
         }
         var seen: Set<String> = []

@@ -17,8 +17,10 @@ package struct LegacyService: Sendable {
     /// Whether it has GFS, or the init script of clvmd or GFS.
     package var needsLocks: Bool { resources.contains { $0.storageRole?.needsLocks == true } }
 
-    /// Whether it has the init script of DRBD, clvmd or GFS, and so sets up storage for other services.
-    var providesStorage: Bool { resources.contains { $0.type == .script && $0.storageRole != nil } }
+    /// Whether it has the init script of DRBD, clvmd, GFS or libvirtd, and so prepares its node for other services.
+    var preparesNode: Bool {
+        resources.contains { $0.type == .script && $0.storageRole != nil || $0.isHypervisorScript }
+    }
 
     /// What it cannot have on one side while another service has the same on the other.
     var sharedParts: Set<SharedStorage> {

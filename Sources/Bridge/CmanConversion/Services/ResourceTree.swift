@@ -57,10 +57,13 @@ struct ResourceTree {
                 remedy: "correct the reference, or remove it"
             )
         case .duplicate(let attribute, let line):
+            let value = resource[attribute].map { " (\($0))" } ?? ""
             log.refuse(
                 use.line,
-                "<\(use.name)> has the same \(attribute) as the one in line \(line), so rgmanager ignores one of them",
-                remedy: "remove the one that `rg_test test` does not show"
+                "<\(use.name)> has the same \(attribute) as the one in line \(line)\(value), "
+                    + "so rgmanager ignores one of them",
+                remedy: "remove the one that `rg_test test` does not show, with its references; "
+                    + "if both services need it, define it once in <resources>, and give each a `ref`"
             )
         case .usedTwice(let line):
             log.refuse(

@@ -9,9 +9,13 @@ package enum SharedStorage: Sendable, Hashable {
     case replica(String)
     /// All that needs the DLM.
     case locks
-    /// Not storage, but it ties services together in the same way: while one of them runs it on the node, nothing
-    /// shows whether it has stopped for another.
+
+    // These are not storage, but tie services together in the same way.
+
+    /// While one service runs it on the node, nothing shows whether it has stopped for another.
     case program(String, node: String)
+    /// A libvirtd that a service runs.
+    case hypervisor
 
     /// Disks whose partitions are named by appending only a number.
     private static let letteredDisks = ["/dev/sd", "/dev/vd", "/dev/xvd", "/dev/hd", "/dev/emcpower"]

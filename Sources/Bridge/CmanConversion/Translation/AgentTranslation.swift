@@ -107,8 +107,8 @@ struct AgentTranslation {
         element.accept("file")
         note(
             .task,
-            "check that the script's `status` returns 3 when it is stopped, and that it needs no OCF_RESKEY variable; "
-                + "otherwise convert with --wrap script",
+            "check that `status` of the script \(name) returns 3 when it is stopped, "
+                + "and that it needs no OCF_RESKEY variable; otherwise convert with --wrap script",
             covering: .allBut("that the script needs no OCF_RESKEY variable, and finds the programs that it starts")
         )
         return Result(PacemakerConfiguration.Agent(standard: "service", type: name))

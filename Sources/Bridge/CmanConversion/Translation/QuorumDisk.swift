@@ -110,12 +110,17 @@ struct QuorumDisk {
         }
         guard let connectivity else { return }
         let pings = heuristics.filter { $0.pingTarget != nil }
+        let hosts =
+            pings.count == 1
+            ? "cannot reach its host" : "reaches fewer than \(connectivity.needed) of the \(pings.count) hosts"
+        let effect = "a node that \(hosts) now loses its services, and does not reboot"
+        // Pacemaker counts the hosts, so the weakest ones that suffice now must have sufficed before.
+        let weakest = pings.map(\.score).sorted().prefix(connectivity.needed).reduce(0, +)
+        let others = heuristics.filter { $0.pingTarget == nil }.map(\.score).reduce(0, +)
         for ping in pings {
-            log.note(
-                .changed,
-                ping.line,
-                "a node that fails this heuristic now loses its services, and does not reboot"
-            )
+            log.note(.changed, ping.line, effect)
+            guard weakest + others < minimumScore else { continue }
+            log.note(.task, ping.line, "the scores are lost, so add a clone of ping for each host that must answer")
         }
         var operations = OperationTranslation.defaults(for: .ip)
         for index in operations.indices where operations[index].name == .monitor {

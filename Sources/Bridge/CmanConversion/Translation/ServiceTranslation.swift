@@ -25,6 +25,7 @@ struct ServiceTranslation {
         var translation = ServiceTranslation(services: services, log: log, cib: cib)
         translation.translate(groups)
         cib = translation.cib
+        let needs = UndeclaredNeeds(among: services.flatMap(\.resources).map(\.source))
         return zip(services, cib.groups).map { service, group in
             ConvertedService(
                 name: service.qualifiedName,
@@ -32,7 +33,9 @@ struct ServiceTranslation {
                 resources: group.members.map(\.id),
                 startsAutomatically: service.startsAutomatically,
                 dependency: service.dependency?.service,
-                storage: service.storage.union(sharingLocks ? [.locks] : [])
+                storage: service.storage.union(needs.links(of: service.resources.map(\.source))).union(
+                    sharingLocks ? [.locks] : []
+                )
             )
         }
     }

@@ -42,6 +42,7 @@ struct StorageTranslation {
     private var mountedVolumes: Set<LogicalVolume> = []
     private let needsLocks: Bool
     private let hasReplicas: Bool
+    private let undeclared: UndeclaredNeeds
     private var layers: [Layer] = []
     private var demands: [Layer: Demand] = [:]
     private var mounts: [String: AgentTranslation.Result] = [:]
@@ -58,6 +59,7 @@ struct StorageTranslation {
         let resources = services.flatMap(\.resources)
         needsLocks = host.isInUse || resources.contains { $0.role?.needsLocks == true }
         hasReplicas = resources.contains { $0.role == .replica }
+        undeclared = UndeclaredNeeds(among: resources.map(\.source))
         let devices =
             resources.filter { $0.role == .mount }.compactMap { $0.source["device"] } + host.activeMounts.map(\.device)
         let mounted = devices.compactMap(LogicalVolume.init(device:))
@@ -72,12 +74,15 @@ struct StorageTranslation {
         exclusiveVolumes = Dictionary(grouping: exclusive, by: \.group)
     }
 
+    private var notes: StorageNotes { StorageNotes(host: host, log: log) }
+
     func isClustered(group: String?) -> Bool { group.map(clusteredGroups.contains) == true }
 
-    /// Whether a clone takes the place of `resource`.
+    /// Whether a clone, or the node itself, takes the place of `resource`.
     func replaces(_ resource: ResourceTree) -> Bool {
         switch resource.role {
         case .replicaScript: needsLocks || hasReplicas
+        case nil where resource.source.isHypervisorScript: undeclared.hasHypervisor
         case nil:
             resource.type == .lvm && isClustered(group: resource.source["vg_name"])
                 && Self.volume(of: resource).map(mountedVolumes.contains) == true
@@ -89,7 +94,7 @@ struct StorageTranslation {
     mutating func add(to cib: inout PacemakerConfiguration) {
         if needsLocks {
             demand(.locking, on: nodes)
-            noteLocking()
+            notes.locking(groups: clusteredGroups.sorted(), isOnDRBD: !host.dualPrimaries.isEmpty)
             // An unmount would hang without quorum.
             cib.properties["no-quorum-policy"] = "freeze"
         }
@@ -106,6 +111,7 @@ struct StorageTranslation {
             let problem = "needs more than \(ConversionLimits.clones) clones for its storage"
             return log.refuse(nil, problem, remedy: "remove what the cluster does not use")
         }
+        addUndeclaredNeeds()
         nestMounts()
         write(to: &cib)
     }
@@ -116,7 +122,7 @@ struct StorageTranslation {
         for primary in host.dualPrimaries {
             let layer = Layer.replica(resource: primary.resource)
             demand(layer, on: primary.nodes ?? nodes)
-            noteReplica(on: primary.nodes ?? nodes, line: nil)
+            notes.replica(on: primary.nodes ?? nodes, line: nil)
             dualPrimaries.append(layer)
         }
         guard needsLocks, !hasReplicas, dualPrimaries.isEmpty else { return }
@@ -142,22 +148,36 @@ struct StorageTranslation {
         let replicas = service.resources.filter { $0.role == .replica }.map { replica($0, of: service, on: permitted) }
         var needed = replicas + booted
         for resource in service.resources {
-            if replaces(resource), resource.role != .mount, resource.role != .replica { retire(resource) }
+            if replaces(resource), resource.role != .mount, resource.role != .replica {
+                notes.retire(resource, keepsDRBDScript: dualPrimaries == [.replicaScript])
+            }
             if resource.role == .mount {
                 needed.append(mount(resource, of: service, on: permitted, above: replicas))
             } else if resource.role == .replicaScript, dualPrimaries == [.replicaScript] {
                 needed.append(.replicaScript)
             } else if let volume = Self.volume(of: resource) {
-                if !isClustered(group: volume.group) { noteUnknownGroup(of: resource) }
+                if !isClustered(group: volume.group) { notes.unknownGroup(of: resource) }
                 needed += foundations(of: volume, on: permitted, above: replicas)
-            } else if resource.role == .volumeScript || resource.type == .vm || resource.hasHiddenDevice, needsLocks {
-                needed += [.locking] + layers.filter { if case .volume = $0 { true } else { false } }
             }
         }
-        // It may use DRBD's device itself, or a volume that it activates.
-        if !host.dualPrimaries.isEmpty, !needed.contains(where: \.holdsData) { needed += dualPrimaries }
-        var seen: Set<Layer> = []
-        return needed.filter { seen.insert($0).inserted }
+        return needed
+    }
+
+    /// Once all layers are known, because a later service may have added one.
+    private mutating func addUndeclaredNeeds() {
+        let volumes = layers.filter { if case .volume = $0 { true } else { false } }
+        for (index, service) in services.enumerated() {
+            var needed = needs[index]
+            let hidesVolume = service.resources.contains {
+                $0.role == .volumeScript || $0.type == .vm || $0.hasHiddenDevice
+            }
+            if needsLocks, hidesVolume { needed += [.locking] + volumes }
+            needed += undeclared.mounts(usedBy: service.resources.map(\.source)).map { .mount(directory: $0) }
+            // It may use DRBD's device itself, or a volume that it activates.
+            if !host.dualPrimaries.isEmpty, !needed.contains(where: \.holdsData) { needed += dualPrimaries }
+            var seen: Set<Layer> = []
+            needs[index] = needed.filter { seen.insert($0).inserted }
+        }
     }
 
     private mutating func replica(_ resource: ResourceTree, of service: RgmanagerService, on permitted: [String])
@@ -167,21 +187,8 @@ struct StorageTranslation {
         let layer = Layer.replica(resource: AgentTranslation(element: element, log: log).required("resource"))
         demand(layer, on: permitted)
         demands[layer]?.users.insert(service.qualifiedName)
-        noteReplica(on: permitted, line: element.line)
+        notes.replica(on: permitted, line: element.line)
         return layer
-    }
-
-    private func noteReplica(on permitted: [String], line: Int?) {
-        log.note(
-            .task,
-            line,
-            "install drbd-utils and DRBD's configuration on upgraded nodes, and do not start DRBD at boot; replace the "
-                + "handler rhcs_fence or obliterate-peer.sh with crm-fence-peer.sh and crm-unfence-peer.sh",
-            covering: .allBut("that DRBD's fence-peer handler on upgraded nodes is crm-fence-peer.sh")
-        )
-        if permitted.count > 2 {
-            log.note(.task, line, "ban the clone of DRBD from each node that does not have its disk")
-        }
     }
 
     private mutating func mount(
@@ -229,6 +236,9 @@ struct StorageTranslation {
         {
             log.refuse(line, "\(directory) is the mount point of two devices", remedy: "name its device in one way")
         }
+        if device.hasPrefix("/dev/drbd"), replicas.isEmpty, dualPrimaries.isEmpty, !host.isMeasured {
+            log.note(.task, line, "nothing promotes \(device): convert again with --dual-primary for its resource")
+        }
         mounts[directory] = mounts[directory] ?? agent
         var below = [.locking] + replicas + dualPrimaries
         if let volume = LogicalVolume(device: device) {
@@ -272,68 +282,6 @@ struct StorageTranslation {
                 demand(.mount(directory: outer), on: Array(demands[.mount(directory: inner)]?.nodes ?? []))
                 demand(.mount(directory: inner), on: [], above: [.mount(directory: outer)])
             }
-        }
-    }
-
-    // MARK: The report
-
-    private func retire(_ resource: ResourceTree) {
-        let element = resource.definition
-        element.acceptAllAttributes()
-        let subject = resource.source.initScript.map { "the script \($0)" } ?? "the <lvm> of a GFS2 volume"
-        log.note(.changed, element.line, "clones replace \(subject)")
-        guard !host.isMeasured else { return }
-        if resource.role == .mountScript, host.mounts.isEmpty {
-            log.note(.task, element.line, "this script mounts what /etc/fstab lists: convert again with --fstab")
-        } else if resource.role == .volumeScript, host.clusteredGroups.isEmpty {
-            log.note(
-                .task,
-                element.line,
-                "clvmd is gone: convert again with --shared-vg for each group that it manages"
-            )
-        } else if resource.role == .replicaScript, dualPrimaries == [.replicaScript] {
-            let text = "convert again with --dual-primary for each resource of DRBD, so that Pacemaker promotes it"
-            log.note(.task, element.line, text)
-        }
-    }
-
-    private func noteUnknownGroup(of resource: ResourceTree) {
-        guard !host.isMeasured else { return }
-        log.note(
-            .task,
-            resource.definition.line,
-            "if `vgs` on an old node shows the attribute c for this volume group, convert again with --shared-vg: "
-                + "a current LVM cannot read a group that clvmd manages",
-            covering: .all
-        )
-    }
-
-    private func noteLocking() {
-        log.note(.changed, nil, "no-quorum-policy is freeze, because GFS2 and lvmlockd cannot stop without quorum")
-        let stop = "a clone of the storage kills its remaining users when it stops, and a failed stop fences the node"
-        log.note(.changed, nil, stop)
-        log.note(
-            .task,
-            nil,
-            "install the DLM, gfs2-utils\(clusteredGroups.isEmpty ? "" : " and lvmlockd") on upgraded nodes, "
-                + "and open TCP port 21064 between them",
-            covering: .allBut("that TCP port 21064 is open between the upgraded nodes, for the DLM")
-        )
-        log.note(
-            .task,
-            nil,
-            "the two sides share no locks: unmount GFS2 on every old node, and remove it from their /etc/fstab, "
-                + "before you start any clone of the storage",
-            covering: .all
-        )
-        for group in clusteredGroups.sorted() {
-            log.note(
-                .task,
-                nil,
-                "then run `\(Shell.line(["vgchange", "-cn", group]))` on an old node, because a current LVM cannot, "
-                    + "and `\(Shell.line(["vgchange", "--lock-type", "dlm", group]))` on an upgraded one",
-                covering: .all
-            )
         }
     }
 

@@ -1,0 +1,85 @@
+import Configuration
+import Reporting
+
+/// What the report says about GFS2, clvmd and DRBD.
+struct StorageNotes {
+    let host: HostStorage
+    let log: ConversionLog
+
+    /// For a resource that leaves its service.
+    func retire(_ resource: ResourceTree, keepsDRBDScript: Bool) {
+        let element = resource.definition
+        element.acceptAllAttributes()
+        guard !resource.source.isHypervisorScript else {
+            let text =
+                "libvirtd leaves its service, because every virtual machine needs it: enable it on upgraded nodes"
+            return log.note(.task, element.line, text, covering: .allBut("that libvirtd is enabled at boot"))
+        }
+        let subject = resource.source.initScript.map { "the script \($0)" } ?? "the <lvm> of a GFS2 volume"
+        let option: String? =
+            switch resource.role {
+            case .mountScript where host.mounts.isEmpty: "--fstab"
+            case .volumeScript where host.clusteredGroups.isEmpty: "--shared-vg for each group that it manages"
+            case .replicaScript where keepsDRBDScript: "--dual-primary for each resource"
+            default: nil
+            }
+        guard let option, !host.isMeasured else { return log.note(.changed, element.line, "clones replace \(subject)") }
+        log.note(.task, element.line, "the clones for \(subject) are incomplete: convert again with \(option)")
+    }
+
+    func unknownGroup(of resource: ResourceTree) {
+        guard !host.isMeasured else { return }
+        log.note(
+            .task,
+            resource.definition.line,
+            "if `vgs` on an old node shows the attribute c for this volume group, convert again with --shared-vg: "
+                + "a current LVM cannot read a group that clvmd manages",
+            covering: .all
+        )
+    }
+
+    func replica(on nodes: [String], line: Int?) {
+        log.note(
+            .task,
+            line,
+            "install drbd-utils and DRBD's configuration on upgraded nodes, and do not start DRBD at boot; replace the "
+                + "handler rhcs_fence or obliterate-peer.sh with crm-fence-peer.sh and crm-unfence-peer.sh",
+            covering: .allBut("that DRBD's fence-peer handler on upgraded nodes is crm-fence-peer.sh")
+        )
+        if nodes.count > 2 {
+            log.note(.task, line, "ban the clone of DRBD from each node that does not have its disk")
+        }
+    }
+
+    func locking(groups: [String], isOnDRBD: Bool) {
+        log.note(.changed, nil, "no-quorum-policy is freeze, because GFS2 and lvmlockd cannot stop without quorum")
+        let stop = "a clone of the storage kills its remaining users when it stops, and a failed stop fences the node"
+        log.note(.changed, nil, stop)
+        let packages = Phrase.list(["the DLM", "gfs2-utils"] + (groups.isEmpty ? [] : ["lvmlockd"]))
+        log.note(
+            .task,
+            nil,
+            "install \(packages) on upgraded nodes, and open TCP port 21064 between them",
+            covering: .allBut("that TCP port 21064 is open between the upgraded nodes, for the DLM")
+        )
+        if !isOnDRBD, !host.isMeasured {
+            log.note(.task, nil, "if the nodes start DRBD below GFS2 or clvmd, convert again with --dual-primary")
+        }
+        log.note(
+            .task,
+            nil,
+            "the two sides share no locks: unmount GFS2 on every old node, and remove it from their /etc/fstab, "
+                + "before you start any clone of the storage",
+            covering: .all
+        )
+        for group in groups {
+            let unlocked = ["--config", "global{locking_type=0}", group]
+            let old = [["vgchange", "-an"] + unlocked, ["vgchange", "-cn"] + unlocked].map(Shell.line)
+            let role = isOnDRBD ? " while it is DRBD's only primary" : ""
+            let text =
+                "then stop clvmd on every old node, run `\(old.joined(separator: "; "))` on one of them\(role), and "
+                + "`\(Shell.line(["vgchange", "--lock-type", "dlm", group]))` on an upgraded node\(role)"
+            log.note(.task, nil, text, covering: .all)
+        }
+    }
+}
