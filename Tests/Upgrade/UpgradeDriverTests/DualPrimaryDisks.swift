@@ -87,6 +87,7 @@ final class DualPrimaryDisks {
             startsAtBoot.insert(node.name)
         case .shell(.storage(.setClustered)), .shell(.storage(.setShared)): #expect(isPrimary(node))
         case .shell(.storage(.connect)): connected.insert(node.name)
+        case .shell(.join): #expect(connected.contains(node.name), "a peer that reboots would wait for this copy")
         case .shell(.storage(.disconnect)): takeDown(on: node.name)
         case .shell(.disable("service:db")) where start == .service: takeDown(on: node.name)
         case .shell(.enable("service:db")) where start == .service, .shell(.storage(.reconnect)):

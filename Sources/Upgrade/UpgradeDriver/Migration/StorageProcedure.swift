@@ -90,16 +90,18 @@ extension MigrationState {
     /// What a node that returns to the old side does before its cman starts, and after. A backup from before the
     /// upgrade would mount GFS2 at its next boot.
     func rejoiningStorage(_ node: UpgradePlan.Node) -> (before: [Action], after: [Action]) {
-        var replication = replicas(on: node).isEmpty ? [] : change(.reconnect, on: [node])
-        let hasMoved = migration.lockHandover.map { manager(of: $0) != .rgmanager } == true
-        let role = settingPrimary(!hasMoved, on: [node])
-        if !role.isEmpty {
-            // The init script would promote the copy at once.
-            let connection = change(.connect(replicas: replicas(on: node)), on: [node])
-            let inSync = Action.wait(GateDefinition(.cman, [.replicasInSync(nil)]))
-            replication = hasMoved ? connection + role : connection + [inSync] + role + replication
+        let replicas = replicas(on: node)
+        // If the peer has to reboot before this node can join, DRBD's init script waits there for this copy.
+        let connection = replicas.isEmpty ? [] : change(.connect(replicas: replicas), on: [node])
+        let script = replicas.isEmpty ? [] : change(.reconnect, on: [node])
+        guard migration.lockHandover.map({ manager(of: $0) != .rgmanager }) != true else {
+            let demotion = settingPrimary(false, on: [node])
+            return (releasingLocks(on: [node]) + connection, demotion.isEmpty ? script : demotion)
         }
-        return hasMoved ? (releasingLocks(on: [node]), replication) : ([], replication + resumingLocks(on: [node]))
+        // The script would promote a copy that is still catching up.
+        var promotion = settingPrimary(true, on: [node])
+        if !promotion.isEmpty { promotion.insert(.wait(GateDefinition(.cman, [.replicasInSync(nil)])), at: 0) }
+        return (connection, promotion + script + resumingLocks(on: [node]))
     }
 
     /// Those that can reach all of the clustered storage.
