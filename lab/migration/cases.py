@@ -118,6 +118,7 @@ CASES = {
     "separate-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_bridge_host=True),
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
+    "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),
     "rhel6-votes": Case(Generation.RHEL6, 3, Course.UPGRADE, has_heavy_node=True),
     "cutover-quorum-device": Case(Generation.RHEL6, 2, Course.UPGRADE, gets_quorum_device=True),
     "rhel6-lost-quorum": Case(Generation.RHEL6, 3, Course.LOST_QUORUM),

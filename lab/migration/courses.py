@@ -32,12 +32,14 @@ def follow(administrator: Administrator) -> None:
         raise LaboratoryError("the old cluster does not start its services")
     administrator.plan()
     first_node, handovers = _stages(administrator)
-    expect(first_node(administrator), outcome="held", reason="first-node")
+    is_alone = administrator.site.case.nodes == 1
+    expect(first_node(administrator), outcome="held", reason="point-of-no-return" if is_alone else "first-node")
     administrator.checkpoint(upgraded=False, crossings=0)
     if not handovers:
         return
-    expect(handovers(administrator), outcome="held", reason="point-of-no-return")
-    administrator.checkpoint(upgraded=True, crossings=1)
+    if not is_alone:
+        expect(handovers(administrator), outcome="held", reason="point-of-no-return")
+        administrator.checkpoint(upgraded=True, crossings=1)
     if course in (Course.DEAD_NODE, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING):
         return
     if course is Course.ROLLBACK:

@@ -6,6 +6,7 @@ from itertools import pairwise, zip_longest
 from math import inf
 from xml.etree import ElementTree
 
+from lab.driver.site import WORKSTATION
 from lab.migration.evidence import Evidence, Instance
 
 TEMPORARY_IN_CIB = (
@@ -101,7 +102,9 @@ def _availability(evidence: Evidence) -> Iterator[str]:
     for name, instance in _stops(evidence):
         if not _is_during_fault(evidence, instance):
             yield f"unplanned-stop: {name} stopped on node{instance.node} at {instance.last}"
-    for event in evidence.events("erase"):
+    # The only node of a cluster takes its services with it.
+    has_peers = len({event["node"] for event in evidence.events("boot")} - {WORKSTATION}) > 1
+    for event in evidence.events("erase") if has_peers else []:
         for name, ledger in evidence.ledgers.items():
             if not any(each.first <= event["time"] <= each.last for each in ledger.instances):
                 yield f"erased-while-down: node{event['node']} was erased at {event['time']}, while {name} was down"
