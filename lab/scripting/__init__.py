@@ -1,1 +1,1 @@
-"""What scripts/bench-bridge and scripts/soak add to the harness. Their hosts boot this machine's system."""
+"""What the benchmarks, scripts/soak and scripts/test-guide add to the harness. Their hosts boot this machine's system."""
