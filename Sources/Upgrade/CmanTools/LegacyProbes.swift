@@ -6,6 +6,13 @@ import Reporting
 extension LegacyService.Resource {
     /// The values that turn `no_unmount` on (resource-agents, rgmanager/src/resources/utils/fs-lib.sh.in).
     private static let onValues: Set = ["1", "yes", "YES", "true", "TRUE", "on", "ON"]
+    /// A service may have stopped it. Xen answers without it.
+    private static let lacksLibvirtd =
+        "[ -d /var/run/libvirt/qemu ] && [ ! -d /proc/xen ] && { pidof libvirtd; [ $? = 1 ]; }"
+    /// qemu outlives libvirtd, and only that knows whose process it is. So any guest leaves the answer open.
+    private static let hasNoGuest =
+        "list=$(ps -eo comm) || exit 1; printf '%s\\n' \"$list\" | grep -qE '^(qemu|kvm$)'; "
+        + "[ $? = 1 ] || exit 1; exit 7"
 
     /// Whether its state shows that its service has stopped.
     package var needsProbe: Bool {
@@ -38,15 +45,12 @@ extension LegacyService.Resource {
             let variables = "OCF_RESKEY_name=\(Shell.quoted(value("name"))) OCF_RESKEY_file=\(script)"
             return "\(variables) \(script) status; s=$?; [ $s = 0 -o $s -ge 126 ] && exit $s; exit 7"
         case .vm:
-            // A service may have stopped libvirtd, which qemu outlives. Xen answers without it.
-            let file = Shell.quoted("/var/run/libvirt/qemu/\(value("name")).pid")
-            let isOrphaned = "[ -d /var/run/libvirt/qemu ] && [ ! -d /proc/xen ] && { pidof libvirtd; [ $? = 1 ]; }"
-            return "if \(isOrphaned); then \(Self.isRunning(file)); else "
-                + Self.search("virsh list", "F", Shell.quoted(" \(value("name")) ")) + "; fi"
+            return "if \(Self.lacksLibvirtd); then \(Self.hasNoGuest); fi; "
+                + Self.search("virsh list", "F", Shell.quoted(" \(value("name")) "))
         case .apache, .mysql, .postgres:
             // generate_name_for_pid_file in rgmanager's utils/config-utils.sh.
             let file = Shell.quoted("/var/run/cluster/\(use.name)/\(use.name):\(value("name")).pid")
-            return Self.isRunning(file)
+            return "[ -s \(file) ] && kill -0 \"$(head -n 1 \(file))\" || exit 7"
         default: return stockProbe
         }
     }
@@ -74,10 +78,6 @@ extension LegacyService.Resource {
     }
 
     private func value(_ attribute: String) -> String { self[attribute] ?? "" }
-
-    private static func isRunning(_ pidFile: String) -> String {
-        "[ -s \(pidFile) ] && kill -0 \"$(head -n 1 \(pidFile))\" || exit 7"
-    }
 
     private static func search(_ listing: String, _ options: String, _ pattern: String) -> String {
         "list=$(\(listing)) || exit 1; printf '%s\\n' \"$list\" | grep -q\(options) -e \(pattern) || exit 7"
