@@ -196,7 +196,7 @@ class Host:
         return Path(f"/proc/{self._init}/root{inside}")
 
     def changed_files(self) -> list[str]:
-        """The files and links of the root file system that differ from the system's: those of the layers, and later ones."""
+        """The files and links of the root file system that the layers have added, or that have changed since."""
         # Only the parent of init still has the directory in which Boot.swift assembles the root.
         parent = Path(f"/proc/{self._init}/stat").read_bytes().rpartition(b")")[2].split()[1].decode()
         output = run(["find", f"/proc/{parent}/root/sys/upper", "-type", "f,l", "-printf", "/%P\\n"])

@@ -1,1 +1,1 @@
-"""What the benchmarks, scripts/soak and scripts/test-guide add to the harness. Their hosts boot this machine's system."""
+"""What the benchmarks, soak and test-guide add to the harness. Their hosts boot this machine's system."""

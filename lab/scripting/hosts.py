@@ -142,7 +142,7 @@ class Site:
 
 @contextlib.contextmanager
 def network(programs: Sequence[str], prefix: str | None = None) -> Iterator[Site]:
-    """A site whose hosts can run `programs` and the corosync in `prefix`. A failure ends the script, and shows the logs."""
+    """A site whose hosts can run `programs` and the corosync in `prefix`. A failure shows the logs, and exits."""
     check_requirements([*programs, *([f"{prefix}/sbin/corosync"] if prefix else [])])
     binds = [path for program in programs for path in with_libraries(program)] + ([Path(prefix)] if prefix else [])
     sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
@@ -161,7 +161,7 @@ def network(programs: Sequence[str], prefix: str | None = None) -> Iterator[Site
 
 
 class Sender:
-    """Gives a program the line `command(number)` ten times a second, numbered from 1, until it is stopped or the program ends."""
+    """Gives a program the line `command(number)` ten times a second, from 1, until either of them stops."""
 
     def __init__(self, program: Program, command: Callable[[int], str]) -> None:
         self.count, self._stopped = 0, threading.Event()

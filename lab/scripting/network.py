@@ -72,7 +72,7 @@ class Network(Laboratory):
 
 
 class Program:
-    """A process with a line interface, on a host or on this machine. Every line is kept with the time at which it came."""
+    """A process with a line interface, on a host or on this machine. It keeps each line with its time."""
 
     wrapper: Sequence[str] = ()
     """What every program is started with."""
