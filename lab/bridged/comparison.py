@@ -1,6 +1,5 @@
 """Runs single faults beside the bridge and on pure Pacemaker, and compares what they cost."""
 
-import argparse
 import fnmatch
 import math
 import signal
@@ -15,9 +14,7 @@ from lab.bridged.judge.evidence import Evidence
 from lab.bridged.judge.harm import Harm
 from lab.bridged.plan import Action, BridgedShape, Fault, Plan, Step
 from lab.bridged.run import Trial
-from lab.campaign import campaign
-from lab.campaign.campaign import Job
-from lab.campaign.cluster import Stack
+from lab.campaign import campaign, command
 from lab.harness import REPOSITORY, LaboratoryError
 
 TOKEN = 10_000
@@ -116,12 +113,12 @@ def report(chosen: Iterable[Case], output: Path) -> bool:
 
 def main() -> int:
     """Returns 1 if a fault costs more beside the bridge, and 2 if the laboratory could not tell."""
-    parser = argparse.ArgumentParser(prog="python3 -m lab.bridged.comparison", description=__doc__)
+    parser = command.Parser("bridged.comparison", __doc__)
     parser.add_argument("names", nargs="*", default=["*"], metavar="CASE", help="such as '2+1-active-*' (default: all)")
     parser.add_argument("--runs", type=int, choices=range(10), default=3, help="of each case; 0 only judges")
     parser.add_argument("--only", choices=("controls", "bridged"), help="run only these")
-    parser.add_argument("--package", type=Path, metavar="DEB", help="test this package (default: the test build)")
-    parser.add_argument("--lanes", type=int, default=3, help="clusters at a time (%(default)s)")
+    parser.add_package()
+    parser.add_lanes(3)
     parser.add_argument(
         "--output", type=Path, default=REPOSITORY / ".build/comparison", help="runs that it has are not repeated"
     )
@@ -133,7 +130,7 @@ def main() -> int:
     output: Path = options.output.resolve()
     wanted = [case.control for case in chosen if options.only != "bridged"] + chosen * (options.only != "controls")
     plans = {f"{case.name}.{number + 1}": case.plan for number in range(options.runs) for case in wanted}
-    jobs = [Job(name, plan, Stack.RINGBRIDGE) for name, plan in plans.items() if not _has_ended(output / name)]
+    jobs = [job for job in campaign.jobs_of(plans) if not _has_ended(output / job.name)]
     try:
         if jobs:
             with campaign.claim(output) as scratch:

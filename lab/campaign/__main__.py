@@ -1,48 +1,33 @@
 """Runs upgrades of real clusters under faults that are drawn from seeds. See docs/internals/laboratory.md."""
 
 import argparse
-import io
-import os
-import re
 import shlex
-import signal
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import BrokenExecutor
 from pathlib import Path
 
-from lab.campaign import campaign, expected
+from lab.campaign import campaign, command, expected
 from lab.campaign.campaign import Job, Results
 from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
 from lab.campaign.plan import Plan, ScriptError, parse
 from lab.campaign.trial import Result, Trial
 from lab.cluster.installation import install, named_corosync2, named_release
-from lab.harness import REPOSITORY, LaboratoryError
-
-
-def _seeds(text: str) -> range:
-    bounds = re.fullmatch(r"([0-9]{1,18})(?:\.\.([0-9]{1,18}))?", text)
-    if not bounds or int(bounds[2] or bounds[1]) < int(bounds[1]):
-        raise argparse.ArgumentTypeError(f"{text!r} is neither a seed such as 7 nor an ascending range such as 1..200")
-    return range(int(bounds[1]), int(bounds[2] or bounds[1]) + 1)
 
 
 def _options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python3 -m lab.campaign", description=__doc__)
+    parser = command.Parser("campaign", __doc__)
     what = parser.add_mutually_exclusive_group()
     what.add_argument(
-        "--seeds", type=_seeds, default=range(1, 21), metavar="A..B", help="the seeds to run (default: 1..20)"
+        "--seeds", type=command.seeds, default=range(1, 21), metavar="A..B", help="the seeds to run (default: 1..20)"
     )
     what.add_argument("--script", help="run this script instead")
     what.add_argument(
         "--expected", nargs="*", metavar="NAME", help="check that these expected failures still fail (default: all)"
     )
-    parser.add_argument("--list", action="store_true", help="print the plans, and run nothing")
-    parser.add_argument(
-        "--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)"
-    )
+    parser.add_list()
+    parser.add_package()
     parser.add_argument(
         "--without-ringbridge",
         nargs="?",
@@ -50,28 +35,17 @@ def _options() -> argparse.Namespace:
         choices=("old", "knet", "both"),
         help="run the stock stack, on one wire protocol (default: odd seeds on the old one, even seeds on knet)",
     )
-    parser.add_argument(
-        "--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)"
-    )
+    parser.add_lanes(3, per_core=True)
     parser.add_argument(
         "--shrink",
         type=int,
         metavar="RUNS",
         help="runs to spend on shrinking a failure (default: 12 for seeds, else 0)",
     )
-    parser.add_argument(
-        "--output", type=Path, default=REPOSITORY / ".build/campaign", help="for results and evidence (%(default)s)"
-    )
-    parser.add_argument("--again", action="store_true", help="also run the seeds that already have a result")
-    parser.add_argument(
-        "--keep",
-        action="store_true",
-        help="keep the evidence of every run, not only of failed, doubtful and spoiled ones",
-    )
-    options = parser.parse_args()
-    if options.lanes < 1:
-        parser.error("--lanes must be at least 1")
-    return options
+    parser.add_output()
+    parser.add_again()
+    parser.add_keep()
+    return parser.parse_and_check_lanes()
 
 
 def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
@@ -135,23 +109,13 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
 def main() -> int:
     """Returns 0 if nothing new failed, 1 if something did, and 2 if the laboratory could not tell."""
     options = _options()
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(line_buffering=True)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     started = time.monotonic()
-    try:
+    with command.running("campaign", errors=[ScriptError], if_interrupted="the same command resumes it"):
         if options.list:
-            for job in _jobs(options):
-                print(f"{job.name}: {job.plan}")
+            command.print_plans(_jobs(options))
             return 0
         results = _conduct(options)
-    except (LaboratoryError, ScriptError, OSError, BrokenExecutor) as error:
-        print(f"campaign: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        print("campaign: interrupted; the same command resumes it", file=sys.stderr)
-        return 130
-    print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
+    command.print_summary(results, started)
     if options.expected is not None:
         gone, status = campaign.check_expected(results)
         for name in gone:

@@ -9,7 +9,7 @@ import signal
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -33,6 +33,11 @@ class Job(Generic[AnyPlan]):
     name: str
     plan: AnyPlan
     stack: Stack
+
+
+def jobs_of(plans: Mapping[str, AnyPlan]) -> list[Job[AnyPlan]]:
+    """A job with Ringbridge for each named plan."""
+    return [Job(name, plan, Stack.RINGBRIDGE) for name, plan in plans.items()]
 
 
 class Results:
@@ -171,8 +176,13 @@ def exit_status(results: dict[str, Result]) -> int:
     )
 
 
+def strict_exit_status(results: dict[str, Result]) -> int:
+    """For runs of which none can stand in for another: a single spoiled one gives 2."""
+    return exit_status(results) or 2 * any(result.outcome is Outcome.SPOILED for result in results.values())
+
+
 def check_expected(results: dict[str, Result]) -> tuple[list[str], int]:
     """The expected failures whose scripts did not show them, and the exit status. Each has one run, so a single spoiled one gives 2."""
     spoiled = [name for name, result in results.items() if result.outcome is Outcome.SPOILED]
     gone = [name for name, result in results.items() if name not in result.known and name not in spoiled]
-    return gone, 1 if gone else exit_status(results) or 2 * bool(spoiled)
+    return gone, 1 if gone else strict_exit_status(results)

@@ -1,69 +1,52 @@
 """Moves cman clusters to Pacemaker with `ringbridge upgrade`. See docs/internals/migration-cluster.md."""
 
 import argparse
-import fnmatch
-import io
-import signal
 import sys
-from concurrent.futures import BrokenExecutor
 from pathlib import Path
 
-from lab.campaign import campaign
+from lab.campaign import campaign, command
 from lab.campaign.campaign import Job
-from lab.campaign.cluster import Stack
-from lab.campaign.trial import Outcome
-from lab.harness import REPOSITORY, LaboratoryError
+from lab.campaign.trial import Result
 from lab.migration.cases import CASES, Case, drawn_cases
 from lab.migration.installation import install
 from lab.migration.run import Trial
 
-PROGRAM = "python3 -m lab.migration"
 
-
-def _options() -> tuple[argparse.Namespace, dict[str, Case]]:
-    parser = argparse.ArgumentParser(prog=PROGRAM, description=__doc__)
-    parser.add_argument("names", nargs="*", default=["*"], metavar="CASE", help="with shell wildcards (default: all)")
+def _options() -> argparse.Namespace:
+    parser = command.Parser("migration", __doc__)
+    parser.add_names()
     parser.add_argument("--seed", type=int, help="take the cases from this draw of twenty mistakes")
-    parser.add_argument("--list", action="store_true", help="print the cases, and run nothing")
-    parser.add_argument("--package", type=Path, metavar="DEB", help="test this package (default: the test build)")
-    parser.add_argument("--lanes", type=int, default=4, help="clusters at a time (%(default)s)")
-    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/migration", help="for the evidence")
-    parser.add_argument("--keep", action="store_true", help="keep the evidence of runs that pass too")
-    options = parser.parse_args()
-    if options.lanes < 1:
-        parser.error("--lanes must be at least 1")
-    cases = CASES if options.seed is None else drawn_cases(options.seed)
-    if unknown := [name for name in options.names if not fnmatch.filter(cases, name)]:
-        parser.error(f"no case is called {', '.join(unknown)}: see --list")
-    return options, cases
+    parser.add_list()
+    parser.add_package()
+    parser.add_lanes(4)
+    parser.add_output()
+    parser.add_keep()
+    options = parser.parse_and_check_lanes()
+    options.cases = parser.select(CASES if options.seed is None else drawn_cases(options.seed), options.names)
+    return options
+
+
+def _conduct(options: argparse.Namespace, jobs: list[Job[Case]]) -> dict[str, Result]:
+    output: Path = options.output.resolve()
+    program = "python3 -m lab.migration" + ("" if options.seed is None else f" --seed {options.seed}")
+    with campaign.claim(output) as scratch:
+        trial = Trial(install(scratch, options.package), options.keep)
+        return campaign.conduct(
+            jobs, trial.conduct, options.lanes, output, None, lambda job, _: f"{program} {job.name}"
+        )
 
 
 def main() -> int:
     """Returns 0 if nothing failed, 1 if something did, and 2 if the laboratory could not tell."""
-    options, cases = _options()
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(line_buffering=True)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    names = dict.fromkeys(name for pattern in options.names for name in fnmatch.filter(cases, pattern))
-    jobs = [Job(name, cases[name], Stack.RINGBRIDGE) for name in names]
+    options = _options()
+    jobs = campaign.jobs_of(options.cases)
     if options.list:
-        print(*(f"{job.name}: {job.plan}" for job in jobs), sep="\n")
+        command.print_plans(jobs)
         return 0
-    output = options.output.resolve()
-    program = PROGRAM if options.seed is None else f"{PROGRAM} --seed {options.seed}"
-    try:
-        with campaign.claim(output) as scratch:
-            trial = Trial(install(scratch, options.package), options.keep)
-            results = campaign.conduct(
-                jobs, trial.conduct, options.lanes, output, None, lambda job, _: f"{program} {job.name}"
-            )
-    except (LaboratoryError, OSError, BrokenExecutor) as error:
-        print(f"migration: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        return 130
-    print("", *campaign.summary(results), sep="\n")
-    return campaign.exit_status(results) or 2 * any(result.outcome is Outcome.SPOILED for result in results.values())
+    with command.running("migration"):
+        results = _conduct(options, jobs)
+    command.print_summary(results)
+    return campaign.strict_exit_status(results)
 
 
 if __name__ == "__main__":

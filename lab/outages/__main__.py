@@ -3,7 +3,6 @@
 import argparse
 import os
 import shutil
-import signal
 import sys
 import tempfile
 import time
@@ -11,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from lab.campaign.__main__ import _seeds
+from lab.campaign import command
 from lab.cluster.installation import Installation, install, named_corosync2
 from lab.harness import LaboratoryError
 from lab.outages.cluster import SpoiledError
@@ -26,20 +25,17 @@ MEMORY = "/dev/shm"
 
 
 def _options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python3 -m lab.outages", description=__doc__)
-    parser.add_argument("--seeds", type=_seeds, nargs="+", required=True, metavar="A..B", help="the seeds to record")
+    parser = command.Parser("outages", __doc__)
+    parser.add_argument(
+        "--seeds", type=command.seeds, nargs="+", required=True, metavar="A..B", help="the seeds to record"
+    )
     what = parser.add_mutually_exclusive_group(required=True)
     what.add_argument(
         "--output", type=Path, metavar="DIRECTORY", help="where to put the recordings; those that exist are kept"
     )
     what.add_argument("--list", action="store_true", help="print the plans, and record nothing")
-    parser.add_argument(
-        "--lanes", type=int, default=len(os.sched_getaffinity(0)), help="clusters at a time (default: 1 per core)"
-    )
-    options = parser.parse_args()
-    if options.lanes < 1:
-        parser.error("--lanes must be at least 1")
-    return options
+    parser.add_lanes(1, per_core=True)
+    return parser.parse_and_check_lanes()
 
 
 def _record(output: Path, installation: Installation, plan: Plan) -> list[str]:
@@ -54,9 +50,9 @@ def _record(output: Path, installation: Installation, plan: Plan) -> list[str]:
                 Path(copy).rename(output / f"seed-{plan.seed}")
             except (SpoiledError, LaboratoryError) as error:
                 discarded.append(str(error))
-                print(f"seed-{plan.seed}: spoiled, attempt {attempt} of {ATTEMPTS}: {error}", flush=True)
+                print(f"seed-{plan.seed}: spoiled, attempt {attempt} of {ATTEMPTS}: {error}")
             else:
-                print(f"seed-{plan.seed}: recorded ({time.monotonic() - began:.0f} s)", flush=True)
+                print(f"seed-{plan.seed}: recorded ({time.monotonic() - began:.0f} s)")
                 break
     return discarded
 
@@ -86,18 +82,11 @@ def main() -> int:
     if options.list:
         print("\n".join(f"seed-{plan.seed}: {plan}" for plan in plans))
         return 0
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     output = options.output.resolve()
-    try:
+    with command.running("outages", if_interrupted="repeat the command to record the remaining seeds"):
         discarded = _record_all(
             [plan for plan in plans if not (output / f"seed-{plan.seed}").exists()], output, options.lanes
         )
-    except (LaboratoryError, OSError) as error:
-        print(f"outages: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        print("outages: interrupted; repeat the command to record the remaining seeds", file=sys.stderr)
-        return 130
     spoiled = [seed for seed, reasons in discarded.items() if len(reasons) == ATTEMPTS]
     print(f"{len(plans) - len(spoiled)} of {len(plans)} seeds are recorded in {output}")
     print(f"spoiled attempts: {sum(map(len, discarded.values()))}")

@@ -3,7 +3,6 @@
 import argparse
 import json
 import os
-import signal
 import sys
 import tempfile
 import threading
@@ -11,7 +10,7 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab.campaign.__main__ import _seeds
+from lab.campaign import command
 from lab.harness import LaboratoryError
 from lab.quorum.bench import Bench, system
 from lab.quorum.draw import Experiment, draw
@@ -55,18 +54,13 @@ class Recorder:
 
 
 def _options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python3 -m lab.quorum", description=__doc__)
-    parser.add_argument("--seeds", type=_seeds, required=True, metavar="A..B", help="the seeds to run")
+    parser = command.Parser("quorum", __doc__)
+    parser.add_argument("--seeds", type=command.seeds, required=True, metavar="A..B", help="the seeds to run")
     parser.add_argument(
         "--output", type=Path, required=True, metavar="FILE", help="the table to write, with one JSON object a line"
     )
-    parser.add_argument(
-        "--lanes", type=int, default=6 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 6 per core)"
-    )
-    options = parser.parse_args()
-    if options.lanes < 1:
-        parser.error("--lanes must be at least 1")
-    return options
+    parser.add_lanes(6, per_core=True)
+    return parser.parse_and_check_lanes()
 
 
 def _write_table(experiments: list[Experiment], output: Path, lanes: int) -> list[int]:
@@ -96,15 +90,8 @@ def _write_table(experiments: list[Experiment], output: Path, lanes: int) -> lis
 def main() -> int:
     """Returns 0 if every seed is in the table, 1 if one did not settle, and 2 if the laboratory failed."""
     options = _options()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    try:
+    with command.running("quorum", if_interrupted=f"{options.output} is incomplete"):
         unsettled = _write_table([draw(seed) for seed in options.seeds], options.output, options.lanes)
-    except (LaboratoryError, OSError) as error:
-        print(f"quorum: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        print(f"quorum: interrupted; {options.output} is incomplete", file=sys.stderr)
-        return 130
     print(f"recorded {len(options.seeds) - len(unsettled)} of {len(options.seeds)} seeds in {options.output}")
     if unsettled:
         print(f"quorum: these seeds did not settle and are left out: {', '.join(map(str, unsettled))}", file=sys.stderr)

@@ -1,19 +1,15 @@
 """Runs the regression suite: named faults of relay, guard and status on real clusters. See docs/internals/laboratory.md."""
 
 import argparse
-import fnmatch
-import os
-import signal
 import sys
 import tempfile
 import time
-from concurrent.futures import BrokenExecutor, as_completed
+from concurrent.futures import as_completed
 from pathlib import Path
 
-from lab.campaign import campaign
+from lab.campaign import campaign, command
 from lab.campaign.trial import Outcome, Result, discard, repeat_while_spoiled
 from lab.cluster.installation import Installation, install
-from lab.harness import REPOSITORY, LaboratoryError
 from lab.regressions.case import PROMTOOL, Case
 from lab.regressions.suite import cases
 
@@ -22,31 +18,23 @@ ATTEMPTS = 2
 
 
 def _options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python3 -m lab.regressions", description=__doc__)
-    parser.add_argument(
-        "names", nargs="*", metavar="NAME", help="the cases to run, with shell wildcards (default: all)"
-    )
-    parser.add_argument("--list", action="store_true", help="print the cases, and run nothing")
+    parser = command.Parser("regressions", __doc__)
+    parser.add_names(metavar="NAME")
+    parser.add_list()
     parser.add_argument(
         "--crashes", type=int, default=10, metavar="N", help="relay crashes and hangs in `crashes-*` (default: 10)"
     )
-    parser.add_argument(
-        "--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)"
-    )
-    parser.add_argument(
-        "--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)"
-    )
-    parser.add_argument(
-        "--output", type=Path, default=REPOSITORY / ".build/regressions", help="for evidence (%(default)s)"
-    )
-    parser.add_argument("--keep", action="store_true", help="keep the evidence of cases that pass too")
+    parser.add_package()
+    parser.add_lanes(3, per_core=True)
+    parser.add_output()
+    parser.add_keep()
     options = parser.parse_args()
     if options.lanes < 1 or options.crashes < 1:
         parser.error("--lanes and --crashes must be at least 1")
     known = cases(options.crashes)
-    if unknown := [name for name in options.names if not fnmatch.filter([case.name for case in known], name)]:
-        parser.error(f"no case is called {', '.join(unknown)}: see --list")
-    options.cases = [case for case in known if any(fnmatch.fnmatch(case.name, name) for name in options.names or ["*"])]
+    chosen = parser.select({case.name: case for case in known}, options.names)
+    # The suite's order starts the longest cases first.
+    options.cases = [case for case in known if case.name in chosen]
     return options
 
 
@@ -78,9 +66,7 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     def report(case: Case, result: Result, seconds: float) -> None:
         results[case.name] = result
         lines = [*result.lines, f"evidence: {output / case.name}"] if result.lines else []
-        print(
-            f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True
-        )
+        print(f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n")
 
     with (
         tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch,
@@ -90,7 +76,7 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
         running = {}
         for index, case in enumerate(options.cases):
             if lack := _lack(case, installation):
-                print(f"{case.name}: skipped, because {lack}", flush=True)
+                print(f"{case.name}: skipped, because {lack}")
                 continue
             delay = campaign.LANE_OFFSET * index * (index < options.lanes)
             running[pool.submit(_attempt, case, installation, output / case.name, options.keep, delay)] = case
@@ -113,16 +99,10 @@ def main() -> int:
     if options.list:
         print(*(f"{case.name}: {case.plan}" for case in options.cases), sep="\n")
         return 0
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     started = time.monotonic()
-    try:
+    with command.running("regressions"):
         results = _conduct(options)
-    except (LaboratoryError, OSError, BrokenExecutor) as error:
-        print(f"regressions: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        return 130
-    print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
+    command.print_summary(results, started)
     outcomes = {result.outcome for result in results.values()}
     return 1 if Outcome.FAIL in outcomes else 0 if outcomes == {Outcome.PASS} else 2
 
