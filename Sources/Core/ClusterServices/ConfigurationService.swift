@@ -7,7 +7,7 @@ import WireFormat
 package struct ConfigurationService: Sendable {
     private let node: UInt32
     /// `totem.config_version` of this node.
-    package var version: UInt64?
+    private var version: UInt64?
     private var newest: UInt64 = 0
     private var hasPeers = false
     private var isFirst = true
@@ -27,6 +27,13 @@ package struct ConfigurationService: Sendable {
     /// Sends CMAP's synchronisation message.
     package func process(into outbox: inout Outbox) {
         outbox.add(CMAPMulticast(.sync, configurationVersion: version))
+    }
+
+    /// Takes the version of a reloaded configuration, and announces it if it has changed.
+    package mutating func reconfigure(version new: UInt64?, into outbox: inout Outbox) {
+        guard new != version else { return }
+        version = new
+        outbox.add(CMAPMulticast(.newConfigurationVersion, configurationVersion: new))
     }
 
     /// Called once every member has sent its version.

@@ -50,7 +50,9 @@ extension ServiceStack {
 
     /// Applies the services' settings from a reloaded configuration.
     package mutating func reconfigure(_ new: ProcessorConfiguration) {
-        configurationService.version = new.configurationVersion
+        if generation >= .corosync2 {
+            configurationService.reconfigure(version: new.configurationVersion, into: &serviceMessages)
+        }
         if let quorum = new.quorum { voteQuorum?.reconfigure(quorum, into: &serviceMessages) }
     }
 

@@ -79,6 +79,26 @@ import WireFormat
         }
     }
 
+    @Test func onlyAChangedVersionIsAnnounced() {
+        var service = ConfigurationService(node: 1, version: 3)
+        var outbox = Outbox()
+        for version: UInt64? in [3, 4, 4, nil] { service.reconfigure(version: version, into: &outbox) }
+        var sent: [[UInt8]] = []
+        var expected: [[UInt8]] = []
+        outbox.drain { _, head, _ in
+            sent.append(Array(head))
+            return true
+        }
+        for version: UInt64? in [4, nil] {
+            outbox.add(CMAPMulticast(.newConfigurationVersion, configurationVersion: version))
+        }
+        outbox.drain { _, head, _ in
+            expected.append(Array(head))
+            return true
+        }
+        #expect(sent.count == 2 && sent == expected)
+    }
+
     @Test func everyMemberIsToldToReadItsFile() {
         let network = ClusterNetwork(nodes: [1, 2], seed: 7)
         network.start(1, 2)

@@ -70,8 +70,8 @@ package struct Build: Sendable, Hashable {
         return kind == .ours || !numbers.lexicographicallyPrecedes(release)
     }
 
-    /// Whether it is known to send its new `config_version` after a reload (docs/limitations.md).
-    var announcesReloads: Bool { kind != .ours && isAtLeast([2, 4]) }
+    /// Whether it is known to send its new `config_version` after a reload.
+    var announcesReloads: Bool { isAtLeast([2, 4]) }
 
     /// What `ringbridge node --dialect` calls its packets.
     var dialect: String {
