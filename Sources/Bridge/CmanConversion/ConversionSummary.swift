@@ -104,7 +104,7 @@ struct ConversionSummary {
             log.note(
                 .task,
                 nil,
-                "hand over \(Phrase.list(set.map(\.name))) together: they share storage or a dependency",
+                "hand over \(Phrase.list(set.map(\.name))) together: they share storage, a program or a dependency",
                 covering: .all
             )
         }

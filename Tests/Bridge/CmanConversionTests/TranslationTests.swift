@@ -50,6 +50,15 @@ import WireFormat
         #expect(sets.map { $0.map(\.group) } == expected)
     }
 
+    @Test func servicesWithOneScriptMoveTogether() throws {
+        let manager = [("a", "shop"), ("b", "mail"), ("c", "shop")].map { name, script in
+            "<service name='\(name)'><script name='\(name)' file='/etc/init.d/\(script)'/></service>"
+        }
+        let conversion = try Sample(manager: manager.joined()).converted()
+        let sets = ConvertedService.handoverSets(of: conversion.services)
+        #expect(sets.map { $0.map(\.name) } == [["service:a", "service:c"], ["service:b"]])
+    }
+
     @Test func aBridgeExcludesAllNodesButTheFirst() throws {
         let addresses = ["n1": "10.0.1.1", "n2": "10.0.1.2", "n3": "10.0.1.3"].compactMapValues { IPAddress($0) }
         for (first, legacy) in [(nil, ["n1", "n2"]), ("n1", ["n2", "n3"])] {

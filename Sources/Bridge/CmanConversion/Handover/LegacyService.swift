@@ -24,10 +24,7 @@ package struct LegacyService: Sendable {
 
     /// What it cannot have on one side while another service has the same on the other.
     var sharedParts: Set<SharedStorage> {
-        let programs = resources.compactMap(\.program).flatMap { program in
-            nodes.map { SharedStorage.program(program, node: $0) }
-        }
-        return SharedStorage.all(in: resources).union(programs)
+        SharedStorage.all(in: resources).union(SharedStorage.programs(in: resources, on: nodes))
     }
 
     /// What the wrapper needs to call the agent of one of its `resources`.

@@ -37,6 +37,11 @@ package enum SharedStorage: Sendable, Hashable {
         )
     }
 
+    /// The scripts and applications of a service that can run on `nodes`.
+    static func programs(in resources: [RgmanagerResource], on nodes: [String]) -> [SharedStorage] {
+        resources.compactMap(\.program).flatMap { program in nodes.map { .program(program, node: $0) } }
+    }
+
     init(device: String) {
         self = LogicalVolume(device: device).map { .volumeGroup($0.group) } ?? .disk(Self.withoutPartition(device))
     }

@@ -26,16 +26,18 @@ struct ServiceTranslation {
         translation.translate(groups)
         cib = translation.cib
         let needs = UndeclaredNeeds(among: services.flatMap(\.resources).map(\.source))
+        let nodes = cib.nodes.map(\.name)
         return zip(services, cib.groups).map { service, group in
-            ConvertedService(
+            let resources = service.resources.map(\.source)
+            let programs = SharedStorage.programs(in: resources, on: nodes.filter(service.mayRun))
+            return ConvertedService(
                 name: service.qualifiedName,
                 group: group.id,
                 resources: group.members.map(\.id),
                 startsAutomatically: service.startsAutomatically,
                 dependency: service.dependency?.service,
-                storage: service.storage.union(needs.links(of: service.resources.map(\.source))).union(
-                    sharingLocks ? [.locks] : []
-                )
+                storage: service.storage.union(programs).union(needs.links(of: resources))
+                    .union(sharingLocks ? [.locks] : [])
             )
         }
     }
