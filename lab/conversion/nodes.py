@@ -12,6 +12,7 @@ import subprocess
 import uuid
 import xml.etree.ElementTree as ET
 from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from lab.conversion.expected import Cluster, Resource, atoi
@@ -28,8 +29,10 @@ AGENT = """case $1 in meta-data) echo '<resource-agent name="{}"/>' ;; *) exit {
 LSB_STOPPED = 3
 
 
-def plan(cluster: Cluster, path: Path, work: Path) -> subprocess.CompletedProcess[str]:
-    """The driver finds the nodes through a stand-in for ssh."""
+def plan(
+    cluster: Cluster, path: Path, work: Path, changes: Sequence[Mapping[str, str]] = ()
+) -> subprocess.CompletedProcess[str]:
+    """The driver finds the nodes through a stand-in for ssh. `changes` has further files for the first nodes."""
     (work / "root").mkdir(parents=True)
     (work / "system").symlink_to(ROOTS[0])
     _write(work / "ssh", SSH.encode())
@@ -37,7 +40,9 @@ def plan(cluster: Cluster, path: Path, work: Path) -> subprocess.CompletedProces
     for number, name in enumerate(cluster.nodes, 1):
         options.append(f"--ssh-node={name}=root@node{number}")
         _write(work / f"node{number}/etc/cluster/cluster.conf", path.read_bytes())
-        for file, text in _Node(cluster, name, number).files.items():
+        files = dict(_Node(cluster, name, number).files)
+        files.update(changes[number - 1] if number <= len(changes) else {})
+        for file, text in files.items():
             # These are links in Debian, which a directory would hide.
             merged = re.sub(r"^/(s?bin|lib)/", r"/usr/\1/", os.path.normpath(f"/./{file}"))
             _write(work / f"node{number}{merged}", text.encode())
@@ -150,6 +155,7 @@ class _Node:
             self._answers["pidof"]["clvmd"] = "3\n"
             self._answers["vgs"]["*vg_attr"] += f"  {group[1] or group[2]} wz--nc\n"
             self._answers["lvs"]["*segtype"] += f"  {group[1] or group[2]} linear\n"
+            self._answers["pvs"]["*pv_name"] += f"  {group[1] or group[2]} /dev/sdb\n"
         match resource.tag:
             case "script":
                 self._script(values["file"].split()[0], f"exit {status}")

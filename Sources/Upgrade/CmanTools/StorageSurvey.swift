@@ -4,21 +4,31 @@ import CmanConversion
 package struct StorageSurvey {
     private static let daemons: [NodeLocking.Script] = [.cmirrord, .clvmd]
     /// How many queries come first that must succeed. The others answer with their status.
-    private static let listings = 5
+    private static let listings = 6
+    /// The names under which LVM can list a device of DRBD.
+    private static let replicaDevices = ["/dev/drbd", "/dev/block/147:"]
+    /// `drbdadm role` also fails for a resource that is down, so the kernel must confirm that no primary was missed.
+    private static let roles = """
+        [ -e /proc/drbd ] || exit 0
+        all=$(drbdadm sh-resources) || exit
+        roles=$(for r in $all; do echo $r $(drbdadm role $r | head -n 1); done)
+        echo "$roles"
+        case $roles in *' Primary'*) ;; *) ! grep -q :Primary/ /proc/drbd ;; esac
+        """
 
     /// `init` takes their answers.
     package static var queries: [ShellCommand] {
-        var scripts = [
+        let storage = [
             "[ ! -e \(StorageChange.fstab) ] || cat \(StorageChange.fstab)", "cat /proc/mounts",
             "! pidof clvmd >/dev/null || vgs --noheadings -o vg_name,vg_attr",
             "! pidof clvmd >/dev/null || lvs --noheadings -o vg_name,segtype",
-            "[ -e /proc/drbd ] || exit 0; all=$(drbdadm sh-resources) || exit; "
-                + "for r in $all; do echo $r $(drbdadm role $r | head -n 1); done",
-            "pidof qdiskd", "[ -x /etc/init.d/qdiskd ] && chkconfig qdiskd",
+            "! pidof clvmd >/dev/null || pvs --noheadings -o vg_name,pv_name",
         ]
-        scripts += daemons.map { "pidof \($0.rawValue)" }
-        scripts += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
-        return scripts.map { ShellCommand($0) }
+        var tests = ["pidof qdiskd", "[ -x /etc/init.d/qdiskd ] && chkconfig qdiskd"]
+        tests += daemons.map { "pidof \($0.rawValue)" }
+        tests += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
+        return storage.map { ShellCommand($0) } + [ShellCommand(roles, text: "drbdadm role")]
+            + tests.map { ShellCommand($0) }
     }
 
     /// The entries of /etc/fstab that are mounted, or would be at boot.
@@ -27,6 +37,8 @@ package struct StorageSurvey {
     package var clusteredGroups: Set<String>
     /// Those with a volume that needs cmirrord.
     package var mirroredGroups: Set<String>
+    /// Those on DRBD. LVM can read them only on a primary.
+    package var replicatedGroups: Set<String>
     /// The resources of DRBD whose primary the node is.
     package var primaries: Set<String>
     package var locking = NodeLocking()
@@ -47,6 +59,7 @@ package struct StorageSurvey {
         configured = entries.filter { $0.isAutomatic || directories.contains($0.directory) }
         clusteredGroups = names { $0.hasSuffix("c") }
         mirroredGroups = names { $0 == "mirror" }.intersection(clusteredGroups)
+        replicatedGroups = names { Self.replicaDevices.contains(where: $0.hasPrefix) }.intersection(clusteredGroups)
         primaries = names { $0.hasPrefix("Primary") }
         let runsQuorumDisk = succeeds()
         let daemon = QuorumDaemon(isEnabledAtBoot: succeeds())

@@ -22,14 +22,13 @@ extension MigrationPlanner {
         for name in plan.order where !hostStorage.dualPrimaries.contains(where: { $0.nodes?.contains(name) == true }) {
             migration.nodes[name]?.locking?.enabledAtBoot.removeAll { $0 == .drbd }
         }
-        if !hostStorage.dualPrimaries.isEmpty {
+        let readable = surveys.values.flatMap(\.replicatedGroups)
+        if let group = readable.sorted().first(where: { group in readable.count { $0 == group } == 1 }) {
+            return refuseSinglePrimary("the clustered group \(group) is on DRBD, but only one node can read it")
+        } else if !hostStorage.dualPrimaries.isEmpty {
             checkDualPrimaries()
         } else if hasLocksOnReplica {
-            return planner.fail(
-                "storage",
-                "the clustered storage is on DRBD, but no resource of DRBD has two primaries",
-                remedy: "start the storage on both nodes, or promote the second one with `drbdadm primary`"
-            )
+            return refuseSinglePrimary("the clustered storage is on DRBD, but no resource of DRBD has two primaries")
         } else {
             refuseReplicaScripts()
         }
@@ -39,6 +38,11 @@ extension MigrationPlanner {
             let remedy = "give its service a <drbd>, or set it up on the new systems yourself"
             planner.findings.append(.warn(summary, remedy: remedy, about: "storage"))
         }
+    }
+
+    private func refuseSinglePrimary(_ summary: String) {
+        let remedy = "start the storage on both nodes, or promote the second one with `drbdadm primary`"
+        planner.fail("storage", summary, remedy: remedy)
     }
 
     private var configuredReplicas: [LegacyService.Resource] {
@@ -51,6 +55,7 @@ extension MigrationPlanner {
         let neighbours = document.services.filter(\.needsLocks).flatMap(\.resources)
         return neighbours.contains { [.replica, .replicaScript].contains($0.storageRole) }
             || devices.contains { $0.hasPrefix("/dev/drbd") }
+            || surveys.values.contains { !$0.replicatedGroups.isEmpty }
     }
 
     private func checkDualPrimaries() {

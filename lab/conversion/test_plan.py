@@ -1,0 +1,52 @@
+"""Lets `plan` survey storage that cluster.conf does not show. It needs root, so `make test-conversion` runs it."""
+
+import tempfile
+import unittest
+from pathlib import Path
+
+from lab.conversion.expected import Cluster
+from lab.conversion.nodes import plan
+
+CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" expected_votes="1"/>
+<clusternodes><clusternode name="a" nodeid="1"/><clusternode name="b" nodeid="2"/></clusternodes>
+<rm><service name="web"><ip address="203.0.113.9"/></service></rm></cluster>
+"""
+
+
+def node(role, device=None):
+    """DRBD and clvmd start at boot. LVM finds the group only with a `device`."""
+    answer = f"echo {role}" if role else "exit 10"
+    scripts = {
+        "pidof": '[ "$1" = clvmd ]',
+        "drbdadm": f"case $1 in sh-resources) echo r0 ;; dstate) echo UpToDate/UpToDate ;; *) {answer} ;; esac",
+        "vgs": "echo san wz--nc" if device else ":",
+        "lvs": "echo san linear" if device else ":",
+        "pvs": f"echo san {device}" if device else ":",
+    }
+    files = {f"/usr/local/bin/{name}": f"#!/bin/sh\n{text}\n" for name, text in scripts.items()}
+    return files | {"/proc/drbd": f" 0: cs:Connected ro:{role or 'Primary/Primary'} ds:UpToDate/UpToDate C r-----\n"}
+
+
+class StorageTests(unittest.TestCase):
+    def plan(self, *nodes):
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path = work / "cluster.conf"
+        path.write_text(CLUSTER_CONF)
+        result = plan(Cluster(path), path, work / "nodes", nodes)
+        return result.returncode, " ".join((result.stdout + result.stderr).split())
+
+    def test_two_primaries_move(self):
+        status, text = self.plan(*[node("Primary/Primary", "/dev/drbd0")] * 2)
+        self.assertEqual(status, 0, text)
+        self.assertIn("DRBD's r0 has only one copy", text)
+
+    def test_a_group_with_one_primary_is_refused(self):
+        for device in ("/dev/drbd0", "/dev/block/147:0"):
+            status, text = self.plan(node("Primary/Secondary", device), node("Secondary/Primary"))
+            self.assertEqual(status, 1, text)
+            self.assertIn("san is on DRBD, but only one node can read it", text)
+
+    def test_an_unknown_role_is_refused(self):
+        status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)
+        self.assertEqual(status, 1, text)
+        self.assertIn("`drbdadm role` fails", text)
