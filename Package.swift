@@ -36,7 +36,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "Sides",
                 "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight", "CmanConversion",
-                "BridgeStandby", "CmanTools", "Crossing",
+                "BridgeStandby", "CmanTools", "Crossing", "Compat",
             ]
         )
     )
@@ -544,7 +544,7 @@ Part.command.executable(
 Part.command.testSupport(
     "FuzzSupport",
     [
-        "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire",
+        "Applications", "BridgePreflight", "Captures", "ClusterLogs", "CmanNode", "CmanWire", "Compat", "CompatWire",
         "BridgeStandby", "CmanConversion", "CmanTools", "Crossing", "DaemonQueries", "Dissection", "Sides",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",

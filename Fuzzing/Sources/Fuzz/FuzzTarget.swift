@@ -8,7 +8,7 @@ enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
         "cman-node", "totem-node", "pacemaker-xml", "resume", "standby",
-        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf",
+        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf", "scenario",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -37,6 +37,7 @@ enum FuzzTargets {
         case "cluster-conf": ClusterConfTarget()
         case "logs": LogsTarget()
         case "gateway": GatewayTarget()
+        case "scenario": ScenarioTarget()
         default: nil
         }
     }

@@ -41,6 +41,7 @@ struct Corpus {
         for file in try FileManager.default.contentsOfDirectory(at: cases, includingPropertiesForKeys: nil) {
             try write(Array(Data(contentsOf: file)), "cluster-conf", file.lastPathComponent)
         }
+        try write(Array(ScenarioTarget.seed.utf8), "scenario", "constructed")
         try write(Array(LogsTarget.seed.utf8), "logs", "constructed")
         try write(QuorumDeviceTarget.seed, "qdevice", "constructed")
         try write(Array(PacemakerXMLTarget.seed.utf8), "pacemaker-xml", "constructed")

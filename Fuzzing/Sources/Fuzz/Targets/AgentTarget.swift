@@ -22,6 +22,7 @@ struct AgentTarget: FuzzTarget {
         "row|150008|f|on||ANY 1 (*)\nrow|streaming|quorum|0|9.5|node2\n",
         "exists device disk:Inconsistent\nexists peer-device replication:SyncTarget out-of-sync:4\n",
         "wsrep_cluster_size\t2\nHADR_STATE = PEER\nmode: primary\nlibc6:amd64 2.36 install ok installed\n",
+        "  san wz--nc\n  san mirror\n  san /dev/drbd0\nr0 Primary/Secondary\n/dev/san/a /a\\040b gfs2 rw 0 0\n",
         "0.000 open*\n0.400 403\n0.5\n",
         "manager 7\nsocket 0a000001 1538\nprocess 9 postgres\nmount 0\nunit a.service\n",
         "uuid;node1,b\n/dev/sda: LABEL=\"a\" UUID=\"b\"\npostgresql 8.4 26 postgres /m/data\n26 postgres /m\n",
@@ -53,6 +54,9 @@ struct AgentTarget: FuzzTarget {
         _ = CmanOutput.services(clustat: text)
         _ = CmanOutput.addresses(text)
         _ = CCSD.answer(ShellAnswer(status: 0, output: text))
+        let answer = ShellAnswer(status: 0, output: input)
+        _ = StorageSurvey(answers: StorageSurvey.queries.map { _ in answer })
+        _ = CmanReport(answers: CmanReport.queries(for: nil).map { _ in answer }) { _ in nil }
         _ = SystemService.list(properties: text)
         _ = PackageInventory(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }

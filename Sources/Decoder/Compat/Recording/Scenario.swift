@@ -1,7 +1,7 @@
 import Fixtures
 
 /// What was done while a fixture was recorded: its `scenario.txt` (docs/reference/fixtures.md#scenarios).
-struct Scenario: Equatable {
+package struct Scenario: Equatable {
     /// A CPG client, of which a node can have several.
     struct Client: Hashable {
         var node: Int
@@ -46,7 +46,7 @@ struct Scenario: Equatable {
     private static let largestLoad = 16_000_000
 
     /// `addresses` are those of each node, from node 1 on.
-    init(text: String, file: String, addresses: [[String]]) throws(FixtureError) {
+    package init(text: String, file: String, addresses: [[String]]) throws(FixtureError) {
         for (number, line) in zip(1..., text.split(separator: "\n", omittingEmptySubsequences: false)) {
             var words = Words(line.prefix { $0 != "#" }, place: "\(file):\(number)", addresses: addresses)
             guard let first = words.rest.popFirst() else { continue }
