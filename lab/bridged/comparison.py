@@ -2,7 +2,6 @@
 
 import fnmatch
 import math
-import signal
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -15,7 +14,7 @@ from lab.bridged.judge.harm import Harm
 from lab.bridged.plan import Action, BridgedShape, Fault, Plan, Step
 from lab.bridged.run import Trial
 from lab.campaign import campaign, command
-from lab.harness import REPOSITORY, LaboratoryError
+from lab.harness import REPOSITORY
 
 TOKEN = 10_000
 """As `convert` writes it."""
@@ -126,19 +125,15 @@ def main() -> int:
     chosen = [case for pattern in options.names for case in cases() if fnmatch.fnmatch(case.name, pattern)]
     if not chosen or options.lanes < 1:
         parser.error("name a case, as LAYOUT-ROLE-FAULT, and at least one lane")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     output: Path = options.output.resolve()
     wanted = [case.control for case in chosen if options.only != "bridged"] + chosen * (options.only != "controls")
     plans = {f"{case.name}.{number + 1}": case.plan for number in range(options.runs) for case in wanted}
     jobs = [job for job in campaign.jobs_of(plans) if not _has_ended(output / job.name)]
-    try:
+    with command.running("comparison"):
         if jobs:
             with campaign.claim(output) as scratch:
                 trial = Trial(install(scratch, options.package), keeps_everything=True)
                 campaign.conduct(jobs, trial.conduct, options.lanes, output, None, lambda job, _: str(job.plan))
-    except (LaboratoryError, OSError) as error:
-        print(f"comparison: {error}", file=sys.stderr)
-        return 2
     is_no_worse = report(chosen, output)
     if unfinished := [job.name for job in jobs if not _has_ended(output / job.name)]:
         print("not checked:", *unfinished)
