@@ -11,8 +11,7 @@ DEBUG := -debug-info-format none -Xswiftc -gline-tables-only
 
 PARTS := core bridge relay decoder outages upgrade command
 
-# `longSuites` of Package.swift, by the way in which they run. In CI, `make test` runs every suite that is not named here,
-# so a new one cannot be left out.
+# `longSuites` of Package.swift, by the way in which they run. DocumentationTests checks that none is left out.
 ENGINES := ClusterServices|Rehearsal|RingGateway|RingRelay|Sides|Simulation|TotemNode
 # These have no timer, so they can run however slowly.
 COMPUTING := $(ENGINES)|Crossing|Dissection|Fixtures|Fuzz|OutageAnalysis|TotemWire|WiresharkPlugin
@@ -94,8 +93,9 @@ endif
 .PHONY: test-untimed test-timed test-programs test-records
 test-long: test-untimed test-timed
 
+# The driver's suite is here for its exhaustive tests, which plain `make test` skips.
 test-untimed: build-tests
-	$(RUN_TESTS) --filter '^($(COMPUTING))Tests\.'
+	$(RUN_TESTS) --filter '^($(COMPUTING)|UpgradeDriver)Tests\.'
 
 test-timed: test-programs test-records
 
