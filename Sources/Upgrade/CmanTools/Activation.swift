@@ -1,6 +1,9 @@
 import Reporting
 
 /// One node's part in putting a new cluster.conf into effect. The driver's `Publication` has the order.
+///
+/// rgmanager notices a new version within 10 s, and must not be hurried with `reload`. If it is already loading the
+/// file, that signal breaks off a query to ccsd, which is not repeated (ccs/lib/libccs.c:266@ccs4).
 package enum Activation: Codable, Sendable {
     /// RHEL 6 makes every member read its own disk.
     case reload
@@ -20,8 +23,6 @@ package enum Activation: Codable, Sendable {
     package static let longestGap = 20
     /// It has the process id of the timer that ends the gap.
     private static let timerFile = "/var/run/ringbridge-ccsd"
-    /// Otherwise rgmanager notices the new version within 10 s.
-    private static let rgmanagerReload = ShellCommand("\(InitScript.rgmanager.path) reload || true")
 
     func command(content: [UInt8]) -> ShellCommand {
         switch self {
@@ -36,13 +37,13 @@ package enum Activation: Codable, Sendable {
         case .resume(let generation): return CCSD.start(generation)
         case .announce(let version): return announcing(version)
         case .conclude(let revision):
-            let work = ShellCommand(all: [ShellCommand(writing: content, of: revision), Self.rgmanagerReload])
+            let work = ShellCommand(writing: content, of: revision)
             return ShellCommand(all: [ShellCommand("rm -f \(Self.timerFile)"), work], text: work.text)
         case .restartAlone(let revision):
             // The announcement follows at once: a node that rebooted in between would reject the proxies.
             return ShellCommand(all: [
                 ShellCommand(writing: content, of: revision), announcing(revision.version), CCSD.stop(.kernel),
-                CCSD.start(.kernel), Self.rgmanagerReload,
+                CCSD.start(.kernel),
             ])
         }
     }
