@@ -37,9 +37,10 @@ package struct ServiceChecks {
             (failures.isEmpty ? [.ok(passed)] : failures).map { $0.about(subject) }
         }
         let count = Phrase.count(services.all.count, "service")
+        let separation = "the CIB enables no resource that is also in cluster.conf's \(count)"
         let excluded = legacy.isEmpty ? "no node" : Phrase.list(legacy.map(\.name))
         let nodes = legacy.flatMap(missingEntries) + upgraded.flatMap(leftoverEntries)
-        return group("services", sharedServices, otherwise: "no enabled resource matches cluster.conf's \(count)")
+        return group("services", sharedServices, otherwise: separation)
             + group("legacy nodes", nodes, otherwise: "the CIB excludes \(excluded)")
             + group("properties", unsafeProperties, otherwise: "no resource can start without quorum and fencing")
     }

@@ -87,6 +87,7 @@ package struct ClusterConversion: Sendable {
             services: services,
             bridgeObstacle: bridgeObstacle,
             canBridgeFence: BridgeFileWriter.canFence(conf),
+            isDriven: request.isDriven,
             log: log
         ).write()
         report = log.report

@@ -75,16 +75,17 @@ final class ConversionLog {
     /// The tasks, or their parts, that are left to the administrator also in `ringbridge upgrade`.
     var uncheckedTasks: [String] {
         notes.filter { $0.topic == .task }.compactMap { note in
-            switch note.coverage {
-            case .none: place(of: note) + note.text
-            case .allBut(let rest): place(of: note) + rest
+            let origin = place(of: note, in: " of cluster.conf")
+            return switch note.coverage {
+            case .none: origin + note.text
+            case .allBut(let rest): origin + rest
             case .all: nil
             }
         }
     }
 
-    private func place(of note: Note) -> String {
+    private func place(of note: Note, in file: String = "") -> String {
         let numbers = lines[note, default: []].sorted().map { "\($0)" }
-        return numbers.isEmpty ? "" : "line\(numbers.count == 1 ? "" : "s") \(Phrase.list(numbers)): "
+        return numbers.isEmpty ? "" : "line\(numbers.count == 1 ? "" : "s") \(Phrase.list(numbers))\(file): "
     }
 }

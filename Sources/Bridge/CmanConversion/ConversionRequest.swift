@@ -10,6 +10,8 @@ package struct ConversionRequest: Sendable, Equatable {
     /// The host of a corosync-qnetd that replaces the quorum disk.
     package var quorumDevice: String?
     package var storage = HostStorage()
+    /// Whether `ringbridge upgrade` puts the result to use, so that the report omits the steps for a move by hand.
+    package var isDriven = false
 
     package init() {}
 

@@ -6,15 +6,21 @@ struct ConversionSummary {
     let services: [ConvertedService]
     let bridgeObstacle: String?
     let canBridgeFence: Bool
+    let isDriven: Bool
     let log: ConversionLog
 
     func write() {
         describeResult()
         describeAgents()
+        if cib.isBridged, !canBridgeFence {
+            log.note(.task, nil, "the bridge has no usable fence device, so its fencing is manual; consider a hook")
+        }
+        guard !isDriven else { return }
+        log.note(.task, nil, "`ringbridge upgrade plan` with --converted takes care of the steps below", covering: .all)
         log.note(
             .task,
             nil,
-            "`ringbridge upgrade plan` with --converted takes care of the key and of the steps below",
+            "run `corosync-keygen` once, and copy /etc/corosync/authkey to each upgraded node",
             covering: .all
         )
         describeBridge()
@@ -76,9 +82,6 @@ struct ConversionSummary {
                 "upgrade \(first) first, and load cib.xml there: it excludes all other nodes",
                 covering: .all
             )
-            if !canBridgeFence {
-                log.note(.task, nil, "the bridge has no usable fence device, so its fencing is manual; consider a hook")
-            }
             log.note(
                 .task,
                 nil,

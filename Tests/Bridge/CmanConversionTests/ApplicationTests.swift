@@ -78,6 +78,21 @@ import Testing
         #expect(sample.refusal().contains("<lvm> cannot keep its old agent"))
     }
 
+    @Test func theNewSortOrderIsLeftToTheAdministrator() throws {
+        let conversion = try Sample.service("<postgres-8 name='p' postmaster_options='-D /d'/>").converted()
+        #expect(conversion.uncheckedTasks.contains { $0.contains("REINDEX") })
+    }
+
+    @Test(arguments: [false, true]) func onlyAMoveByHandGetsItsSteps(_ isDriven: Bool) throws {
+        var sample = Sample()
+        sample.request.isDriven = isDriven
+        let report = try sample.converted().report
+        for step in ["corosync-keygen", "stop cman on all nodes", "pcs resource meta"] {
+            #expect(report.contains(step) != isDriven)
+        }
+        #expect(report.contains("test fencing"))
+    }
+
     @Test(arguments: ["-p5544", "-c port=5544", "--port=5544 -D/d"]) func postgresIsMonitoredOnItsPort(
         _ options: String
     ) throws {

@@ -82,7 +82,7 @@ import Testing
         let cib = try CIBElements(conversion)
         #expect(cib.values(of: "pcmk_delay_base") == ["5s"] && cib.values(of: "host_list") == ["gw"])
         #expect(cib.attributes("devices", of: "fencing-level").allSatisfy { $0.hasPrefix("fence-heuristic,fence-pdu") })
-        #expect(conversion.uncheckedTasks.contains { $0.hasPrefix("line 4: nothing runs this heuristic") })
+        #expect(conversion.uncheckedTasks.contains { $0.hasPrefix("line 4 of cluster.conf: nothing runs this") })
 
         let device = try twoNodes(disk, qdevice: "arbiter")
         let arbitrated = device.files[.corosyncConf, default: ""]

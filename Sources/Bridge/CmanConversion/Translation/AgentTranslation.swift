@@ -188,8 +188,14 @@ struct AgentTranslation {
         note(
             .task,
             "rgmanager replaced listen_addresses in a copy of postgresql.conf; set it in the file itself, "
-                + "and install the same major version of PostgreSQL on upgraded nodes",
+                + "and install the same major version of PostgreSQL and its locales on upgraded nodes",
             covering: .all
+        )
+        // Every system with cman has an older glibc, and every one with corosync 3 this or a later one.
+        note(
+            .task,
+            "glibc 2.28 has changed the sort order, which corrupts text indexes; "
+                + "unless the databases have the collation C, run REINDEX after the move, before clients write"
         )
         return Result(
             .heartbeat("pgsql"),

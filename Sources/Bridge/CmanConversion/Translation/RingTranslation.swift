@@ -127,12 +127,6 @@ struct RingTranslation {
             nil,
             "the transport is now encrypted knet, which uses unicast on UDP port 5405, with a new key"
         )
-        log.note(
-            .task,
-            nil,
-            "run `corosync-keygen` once, and copy /etc/corosync/authkey to each upgraded node",
-            covering: .all
-        )
         let timers = timers()
         let kept = Self.keptSettings.compactMap { key in timers[key].map { "\(key): \($0)" } }
         let fixed = [

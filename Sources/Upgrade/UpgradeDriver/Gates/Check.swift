@@ -113,7 +113,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .canRejoin: "another node has a Pacemaker as old as this node's"
         case .quorumMargin: "the other nodes keep quorum and can run resources"
         case .storage: "the cluster nodes have free space, and the current CIB on disk"
-        case .takeover: "crm_simulate finds another node for every resource"
+        case .takeover: "crm_simulate finds a node to take over every resource"
         case .replication: "the applications report their replicas in sync"
         case .replicas: "the CIB shows the replicas in sync"
         case .primaryRuns: "the returning copy has a primary to follow"

@@ -133,7 +133,8 @@ struct SystemChecks {
         if result.isActive {
             return [
                 "\(resource) is active outside the cluster, so Pacemaker would stop it under the running service: "
-                    + "stop it with the system's own tools, not with its agent, and keep it from starting at boot"
+                    + "stop it on this node with the system's own tools (`vgchange -an` for a volume group), "
+                    + "not with its agent, and keep it from starting at boot"
             ]
         }
         let isAnswered = [ProbeResult.notRunning, ProbeResult.notInstalled].contains(result.monitor)
@@ -161,7 +162,8 @@ struct SystemChecks {
         guard result.validation != ProbeResult.success else { return [] }
         let command = Shell.line(["crm_resource", "--validate", "--resource", resource])
         return [
-            "\(resource) is not valid\(result.quotedReason): correct the system or its parameters, and see `\(command)`"
+            "\(resource) is not valid\(result.quotedReason): correct the system or its parameters "
+                + "until `\(command)` passes, and then run `crm_resource --cleanup`"
         ]
     }
 }

@@ -36,9 +36,10 @@ extension Driver {
             hook == .upgradeSystem
             ? "Upgrade or reinstall its operating system\(release)"
             : "Restore its old operating system, but do not start \(method.oldStack)"
+        let needsBackup = !site.hooks.contains(.snapshot) && node.map { method.mayRollBack($0, on: nil) } != false
         let precaution =
             hook == .upgradeSystem
-            ? (site.hooks.contains(.snapshot) ? "" : "Back it up now, if you may want to roll it back.\n")
+            ? (needsBackup ? "Back it up now, if you may want to roll it back.\n" : "")
             : "If it still has its old system, there is nothing to restore.\n"
         let reboot = plan.system?.needsReboot == true ? ", and reboot it" : ""
         return DriverOutcome(

@@ -35,6 +35,7 @@ extension MigrationPlanner {
     private var conversionRequest: ConversionRequest {
         var conversion = request.migration.conversion
         conversion.storage = hostStorage
+        conversion.isDriven = true
         return conversion
     }
 
