@@ -41,9 +41,13 @@ def main() -> int:
         if options.action == "record":
             directory = RELEASED / options.commit / "upgrades" / options.case
             result = live.record(case, release, EVIDENCE / options.case, directory)
+            # After a failure the last point may be incomplete, and its transcript would hide the cause.
+            points = [] if result.needs_a_look else points_of(directory)
+            if not points and not result.needs_a_look:
+                raise LaboratoryError("the upgrade has left no point")
             with tempfile.TemporaryDirectory() as scratch:
                 stand_in = build_stand_in(Path(scratch))
-                for point in points_of(directory):
+                for point in points:
                     transcripts.record(point, release, stand_in)
         else:
             if options.rollback:

@@ -4,6 +4,9 @@ That protocol is not stable, and only this file knows it: change it together wit
 """
 
 import json
+import re
+import time
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from lab.cluster.postgresql import ADDRESS
@@ -15,6 +18,25 @@ MARKER = "ringbridge-reply "
 ABSENT = {"state": "absent"}
 CHECKS = ("pacemaker-version", "schema", "agents", "resources", "scheduler")
 KNET_LINKS = range(8)
+PROBE_INTERVAL = 0.4
+
+
+def shell_replies(lines: Iterable[bytes]) -> Iterator[str]:
+    """Answers for a node's `sh`, to which the driver sends the probe of the ports. Every port is open."""
+    script = ""
+    for line in lines:
+        script += line.decode()
+        if MARKER not in line.decode():
+            continue
+        if not (probe := re.search(r" (\d+)((?: [\d.]+ \d+ tcp)+) 2>&1", script)):
+            raise NotImplementedError(f"{__name__} does not know the script {script!r}")
+        script = ""
+        # The driver repeats a probe that watches as soon as it has ended.
+        if int(probe[1]):
+            time.sleep(PROBE_INTERVAL)
+        status_and_output = f"0:0.000{' open' * probe[2].count('tcp')}\n0.000"
+        reply = {"text": {"_0": f"ok,{status_and_output.encode().hex()}"}}
+        yield f"{MARKER}{json.dumps({'reply': reply})}\n"
 
 
 class Agent:
@@ -74,9 +96,9 @@ class Agent:
             case "simulate":
                 return {"simulation": [[self._transition(changes)] for changes in fields["_0"]]}
             case "simulateStart":
-                return {
-                    "simulation": [[[{"task": "start", "resource": SERVICE, "node": fields["node"], "seconds": 0}]]]
-                }
+                names = (SERVICE, DATABASE) if model.state.primary else (SERVICE,)
+                starts = [{"task": "start", "resource": name, "node": fields["node"], "seconds": 0} for name in names]
+                return {"simulation": [[starts]]}
             case "awaitIdle":
                 return {"flag": True}
             case "readUnits":

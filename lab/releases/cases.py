@@ -34,7 +34,9 @@ def _kill(step: str, occurrence: int = 1) -> Fault:
 
 
 _KILL_IN_HOOK = Fault(Mishap.KILL_IN_HOOK, "in", "upgrade-system", 2)
-_BRIDGE, _CUTOVER = (migration.CASES[f"{method}-upgrade"] for method in ("bridge", "cutover"))
+_BRIDGE = migration.CASES["bridge-upgrade"]
+_CUTOVER = migration.CASES["cutover-rollback"]
+_WITH_CONVERTED_DATA = replace(migration.CASES["lvm-converted-data"], is_measured=False)
 
 CASES: dict[str, Case | Move] = {
     "relay": Case(Plan(THREE, faults=(_kill("standby"), _KILL_IN_HOOK, _kill("start-corosync", 2), _kill("detach")))),
@@ -54,6 +56,6 @@ CASES: dict[str, Case | Move] = {
     ),
     "bridge": Move(_BRIDGE, (("remove-service", "done"),)),
     "bridge-rollback": Move(_BRIDGE, (("remove-service", "started"), ("stop-service", "done")), 4),
-    "cutover": Move(_CUTOVER, (("remove-service", "done"),)),
+    "cutover": Move(_WITH_CONVERTED_DATA, (("remove-service", "done"),)),
     "cutover-rollback": Move(_CUTOVER, (("remove-service", "started"), ("restore-service", "started")), 4),
 }

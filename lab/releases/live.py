@@ -17,6 +17,7 @@ from lab.migration import courses
 from lab.migration import installation as migration_installation
 from lab.migration import run as migration_run
 from lab.migration.administrator import Administrator as MigrationAdministrator
+from lab.migration.storage.course import Upgrade
 from lab.releases import moves
 from lab.releases.cases import Case, Move
 from lab.releases.recorder import AnySite, Recorder
@@ -79,7 +80,17 @@ def _conduct_move(move: Move, release: Path, evidence: Path, at_point: AtPoint) 
             for number, verb, last in moves.commands(move, administrator):
                 at_point(administrator.site, number, _name(number, verb, last))
 
-        with mock.patch.object(courses, "follow", follow):
+        class WithStorage(Upgrade):
+            """A cluster with storage has a course of its own."""
+
+            def follow(self) -> None:
+                """The judge needs the rows."""
+                try:
+                    follow(self._administrator)
+                finally:
+                    self._site.record_rows()
+
+        with mock.patch.object(courses, "follow", follow), mock.patch.object(migration_run, "Upgrade", WithStorage):
             trial = migration_run.Trial(installed, keeps_everything=False)
             return trial.conduct(move.cluster, Stack.RINGBRIDGE, evidence / "run")
 

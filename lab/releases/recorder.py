@@ -124,11 +124,16 @@ def _primary(witness: Server) -> str | None:
     return next((node.attrib["name"] for node in status.iterfind("resources//resource[@role='Promoted']/node")), None)
 
 
+def _location(constraint: ElementTree.Element) -> tuple[str, str]:
+    """A ban that expires is a rule. Its end is left out, because the model has no clock."""
+    rule = constraint.find("rule")
+    terms = constraint if rule is None else rule
+    node = constraint.get("node") or next(constraint.iterfind("rule/expression[@attribute='#uname']")).attrib["value"]
+    return location_key(constraint.attrib["rsc"], node, terms.get("role")), terms.attrib["score"]
+
+
 def _settings(cib: ElementTree.Element) -> dict[str, str]:
-    settings = {
-        location_key(ban.attrib["rsc"], ban.attrib["node"], ban.get("role")): ban.attrib["score"]
-        for ban in cib.iter("rsc_location")
-    }
+    settings = dict(map(_location, cib.iter("rsc_location")))
     for owner in cib.iter():
         for pairs in owner:
             for pair in pairs.iterfind("nvpair"):

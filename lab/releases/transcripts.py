@@ -192,8 +192,8 @@ def _follow(point: Point, course: Course, program: Path, stand_in: Path) -> Tran
     if course is Course.ROLLBACK:
         verb = "rollback"
     options: list[str] = []
-    # Only `plan` calls `check`, and `serving` comes after the first node.
-    hooks = [hook for hook in HOOKS[point.release.name] if hook not in ("check", "serving")]
+    # Only `plan` calls `check`, `serving` comes after the first node, and `convert-data` is for moves from cman.
+    hooks = [hook for hook in HOOKS[point.release.name] if hook not in ("check", "serving", "convert-data")]
     failing = hooks if course is Course.FAILING_HOOKS else []
     with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
         if course in (Course.PLAN, Course.NO_NODES):

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from lab.releases.agent import Agent
+from lab.releases.agent import Agent, shell_replies
 from lab.releases.model import Model
 from lab.releases.points import Point, write_files
 
@@ -28,9 +28,13 @@ HOOKS = {
         *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
         *("before-online", "after-node", "serving", "restore-system"),
     ),
+    "69dfc99": (
+        *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
+        *("before-online", "after-node", "serving", "convert-data", "restore-system"),
+    ),
 }
 """The hooks of each release, in the order of their first calls."""
-LATER_HOOKS = HOOKS["ccf11bb"]
+LATER_HOOKS = [*HOOKS.values()][-1]
 """Under a release that did not know one of these names, a site may have used it for any other script."""
 HOOK_FAILURE = 7
 SSH_FAILURE = 255
@@ -151,6 +155,10 @@ class Workstation:
             function = reader.read().decode().splitlines()[-1].split()[0]
             self._note([function, name], variables)
             connection.sendall(self._example_function(function, name))
+            return 0
+        if words[-1].endswith("'exec sh'"):
+            for reply in shell_replies(reader):
+                connection.sendall(reply.encode())
             return 0
         agent = Agent(self.model, name, f"{socket.gethostname()}:{self.plan}", self._cib)
         for line in reader:

@@ -208,7 +208,7 @@ def _availability(run: Run) -> Iterator[str]:
             if outage.has(event["time"]):
                 yield f"erased-while-down: node{event['node']} was erased at {event['time']}, while {name} was down"
     for call in calls:
-        if call["code"] and not run.is_mistaken(call["time"]):
+        if call["code"] and call.get("outcome") != "killed" and not run.is_mistaken(call["time"]):
             yield f"needless-hold: `{call['words'][0]}` failed on sound systems: {' '.join(_texts(call['result']))}"
 
 
@@ -249,6 +249,8 @@ def _comparisons(run: Run) -> Iterator[tuple[str, float, float | None]]:
     The report is the one that the command printed when it ended. None stands for unknown.
     """
     for call in run.evidence.events("driver"):
+        if call.get("outcome") == "killed":
+            continue
         during = Span(call["since"], call["time"])
         for name, client in run.clients.items():
             items = [each for each in call["result"].get("interruptions", []) if each["resource"] == f"service:{name}"]
