@@ -32,7 +32,7 @@ import Testing
         #expect(tenure?.isPaired == true)
     }
 
-    @Test(arguments: releases) func theResumeStateIsRead(_ release: Release) throws {
+    @Test(arguments: Release.having("bridge/resume-state")) func theResumeStateIsRead(_ release: Release) throws {
         let released = try release.bytes(of: "bridge/resume-state")
         let state = ResumeState(bytes: released)
         #expect(state != nil)
@@ -45,9 +45,21 @@ import Testing
     }
 
     @Test(arguments: releases) func theHeartbeatIsUnderstood(_ release: Release) throws {
-        let codec = try PairCodec(key: try release.bytes(of: "bridge/authkey"), pair: ["lab", "node3", "node2"])
+        struct Content: Decodable { var pair: [String] }
         let datagram = try release.bytes(of: "bridge/heartbeat")
-        let heartbeat = datagram.withUnsafeBytes { codec.open($0) }
-        #expect(heartbeat?.briefing != nil)
+        let pair = try JSONDecoder().decode(Content.self, from: Data(text(in: datagram).utf8)).pair
+        let codec = try PairCodec(key: try release.bytes(of: "bridge/authkey"), pair: pair)
+        let opened = datagram.withUnsafeBytes { codec.open($0) }
+        let heartbeat = try #require(opened)
+        #expect(heartbeat.briefing != nil)
+        // An optional key that has been renamed would merely be ignored.
+        let old = try JSONValue(text(in: datagram))
+        let new = try JSONValue(text(in: try codec.seal(heartbeat)))
+        #expect(new.missingKeys(of: old) == [])
+    }
+
+    /// The JSON between the envelope's header and its HMAC.
+    private func text(in datagram: [UInt8]) -> String {
+        String(decoding: datagram.dropFirst(4).dropLast(32), as: UTF8.self)
     }
 }

@@ -56,6 +56,26 @@ import Testing
         }
     }
 
+    /// A node that is added later gets the current wrapper, under the CIB that the release wrote.
+    @Test(arguments: Release.having("converted/install-agents.sh"))
+    func theWrapperKeepsItsParameters(_ release: Release) throws {
+        let folder = try TemporaryFolder()
+        let arguments = ["convert", "\(release.folder)/upgrade/cluster.conf", "--wrap", "apache", "--output", "new"]
+        let result = try Program.run(arguments, in: folder.path)
+        try #require(result.status == 0, "\(result.errors)")
+        for name in ["cib.xml", "install-agents.sh"] {
+            let old = wrapperParameters(in: try release.text(of: "converted/\(name)"))
+            let new = wrapperParameters(in: try String(contentsOfFile: "\(folder.path)/new/\(name)", encoding: .utf8))
+            #expect(!old.isEmpty)
+            #expect(old.subtracting(new).sorted() == [], "\(name)")
+        }
+    }
+
+    private func wrapperParameters(in text: String) -> Set<String> {
+        let quoted: [String] = text.components(separatedBy: "\"")
+        return Set(quoted.filter { $0.hasPrefix("rgmanager_") && !$0.contains("$") })
+    }
+
     /// The first line of `old` that does not come in `new`, in the same order.
     private func firstMissingLine(of old: String, in new: String) -> Substring? {
         var rest = new.split(separator: "\n")[...]

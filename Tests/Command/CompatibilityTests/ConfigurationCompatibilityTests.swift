@@ -12,7 +12,7 @@ import Testing
 
     /// Beside each file stands what it was read as, value by value (`*.values`). Whoever renames a property renames it
     /// there too.
-    @Test(arguments: Release.all) func filesAreReadToTheSameValues(_ release: Release) throws {
+    @Test(arguments: Release.having("configuration")) func filesAreReadToTheSameValues(_ release: Release) throws {
         let temporary = try TemporaryFolder()
         let folder = "\(temporary.path)/configuration"
         try release.copy("configuration", to: folder)

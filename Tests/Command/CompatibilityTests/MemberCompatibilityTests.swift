@@ -10,9 +10,8 @@ import Testing
 @Suite(Lanes(2)) struct MemberCompatibilityTests {
     /// `members/*.steps` tells a conversation of two members: who is run, told a line, waited for until it says
     /// something, or to end. What the members of that release said is beside it.
-    @Test(arguments: Release.all, ["cman", "corosync"]) func eventsHaveEveryKey(_ release: Release, _ kind: String)
-        throws
-    {
+    @Test(arguments: Release.having("members"), ["cman", "corosync"])
+    func eventsHaveEveryKey(_ release: Release, _ kind: String) throws {
         let folder = try TemporaryFolder()
         let site = try LoopbackSite()
         let network = "\(site.address(1))".dropLast()

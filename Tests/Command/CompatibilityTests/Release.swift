@@ -19,7 +19,7 @@ struct Release: Sendable, CustomStringConvertible {
         return names.filter { !$0.contains(".") }.sorted().map { Release(description: $0, folder: "\(released)/\($0)") }
     }()
 
-    /// The releases that have the file or directory `name`; earlier ones lack the feature.
+    /// The releases that have the file or directory `name`; the others lack the feature, or did not change it.
     static func having(_ name: String) -> [Release] {
         all.filter { FileManager.default.fileExists(atPath: "\($0.folder)/\(name)") }
     }

@@ -5,7 +5,7 @@ import Testing
 
 /// State files of earlier versions are taken up whole: a bridge that is replaced by a later one delivers nothing twice.
 @Suite struct StateCompatibilityTests {
-    @Test(arguments: Release.all) func everyNumberIsTakenUp(_ release: Release) throws {
+    @Test(arguments: Release.having("state")) func everyNumberIsTakenUp(_ release: Release) throws {
         let folder = try TemporaryFolder()
         var expected: [String: [StateFile.Kind: [UInt32: UInt64]]] = [:]
         for line in try release.lines(of: "state/numbers.txt") {

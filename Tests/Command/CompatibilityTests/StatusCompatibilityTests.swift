@@ -7,7 +7,9 @@ import Testing
 
 /// A bridge and the program that asks it may be of different versions, and so may whoever reads the JSON.
 @Suite struct StatusCompatibilityTests {
-    @Test(arguments: Release.all) func nothingOfAnOldStatusIsLost(_ release: Release) throws {
+    private static let releases = Release.having("outputs/status.json")
+
+    @Test(arguments: releases) func nothingOfAnOldStatusIsLost(_ release: Release) throws {
         let old = try release.text(of: "outputs/status.json")
         let document = try StatusCoding.decode(Data(old.utf8))
         let new = try JSONValue(try StatusCoding.encode(document))
@@ -16,14 +18,14 @@ import Testing
     }
 
     @Test func someReleasedStatusHasTheKeysOfAFailedProxy() throws {
-        let proxies = try Release.all.flatMap {
+        let proxies = try Self.releases.flatMap {
             try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies
         }
         #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
     }
 
     /// Released versions call the Totem side `corosync`.
-    @Test(arguments: Release.all) func theTotemSideHasBothNames(_ release: Release) throws {
+    @Test(arguments: releases) func theTotemSideHasBothNames(_ release: Release) throws {
         let document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
         #expect(document.totem.name == "totem")
         #expect(StatusText.render(document).contains("\ntotem: quorate, "))
@@ -39,7 +41,7 @@ import Testing
         #expect(sides["corosync"] == sides["totem"])
     }
 
-    @Test(arguments: Release.all) func theExitStatusTellsWhetherAllIsWell(_ release: Release) throws {
+    @Test(arguments: releases) func theExitStatusTellsWhetherAllIsWell(_ release: Release) throws {
         let folder = try TemporaryFolder()
         let old = try release.bytes(of: "outputs/status.json")
         var document = try StatusCoding.decode(Data(old))

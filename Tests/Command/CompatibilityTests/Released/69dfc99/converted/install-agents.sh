@@ -1,0 +1,367 @@
+#!/bin/sh
+# Installs the agents that cib.xml needs besides those of your distribution. Run it as root on each upgraded node.
+# DESTDIR names another root directory.
+set -eu
+umask 022
+
+# Usage: put MODE PATH < CONTENT
+put() {
+    file=${DESTDIR:-}$2
+    mkdir -p "${file%/*}"
+    (umask 077 && cat > "$file.new")
+    chmod "$1" "$file.new"
+    sync "$file.new"
+    mv -f "$file.new" "$file"
+}
+
+put 755 '/usr/lib/ocf/resource.d/rgmanager/wrapper' << 'END-OF-FILE'
+#!/bin/bash
+# ocf:rgmanager:wrapper runs an agent of rgmanager under Pacemaker, with the environment that rgmanager gave it.
+#
+# rgmanager never probes, and its agents fail if their files are on another node. So `monitor` and `stop` call the
+# agent only on a node that has started it. `status` always calls it, and also works with bash 3.0 on an old node.
+# shellcheck disable=SC2154
+
+readonly SUCCESS=0 FAILED=1 UNIMPLEMENTED=3 NOT_INSTALLED=5 NOT_CONFIGURED=6 NOT_RUNNING=7
+readonly PROGRAM_VARIABLES='APACHE_HTTPD LDAP_SLAPD MYSQL_MYSQLD NAMED_NAMED NMBD_COMMAND PSQL_CTL PSQL_POSTMASTER
+    SAMBA_NMBD SAMBA_SMBD SMBD_COMMAND TOMCAT_TOMCAT'
+
+type=$OCF_RESKEY_rgmanager_type
+directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
+markers=${HA_RSCTMP:-/run}/rgmanager-wrapper
+marker=$markers/$OCF_RESOURCE_INSTANCE
+checked=$markers/.$OCF_RESOURCE_INSTANCE.checked
+log=${HA_LOGDIR:-/var/log}/rgmanager-wrapper/$OCF_RESOURCE_INSTANCE.log
+
+meta_data() {
+    cat << 'END'
+<?xml version="1.0"?>
+<resource-agent name="wrapper" version="1.0">
+  <version>1.0</version>
+  <longdesc lang="en">
+Runs an agent of rgmanager unchanged. That agent gets all further parameters, for which pcs needs --force.
+Its output goes to /var/log/rgmanager-wrapper.
+  </longdesc>
+  <shortdesc lang="en">Runs an agent of rgmanager</shortdesc>
+  <parameters>
+    <parameter name="rgmanager_type" required="1">
+      <longdesc lang="en">The name of the resource's element in cluster.conf, such as oracledb.</longdesc>
+      <shortdesc lang="en">Resource type</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="rgmanager_service">
+      <longdesc lang="en">The name of the service in cluster.conf, for agents that inherit it.</longdesc>
+      <shortdesc lang="en">Service name</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="rgmanager_checks">
+      <longdesc lang="en">Replaces intervals of the agent's status checks, as in "all=30 20=600".</longdesc>
+      <shortdesc lang="en">Seconds between checks, by depth</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="rgmanager_directory">
+      <longdesc lang="en">The copy of an old node's /usr/share/cluster.</longdesc>
+      <shortdesc lang="en">Directory of the agents</shortdesc>
+      <content type="string" default="/usr/share/cluster"/>
+    </parameter>
+  </parameters>
+  <actions>
+    <action name="start" timeout="900s"/>
+    <action name="stop" timeout="900s"/>
+    <action name="monitor" timeout="900s" interval="60s"/>
+    <action name="validate-all" timeout="60s"/>
+    <action name="meta-data" timeout="5s"/>
+  </actions>
+</resource-agent>
+END
+}
+
+# Usage: fail STATUS REASON. Pacemaker loses a result whose text has colour codes.
+fail() {
+    printf 'ocf-exit-reason:%s\n' "$(printf %s "$2" | sed $'s/\e\\[[0-9;]*[A-Za-z]//g' | tr -cd ' -~')" >&2
+    exit "$1"
+}
+
+# Prints what matters of the metadata of the agent $1, as lines of KIND NAME [VALUE].
+describe() {
+    "$1" meta-data < /dev/null 2> /dev/null | awk '
+        function value(key,    text) {
+            if (!match($0, "[ \t\n]" key "[ \t\n]*=[ \t\n]*(\"[^\"]*\"|\047[^\047]*\047)")) return ""
+            text = substr($0, RSTART, RLENGTH - 1)
+            sub("^[^\"\047]*.", "", text)
+            gsub(/[\t\n]/, " ", text)
+            gsub(/&lt;/, "<", text); gsub(/&gt;/, ">", text); gsub(/&quot;/, "\"", text)
+            gsub(/&apos;/, "\047", text); gsub(/&amp;/, "\\&", text)
+            return text
+        }
+        function seconds(text,    sum, units) {
+            split("1 60 3600 86400 604800 31536000", units)
+            for (text = tolower(text) "s"; match(text, /^[0-9]+[smhdwy]/); text = substr(text, RLENGTH + 1))
+                sum += substr(text, 1, RLENGTH - 1) * units[index("smhdwy", substr(text, RLENGTH, 1))]
+            return sum + 0
+        }
+        BEGIN { RS = "<" }
+        /^!--/ { is_comment = 1 }
+        is_comment { is_comment = !/-->/; next }
+        /^resource-agent[ \t\n]/ { print "type", value("name") }
+        /^parameter[ \t\n]/ {
+            name = value("name")
+            if (value("primary") == 1) print "primary", name
+            if (value("inherit") != "") print "inherit", name, value("inherit")
+        }
+        /^content[ \t\n]/ && value("default") != "" { print "default", name, value("default") }
+        /^action[ \t\n]/ {
+            print "action", value("name"), seconds(value("timeout"))
+            if (value("name") == "status") print "check", value("depth") + 0, seconds(value("interval"))
+        }'
+}
+
+# Sets `agent` and `description`. As in rgmanager, the metadata names the type, and the file's name does not matter.
+find_agent() {
+    [ -n "$type" ] || fail $NOT_CONFIGURED "the parameter rgmanager_type is missing"
+    for agent in "$directory/$type.sh" "$directory/$type" "$directory"/*; do
+        case $agent in *~ | *.rpm*) continue ;; esac
+        [[ -f $agent && -x $agent ]] || continue
+        description=$(describe "$agent")
+        [ "${description%%$'\n'*}" != "type $type" ] || return 0
+    done
+    fail $NOT_INSTALLED "$directory has no agent that gives the metadata of <$type>: copy it from an old node"
+}
+
+# Usage: supply PARAMETER VALUE. A value that the resource has comes first.
+supply() {
+    local variable=OCF_RESKEY_$1
+    case $variable in *[!A-Za-z0-9_]*) return ;; esac
+    [ -n "${!variable}" ] || [ -z "$2" ] || export "$variable=$2"
+}
+
+# Agents look up their service's addresses with this. They set their own PATH, so it is a function.
+ccs_tool() {
+    local value
+    [ "$1" = query ] && value=$(xmllint --xpath "string($2)" "$OCF_ROOT/services.xml") || return
+    [ -n "$value" ] || { echo "Query failed: Invalid argument" >&2; return 1; }
+    printf '%s\n' "$value"
+}
+
+# Sets the variables of build_env in rgmanager's restree.c.
+prepare() {
+    local kind name value variable primary=OCF_RESKEY_name
+    find_agent
+    while read -r kind name value; do
+        case $kind:$value in
+            primary:*) primary=OCF_RESKEY_$name ;;
+            inherit:service%name) supply "$name" "$OCF_RESKEY_rgmanager_service" ;;
+            inherit:service%*) ;;
+            inherit:*)
+                variable=OCF_RESKEY_parent_${value#*%}
+                case $variable in *[!A-Za-z0-9_]*) ;; *) supply "$name" "${!variable}" ;; esac
+                ;;
+            default:*) supply "$name" "$value" ;;
+            action:*) supply "rgmanager_${name}_timeout" "$value" ;;
+            check:*) intervals[name]=$value ;;
+        esac
+    done <<< "$description"
+    # shellcheck disable=SC2086
+    unset ${!OCF_RESKEY_CRM_*}
+    export OCF_ROOT=$directory OCF_RA_VERSION_MAJOR=1 OCF_RA_VERSION_MINOR=0 OCF_CHECK_LEVEL=0
+    export OCF_RESOURCE_TYPE=$type OCF_RESOURCE_INSTANCE=$type:${!primary}
+    [ ! -f "$directory/services.xml" ] || export -f ccs_tool
+    umask 022
+}
+
+# Usage: run ACTION. Some agents, such as vm.sh, pace themselves by its timeout.
+run() {
+    local timeout=OCF_RESKEY_rgmanager_$1_timeout
+    OCF_RESKEY_RGMANAGER_meta_timeout=${!timeout:-0} "$agent" "$1" < /dev/null
+}
+
+# The output goes to a file, because a daemon would keep a pipe open.
+call() {
+    mkdir -p "${log%/*}"
+    (umask 077 && printf '%s %s\n' "$(date '+%F %T')" "$1" >> "$log")
+    run "$1" >> "$log" 2>&1 9>&- || fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
+}
+
+# Waits for the services that share this resource, and counts those that have started it here.
+count_other_users() {
+    local other count=0
+    mkdir -p "$markers"
+    exec 9> "$markers/.$(printf %s "$OCF_RESOURCE_INSTANCE" | cksum | tr ' ' -)"
+    flock 9 || fail $FAILED "cannot lock $markers"
+    for other in "$markers"/*; do
+        [ "$other" != "$marker" ] && [ -f "$other" ] && [ "$(< "$other")" = "$OCF_RESOURCE_INSTANCE" ] &&
+            count=$((count + 1))
+    done
+    export OCF_RESKEY_RGMANAGER_meta_refcnt=$count
+}
+
+start() {
+    prepare
+    count_other_users
+    # Before the start, so that one that fails half way is stopped too.
+    printf '%s\n' "$OCF_RESOURCE_INSTANCE" > "$marker" || fail $FAILED "cannot write $marker"
+    # rgmanager's package had it, and the stock agents keep their pid files there.
+    mkdir -p "${markers%/*}/cluster"
+    call start
+    rm -f "$checked".*
+    date +%s > "$checked"
+}
+
+stop() {
+    [ -e "$marker" ] || return $SUCCESS
+    prepare
+    count_other_users
+    # netfs.sh would unmount the share under the other services.
+    if [ "$type" != netfs ] || [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]; then call stop; fi
+    rm -f "$marker"
+}
+
+# Applies the <action> elements of cluster.conf to the intervals of the metadata.
+override_intervals() {
+    local setting depth pattern='^(all|0|[1-9][0-9]*)=([0-9]+)$'
+    for setting in $OCF_RESKEY_rgmanager_checks; do
+        [[ $setting =~ $pattern ]] || fail $NOT_CONFIGURED "rgmanager_checks has $setting instead of DEPTH=SECONDS"
+        for depth in ${BASH_REMATCH[1]/all/${!intervals[*]}}; do intervals[depth]=${BASH_REMATCH[2]}; done
+    done
+}
+
+# Sets OCF_CHECK_LEVEL to the deepest check that is due, as do_status in restree.c does, or else to the shallowest.
+choose_check() {
+    local now depth last chosen=
+    now=$(date +%s)
+    for depth in "${!intervals[@]}"; do
+        [ "${intervals[depth]}" -gt 0 ] || continue
+        { read -r last < "$checked.$depth" || read -r last < "$checked" || last=0; } 2> /dev/null
+        if [ -z "$chosen" ] || [ $((now - last)) -ge "${intervals[depth]}" ]; then chosen=$depth; fi
+    done
+    OCF_CHECK_LEVEL=${chosen:-0}
+    echo "$now" > "$checked.$OCF_CHECK_LEVEL"
+}
+
+# To rgmanager, every result but 0 is a failure, unless the agent's `recover` repairs it.
+monitor() {
+    local output=$markers/.${marker##*/}.output
+    [ -e "$marker" ] || return $NOT_RUNNING
+    prepare
+    override_intervals
+    choose_check
+    run status > "$output" 2>&1 && return $SUCCESS
+    cat "$output" >> "$log"
+    [[ $description == *$'\n'"action recover "* ]] ||
+        fail $FAILED "status of ${agent##*/} failed: $(tail -n 1 "$output")"
+    OCF_CHECK_LEVEL=0 call recover
+}
+
+status() {
+    prepare
+    run status > /dev/null 2>&1
+    case $? in
+        0) return $SUCCESS ;;
+        126 | 127) return $NOT_INSTALLED ;;
+        *) return $NOT_RUNNING ;;
+    esac
+}
+
+# The stock agents name each of their programs in a variable, and some have several places for it.
+find_programs() {
+    local variable path paths
+    for variable in $PROGRAM_VARIABLES; do
+        paths=$(sed -En "s,^[[:space:]]*declare $variable=\"?(/[A-Za-z0-9_./-]+)\"?\$,\\1,p" "$agent")
+        [ -n "$paths" ] || continue
+        for path in $paths; do [ ! -x "$path" ] || continue 2; done
+        fail $NOT_INSTALLED "${agent##*/} needs ${paths//$'\n'/ or }: install it, or link it there"
+    done
+}
+
+# The agent's own validation would need the service's storage, and some agents have none.
+validate_all() {
+    local file
+    prepare
+    override_intervals
+    while read -r file; do
+        [ -e "$file" ] || fail $NOT_INSTALLED "${agent##*/} needs $file: install it, or copy it from an old node"
+    done < <(sed -En 's,^(\.|source) +(/[A-Za-z0-9_./-]+) *$,\2,p' "$agent")
+    find_programs
+    if grep -q 'ccs_tool\|ccs_get\|get_service_ip_keys' "$agent"; then
+        command -v xmllint > /dev/null || fail $NOT_INSTALLED "${agent##*/} reads cluster.conf: install xmllint"
+        [ -f "$directory/services.xml" ] || fail $NOT_INSTALLED "${agent##*/} needs $directory/services.xml"
+    fi
+    [ "$type" != script ] || [ -x "${OCF_RESKEY_file%% *}" ] || fail $NOT_INSTALLED "$OCF_RESKEY_file cannot be run"
+}
+
+case $1 in
+    start | stop | monitor | status) "$1" ;;
+    validate-all) validate_all ;;
+    meta-data) meta_data ;;
+    *) exit $UNIMPLEMENTED ;;
+esac
+END-OF-FILE
+
+put 600 '/usr/share/cluster/services.xml' << 'END-OF-FILE'
+<cluster config_version="7" name="alpha">
+<clusternodes>
+<clusternode name="node1" nodeid="1">
+</clusternode>
+<clusternode name="node2" nodeid="2">
+</clusternode>
+</clusternodes>
+<cman expected_votes="3"/>
+<quorumd interval="1" label="alpha" tko="10" votes="1"/>
+<rm>
+<service autostart="1" name="orders">
+<ip address="192.0.2.30"/>
+<apache config_file="conf/httpd.conf" name="shop" server_root="/etc/httpd">
+<action depth="*" interval="30" name="status"/>
+<action depth="20" interval="600" name="status"/>
+<action name="start" timeout="200"/>
+<action name="stop" timeout="100"/>
+</apache>
+<samba config_file="/etc/samba/smb.conf" name="files">
+<action name="start" timeout="200"/>
+<action name="stop" timeout="100"/>
+</samba>
+</service>
+</rm>
+</cluster>
+END-OF-FILE
+
+put 755 '/usr/sbin/fence_confirm' << 'END-OF-FILE'
+#!/bin/sh
+# fence_confirm stands for a person. It fences nothing, so Pacemaker recovers a lost node's services only once you have
+# switched the node off, and run `pcs stonith confirm NODE` or `stonith_admin --confirm NODE`.
+
+action=reboot
+[ "$1" != -o ] || action=$2
+while [ $# = 0 ] && IFS='=' read -r key value; do
+    [ "$key" != action ] || action=$value
+done
+
+case $action in
+    metadata)
+        cat << 'END'
+<?xml version="1.0"?>
+<resource-agent name="fence_confirm" shortdesc="Waits for an administrator's confirmation">
+  <longdesc>It always fails. Switch the node off yourself, and run `pcs stonith confirm`.</longdesc>
+  <parameters>
+    <parameter name="action" unique="0" required="0">
+      <content type="string" default="reboot"/>
+      <shortdesc lang="en">Fencing action</shortdesc>
+    </parameter>
+  </parameters>
+  <actions>
+    <action name="off"/>
+    <action name="reboot"/>
+    <action name="monitor"/>
+    <action name="metadata"/>
+    <action name="validate-all"/>
+  </actions>
+</resource-agent>
+END
+        ;;
+    monitor | validate-all) ;;
+    *)
+        echo "Switch the node off, and then run: pcs stonith confirm NODE" >&2
+        exit 1
+        ;;
+esac
+END-OF-FILE

@@ -1,0 +1,104 @@
+<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="5" num_updates="26" cib-last-written="Fri Jan  1 11:03:57 2027" update-origin="node2" update-client="crmd" update-user="hacluster" have-quorum="1" dc-uuid="173211650">
+  <configuration>
+    <crm_config>
+      <cluster_property_set id="options-cluster_property_set">
+        <nvpair id="options-dc-deadtime" name="dc-deadtime" value="3s"/>
+        <nvpair id="options-load-threshold" name="load-threshold" value="10000%"/>
+        <nvpair id="options-priority-fencing-delay" name="priority-fencing-delay" value="60"/>
+        <nvpair id="options-stonith-timeout" name="stonith-timeout" value="150"/>
+      </cluster_property_set>
+      <cluster_property_set id="cib-bootstrap-options">
+        <nvpair id="cib-bootstrap-options-have-watchdog" name="have-watchdog" value="false"/>
+        <nvpair id="cib-bootstrap-options-dc-version" name="dc-version" value="2.1.5-a3f44794f94"/>
+        <nvpair id="cib-bootstrap-options-cluster-infrastructure" name="cluster-infrastructure" value="corosync"/>
+        <nvpair id="cib-bootstrap-options-cluster-name" name="cluster-name" value="lab"/>
+      </cluster_property_set>
+    </crm_config>
+    <nodes>
+      <node id="173211649" uname="node1">
+        <instance_attributes id="rack1-instance_attributes">
+          <nvpair id="rack1-rack" name="rack" value="r1"/>
+        </instance_attributes>
+      </node>
+      <node id="173211650" uname="node2">
+        <instance_attributes id="rack2-instance_attributes">
+          <nvpair id="rack2-rack" name="rack" value="r2"/>
+        </instance_attributes>
+      </node>
+    </nodes>
+    <resources>
+      <primitive id="writer" class="ocf" type="writer" provider="lab">
+        <operations>
+          <op id="writer-monitor-0" name="monitor" interval="10s"/>
+        </operations>
+      </primitive>
+      <primitive id="fence-node1" class="stonith" type="fence_lab">
+        <instance_attributes id="fence-node1-instance_attributes">
+          <nvpair id="fence-node1-pcmk_host_list" name="pcmk_host_list" value="node1"/>
+          <nvpair id="fence-node1-pcmk_delay_max" name="pcmk_delay_max" value="30s"/>
+        </instance_attributes>
+      </primitive>
+      <primitive id="fence-node2" class="stonith" type="fence_lab">
+        <instance_attributes id="fence-node2-instance_attributes">
+          <nvpair id="fence-node2-pcmk_host_list" name="pcmk_host_list" value="node2"/>
+          <nvpair id="fence-node2-pcmk_delay_max" name="pcmk_delay_max" value="30s"/>
+        </instance_attributes>
+      </primitive>
+    </resources>
+    <constraints/>
+    <rsc_defaults>
+      <meta_attributes id="defaults-meta_attributes">
+        <nvpair id="defaults-resource-stickiness" name="resource-stickiness" value="100"/>
+        <nvpair id="defaults-priority" name="priority" value="1"/>
+      </meta_attributes>
+    </rsc_defaults>
+    <op_defaults>
+      <meta_attributes id="operations-meta_attributes">
+        <nvpair id="operations-timeout" name="timeout" value="120s"/>
+      </meta_attributes>
+    </op_defaults>
+  </configuration>
+  <status>
+    <node_state id="173211649" uname="node1" in_ccm="true" crmd="online" crm-debug-origin="do_update_resource" join="member" expected="member">
+      <lrm id="173211649">
+        <lrm_resources>
+          <lrm_resource id="writer" type="writer" class="ocf" provider="lab">
+            <lrm_rsc_op id="writer_last_0" operation_key="writer_start_0" operation="start" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="7:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:0;7:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node1" call-id="14" rc-code="0" op-status="0" interval="0" last-rc-change="1798801439" exec-time="22" queue-time="0" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/>
+            <lrm_rsc_op id="writer_monitor_10000" operation_key="writer_monitor_10000" operation="monitor" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="8:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:0;8:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node1" call-id="16" rc-code="0" op-status="0" interval="10000" last-rc-change="1798801439" exec-time="12" queue-time="0" op-digest="0e121d086272acfe9236910e5fe2e8cd"/>
+          </lrm_resource>
+          <lrm_resource id="fence-node1" type="fence_lab" class="stonith">
+            <lrm_rsc_op id="fence-node1_last_0" operation_key="fence-node1_monitor_0" operation="monitor" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="2:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:7;2:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node1" call-id="9" rc-code="7" op-status="0" interval="0" last-rc-change="1798801438" exec-time="26" queue-time="0" op-digest="f4557311e820eec98ff556b2927dccf6"/>
+          </lrm_resource>
+          <lrm_resource id="fence-node2" type="fence_lab" class="stonith">
+            <lrm_rsc_op id="fence-node2_last_0" operation_key="fence-node2_start_0" operation="start" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="10:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:0;10:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node1" call-id="15" rc-code="0" op-status="0" interval="0" last-rc-change="1798801439" exec-time="24" queue-time="0" op-digest="2826a39f0d7bed26b631c1b39a507e99"/>
+          </lrm_resource>
+        </lrm_resources>
+      </lrm>
+      <transient_attributes id="173211649">
+        <instance_attributes id="status-173211649">
+          <nvpair id="status-173211649-.feature-set" name="#feature-set" value="3.16.1"/>
+        </instance_attributes>
+      </transient_attributes>
+    </node_state>
+    <node_state id="173211650" uname="node2" in_ccm="true" crmd="online" crm-debug-origin="do_update_resource" join="member" expected="member">
+      <lrm id="173211650">
+        <lrm_resources>
+          <lrm_resource id="writer" type="writer" class="ocf" provider="lab">
+            <lrm_rsc_op id="writer_last_0" operation_key="writer_monitor_0" operation="monitor" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="4:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:7;4:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node2" call-id="8" rc-code="7" op-status="0" interval="0" last-rc-change="1798801438" exec-time="29" queue-time="0" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/>
+          </lrm_resource>
+          <lrm_resource id="fence-node1" type="fence_lab" class="stonith">
+            <lrm_rsc_op id="fence-node1_last_0" operation_key="fence-node1_start_0" operation="start" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="9:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:0;9:0:0:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node2" call-id="14" rc-code="0" op-status="0" interval="0" last-rc-change="1798801439" exec-time="34" queue-time="0" op-digest="f4557311e820eec98ff556b2927dccf6"/>
+          </lrm_resource>
+          <lrm_resource id="fence-node2" type="fence_lab" class="stonith">
+            <lrm_rsc_op id="fence-node2_last_0" operation_key="fence-node2_monitor_0" operation="monitor" crm-debug-origin="do_update_resource" crm_feature_set="3.16.1" transition-key="6:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" transition-magic="0:7;6:0:7:ec032ef9-3346-4514-94e0-18cd3396f494" exit-reason="" on_node="node2" call-id="13" rc-code="7" op-status="0" interval="0" last-rc-change="1798801438" exec-time="0" queue-time="0" op-digest="2826a39f0d7bed26b631c1b39a507e99"/>
+          </lrm_resource>
+        </lrm_resources>
+      </lrm>
+      <transient_attributes id="173211650">
+        <instance_attributes id="status-173211650">
+          <nvpair id="status-173211650-.feature-set" name="#feature-set" value="3.16.1"/>
+        </instance_attributes>
+      </transient_attributes>
+    </node_state>
+  </status>
+</cib>
