@@ -51,10 +51,13 @@ import WireFormat
     }
 
     @Test func servicesWithOneScriptMoveTogether() throws {
-        let manager = [("a", "shop"), ("b", "mail"), ("c", "shop")].map { name, script in
-            "<service name='\(name)'><script name='\(name)' file='/etc/init.d/\(script)'/></service>"
-        }
-        let conversion = try Sample(manager: manager.joined()).converted()
+        let manager = """
+            <resources><script name='shop' file='/etc/init.d/shop'/></resources>
+            <service name='a'><script ref='shop'/></service>
+            <service name='b'><script name='mail' file='/etc/init.d/mail'/></service>
+            <service name='c'><script ref='shop'/></service>
+            """
+        let conversion = try Sample(manager: manager).converted()
         let sets = ConvertedService.handoverSets(of: conversion.services)
         #expect(sets.map { $0.map(\.name) } == [["service:a", "service:c"], ["service:b"]])
     }
