@@ -24,6 +24,8 @@ package enum ShellChange: Codable, Sendable {
 
     /// For how many seconds a kernel may refuse to leave, because `fence_tool leave` returns before it is done.
     private static let leaveAttempts = 60
+    /// For how many seconds rgmanager may take to begin a start of its own.
+    private static let startAttempts = 10
 
     /// The cluster.conf that it writes.
     package var revision: ClusterConfRevision? {
@@ -41,18 +43,27 @@ package enum ShellChange: Codable, Sendable {
         case .write(let revision, let path): [ShellCommand(writing: content, of: revision, to: path)]
         case .activate(let activation): [activation.command(content: content)]
         case .storage(let change): change.commands
+        case .enable(let service): [Self.enabling(service)]
         default: scripts.map { ShellCommand($0) }
         }
     }
 
+    /// rgmanager starts a new service by itself, and aborts a request that arrives while it initialises that service.
+    /// The next gate checks the start.
+    private static func enabling(_ service: String) -> ShellCommand {
+        let request = Shell.line(["clusvcadm", "-e", service])
+        let starts = "\(Shell.line(["clustat", "-x", "-s", service])) | grep -q 'state_str=\"start'"
+        let wait = "n=0; until \(starts); do n=$((n+1)); [ $n -lt \(startAttempts) ] || exit $status; sleep 1; done"
+        return ShellCommand("\(request) || { status=$?; \(wait); }", text: request)
+    }
+
     private var scripts: [String] {
         switch self {
-        case .claim, .write, .activate, .storage: return []
+        case .claim, .write, .activate, .storage, .enable: return []
         case .stopQuorumDisk: return QuorumDaemon.stop
         case .startQuorumDisk(let daemon): return daemon.start
         case .relocate(let service, let node): return [Shell.line(["clusvcadm", "-r", service, "-m", node])]
         case .disable(let service): return [Shell.line(["clusvcadm", "-d", service])]
-        case .enable(let service): return [Shell.line(["clusvcadm", "-e", service])]
         case .stop(let scripts, let generation, let lowersQuorum):
             let stops = scripts.reversed().flatMap { Self.stopping($0, generation, lowersQuorum: lowersQuorum) }
             return scripts.map { "chkconfig \($0.rawValue) off && ! ls /etc/rc[2-5].d/S??\($0.rawValue)" } + stops
