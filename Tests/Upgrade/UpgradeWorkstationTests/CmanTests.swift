@@ -72,6 +72,15 @@ import UpgradeDriver
         #expect(try shell.ask(write + [ShellCommand("cat \(path)")]).map(\.bytes) == [[], content])
     }
 
+    @Test func anAbortedRequestCountsOnlyIfRgmanagerStartsTheService() throws {
+        let script = ShellChange.enable(service: "service:db").commands(content: [])[0].script
+        let commands = ["starting", "started", "stopped", "failed"].map { state in
+            let clustat = "clustat() { echo '<group state_str=\"\(state)\"/>'; }"
+            return ShellCommand("sleep() { :; }; clusvcadm() { return 254; }; \(clustat); \(script)")
+        }
+        #expect(try shell.ask(commands).map(\.status) == [0, 0, 254, 254])
+    }
+
     @Test func probesTellStoppedFromUnknown() throws {
         let probes = try ClusterConfDocument(Self.conf, file: "").services.flatMap(\.resources).compactMap(\.probe)
         #expect(try shell.ask(probes.map { ShellCommand($0) }).map(\.status) == [7, 0, 127, 7, 7])
