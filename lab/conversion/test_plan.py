@@ -13,7 +13,7 @@ CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" exp
 """
 
 
-def node(role, device=None):
+def node(role: str | None, device: str | None = None) -> dict[str, str]:
     """DRBD and clvmd start at boot. LVM finds the group only with a `device`."""
     answer = f"echo {role}" if role else "exit 10"
     scripts = {
@@ -28,25 +28,25 @@ def node(role, device=None):
 
 
 class StorageTests(unittest.TestCase):
-    def plan(self, *nodes):
+    def plan(self, *nodes: dict[str, str]) -> tuple[int, str]:
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         path = work / "cluster.conf"
         path.write_text(CLUSTER_CONF)
         result = plan(Cluster(path), path, work / "nodes", nodes)
         return result.returncode, " ".join((result.stdout + result.stderr).split())
 
-    def test_two_primaries_move(self):
+    def test_two_primaries_move(self) -> None:
         status, text = self.plan(*[node("Primary/Primary", "/dev/drbd0")] * 2)
         self.assertEqual(status, 0, text)
         self.assertIn("DRBD's r0 has only one copy", text)
 
-    def test_a_group_with_one_primary_is_refused(self):
+    def test_a_group_with_one_primary_is_refused(self) -> None:
         for device in ("/dev/drbd0", "/dev/block/147:0"):
             status, text = self.plan(node("Primary/Secondary", device), node("Secondary/Primary"))
             self.assertEqual(status, 1, text)
             self.assertIn("san is on DRBD, but only one node can read it", text)
 
-    def test_an_unknown_role_is_refused(self):
+    def test_an_unknown_role_is_refused(self) -> None:
         status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)
         self.assertEqual(status, 1, text)
         self.assertIn("`drbdadm role` fails", text)
