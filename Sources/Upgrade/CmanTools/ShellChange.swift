@@ -48,8 +48,8 @@ package enum ShellChange: Codable, Sendable {
         }
     }
 
-    /// rgmanager starts a new service by itself, and aborts a request that arrives while it initialises that service.
-    /// The next gate checks the start.
+    /// rgmanager starts a new service automatically, and aborts a request that arrives while it initialises it.
+    /// RHEL 4's `clustat -x` ignores -s and lists all services, so only the next gate proves the start.
     private static func enabling(_ service: String) -> ShellCommand {
         let request = Shell.line(["clusvcadm", "-e", service])
         let starts = "\(Shell.line(["clustat", "-x", "-s", service])) | grep -q 'state_str=\"start'"
