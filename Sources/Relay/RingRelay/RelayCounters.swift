@@ -6,7 +6,7 @@ public struct RelayCounters: Sendable, Hashable {
     public var downgraded: UInt64 = 0
     /// Packets between upgraded nodes, which stay as they are.
     public var passedOn: UInt64 = 0
-    /// Packets that were dropped to wait for an earlier one, and will be retransmitted.
+    /// Packets that were dropped to wait for an earlier one, or because they would have made a ring form again.
     public var withheld: UInt64 = 0
     /// Packets that could not be used.
     public var refused: UInt64 = 0

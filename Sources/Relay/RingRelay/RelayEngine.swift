@@ -27,6 +27,7 @@ public struct RelayEngine: Sendable {
     private var rotation = TokenRotation()
     /// The node that received the daemon's last token.
     private var successor: UInt32?
+    private var newRing: NewRing?
     private var join = MemberJoin<Corosync3>()
     private var token = OrfToken<Corosync3>()
 
@@ -378,6 +379,7 @@ public struct RelayEngine: Sendable {
             start(token, from: source, into: &effects)
         }
         if isDeaf(at: now), mutes(datagram, to: node, at: now) { return counters.withheld += 1 }
+        if newRing?.hides(datagram, from: node, at: now) == true { return counters.withheld += 1 }
         if let path = neighbours.route(to: node) {
             counters.passedOn += 1
             // An old node's full packet that the daemon retransmits would need IP fragments in the relays' envelope.
@@ -469,6 +471,7 @@ public struct RelayEngine: Sendable {
             guard (try? token.visit(&reader)) != nil else { return .passOn }
             election.noteRing(token.ring.sequence)
             ring.note(token)
+            newRing = NewRing(token, at: now)
             return .passOn
         case .token:
             if ring.wantsSample(at: now), (try? self.token.visit(&reader)) != nil { ring.sample(self.token, at: now) }
