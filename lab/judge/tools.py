@@ -36,7 +36,7 @@ def parse_quorum(text: str) -> Quorum | None:
     # An id that corosync has made from an address ends with the node's number.
     rows = [
         (int(node) % 256, count, flags)
-        for node, count, flags in re.findall(r"^ +([1-9]\d*) +(\d+) +(\S+)", text, re.MULTILINE)
+        for node, count, flags in re.findall(r"^ +([1-9]\d*) +(\d+) +(\S*)", text, re.MULTILINE)
     ]
     figures = [fields.get(name, "") for name in ("Expected votes", "Total votes", "Quorum")]
     if not (rows and {"Ring ID", "Quorate"} <= fields.keys() and all(map(str.isdecimal, figures))):

@@ -488,6 +488,8 @@ class IndependenceTests(unittest.TestCase):
             parse_quorum(quorumtool([2], ring="1/12") + device), ("1/12", True, {1: 1, 2: 1}, {1}, 3, 1, 2)
         )
         self.assertEqual(parse_quorum(quorumtool([3], quorate=False)), ("1.d", False, {3: 1}, set(), 3, 1, 2))
+        # Until a ring has synchronised, corosync 2 lists a node that has left without its address.
+        self.assertEqual(parse_quorum(quorumtool([2]) + "         1          1 \n").members, {1, 2})
         self.assertIsNone(parse_quorum("Cannot initialize CMAP service"))
 
     def test_output_that_a_timeout_cut_off_is_no_answer_or_a_part_of_it(self):

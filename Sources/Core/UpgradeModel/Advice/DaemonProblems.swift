@@ -23,7 +23,7 @@ extension CorosyncState {
         } else if lacksVotes {
             let text =
                 """
-                a node has joined, but corosync has not received its votes: wait, \
+                a node has joined or left, but corosync has not finished counting the votes: wait, \
                 and check the network if that persists
                 """
             problems.append(Problem(.noProgress, text))

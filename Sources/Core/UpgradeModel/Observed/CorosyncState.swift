@@ -75,7 +75,7 @@ public struct CorosyncState: Codable, Sendable, Equatable {
         }
     }
 
-    /// Whether a member has joined whose votes corosync has not received: synchronisation is under way, or has stalled.
+    /// Whether corosync lists a member whose votes it does not count: synchronisation is under way, or has stalled.
     package var lacksVotes: Bool { quorum.map { $0.total < members.reduce(0) { $0 + UInt64($1.votes) } } ?? false }
 
     /// Whether the quorum device votes on every member; nil without one.
