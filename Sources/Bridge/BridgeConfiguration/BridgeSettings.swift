@@ -53,7 +53,8 @@ public struct BridgeSettings: Sendable {
     public var legacyInterface: String?
     /// Interface of the Totem side; nil when it follows from the addresses.
     public var totemInterface: String?
-    /// Interface of the second network of a redundant ring; nil when it follows from the addresses.
+    /// Interface of the second network of a redundant ring; nil when it follows from the addresses. With knet, the
+    /// proxies use the second link only if this is set.
     public var secondInterface: String?
     /// Addresses of all nodes of the ring on that network, by id; empty with one network.
     public var secondAddresses: [UInt32: IPAddress] = [:]

@@ -87,7 +87,10 @@ struct BridgeSettingsReader {
         result.legacyInterface = try legacy.text("interface")
         result.totemInterface = try totem.text("interface")
         result.secondInterface = try totem.text("secondInterface")
-        result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
+        // knet works without its second link, whose addresses the legacy nodes may hold, so that is used on request.
+        if corosyncConf.knet == nil || result.secondInterface != nil {
+            result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
+        }
         result.legacyGroup = try readGroup(legacy, clusterConf)
         result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: directory) }
         if let fencing = try root.section("fencing") {
@@ -240,12 +243,12 @@ struct BridgeSettingsReader {
         return further
     }
 
-    /// The nodes' addresses on the second network of a redundant ring.
+    /// The nodes' addresses on the second network of a redundant ring, or on knet's second link.
     private func readSecondAddresses(_ conf: CorosyncConf, besides nodes: [BridgeSettings.Node])
         throws(ConfigurationError) -> [UInt32:
         IPAddress]
     {
-        guard conf.knet == nil, conf.networks.count > 1 else { return [:] }
+        guard conf.networks.count > 1 else { return [:] }
         var taken = Set(nodes.flatMap { [$0.legacyAddress, $0.totemAddress] })
         var result: [UInt32: IPAddress] = [:]
         for node in conf.nodes {

@@ -94,6 +94,26 @@ import WireFormat
         #expect(error?.problem.contains(fault.part) == true, "\(error.map(String.init(describing:)) ?? "")")
     }
 
+    @Test func knetsSecondLinkIsUsedOnRequest() throws {
+        let conf = """
+            totem {
+              version: 2
+              cluster_name: alpha
+            }
+            nodelist {
+            \((1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\n\(Self.links(of: $0))\n}\n" }.joined())}
+            quorum {
+              provider: corosync_votequorum
+            }
+            """
+        #expect(try Self.read(corosyncConf: conf).secondAddresses.isEmpty)
+        let yaml = Self.yaml.replacing("interface: eth2", with: "interface: eth2, secondInterface: eth3")
+        let addresses = try Self.read(yaml: yaml, corosyncConf: conf).secondAddresses
+        #expect(addresses.mapValues { "\($0)" } == [1: "10.2.0.1", 2: "10.2.0.2"])
+    }
+
+    private static func links(of node: Int) -> String { "ring0_addr: 10.1.0.\(node)\nring1_addr: 10.2.0.\(node)" }
+
     @Test func corosyncConfIsThatOfTheDialect() throws {
         let yaml = Self.yaml.replacing("interface: eth2", with: "interface: eth2, dialect: corosync-2")
         let conf = Self.corosyncConf.replacing("transport: udpu", with: "transport: udpu\n  secauth: off")

@@ -211,6 +211,41 @@ struct BridgeInteropTests {
         cluster.expectEverybodySees([1, 2, 3, 4], "node 2 has moved")
     }
 
+    /// Either of knet's links fails, and the only upgraded node keeps the proxies' votes and messages.
+    @Test(.enabled(if: MixedCluster.transports.contains("knet"))) func twoKnetLinks() throws {
+        let cluster = try MixedCluster(nodes: [1, 2, 3], transport: "knet", redundancy: "passive")
+        defer { cluster.end() }
+        try cluster.form(legacy: [1, 2], corosync: [3])
+        cluster.expectHealth(of: [1, 2, 3], "formed")
+        let one = try #require(cluster.legacy[1])
+        let daemon = try #require(cluster.corosync[3])
+        let client = try cluster.client(3, group: "cman.13")
+        #expect(waitUntil { client.members(of: "cman.13").contains(1) })
+        for link in [0, 1] {
+            let bothAreUp = waitUntil {
+                [1, 2].allSatisfy { proxy in
+                    let lines = cluster.bridge?.log.filter { $0.contains("from the proxy of node \(proxy)") } ?? []
+                    return [0, 1].allSatisfy { link in
+                        lines.last { $0.contains("link \(link)") }?.contains("is up") == true
+                    }
+                } && KnetLinks(daemon.log).faulty.isEmpty
+            }
+            #expect(bothAreUp, "a link is down:\n\(cluster.report())")
+            try cluster.testbed.drop("ip saddr 10.\(77 + link).2.0/24")
+            #expect(waitUntil { KnetLinks(daemon.log).faulty == [link] }, "\(cluster.report())")
+            try one.send("bulk1-\(link + 1)", port: 13)
+            let arrived = waitUntil { client.deliveries.count > link }
+            #expect(arrived, "no message crosses without link \(link):\n\(cluster.report())")
+            cluster.expectEverybodySees([1, 2, 3], "link \(link) is down")
+            try cluster.testbed.heal()
+        }
+        #expect(numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == [1, 2])
+        // The node takes over both addresses of its proxy.
+        try cluster.endLegacy(2) { try $0.leave() }
+        try cluster.startCorosync(2)
+        cluster.expectEverybodySees([1, 2, 3], "node 2 has moved")
+    }
+
     /// The ring gains a node that the legacy cluster does not list. The bridge keeps running, and creates no proxy for
     /// it.
     @Test func aNodeIsAddedToTheRing() throws {

@@ -32,7 +32,7 @@ final class MixedCluster {
     /// Nodes that only corosync.conf has.
     private var furtherNodes: [UInt32] = []
     private let transport: String
-    /// `rrp_mode` of a ring that has 10.78.2.N, too.
+    /// `rrp_mode`, or knet's `link_mode`, of a ring that has 10.78.2.N, too.
     private let redundancy: String?
     private let pace: Pace
     private var hosts: [UInt32: Testbed.Host] = [:]
@@ -191,7 +191,7 @@ final class MixedCluster {
                 cluster_name: \(Self.name)
                 transport: \(transport)
                 token_coefficient: 0
-                \(redundancy.map { "rrp_mode: \($0)\n\(interfaces.joined())" } ?? "")
+                \(redundancy.map { isOld ? "rrp_mode: \($0)\n\(interfaces.joined())" : "link_mode: \($0)" } ?? "")
                 \(isOld ? "crypto_cipher: none\n    crypto_hash: none" : "")
             }
             nodelist {

@@ -51,12 +51,13 @@ extension BridgeSettings {
         let generation = corosyncConf.generation
         var totem = BridgeEngineConfiguration.Totem(nodes: nodes.count, generation: generation)
         totem.furtherNodes = furtherNodes
-        totem.secondAddresses = secondAddresses
+        // knet hides its links from the processors.
+        totem.secondAddresses = corosyncConf.knet == nil ? secondAddresses : [:]
         totem.timers = corosyncConf.timers
         totem.networkMTU = generation.networkMTU(
             ofPackets: corosyncConf.networkMTU,
             family: nodes.first?.totemAddress.family ?? .ipv4,
-            networks: secondAddresses.isEmpty ? 1 : 2,
+            networks: totem.secondAddresses.isEmpty ? 1 : 2,
             envelope: totemSecurity?.scheme.largestOverhead ?? 0
         )
         totem.configurationVersion = corosyncConf.configVersion == 0 ? nil : corosyncConf.configVersion

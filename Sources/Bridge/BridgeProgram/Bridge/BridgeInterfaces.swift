@@ -14,7 +14,7 @@ extension BridgeSettings {
         )
     }
 
-    /// The interface of a redundant ring's second network; nil if there is only one network.
+    /// The interface of a redundant ring's second network, or of knet's second link; nil if the proxies use only one.
     func interfaceOfSecondNetwork() throws -> NetworkInterface? {
         secondAddresses.isEmpty
             ? nil : try interface(named: secondInterface, of: Array(secondAddresses.values), "totem.secondInterface")

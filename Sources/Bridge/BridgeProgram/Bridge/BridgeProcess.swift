@@ -190,8 +190,8 @@ public struct BridgeProcess: LoopParticipant {
 
     private mutating func begin() throws(SystemCallError) {
         let now = MonotonicClock.now()
-        if settings.corosyncConf.knet?.links.count ?? 1 > 1 {
-            logger.info("proxies use only the first link; native members keep using all links between themselves")
+        if let links = settings.corosyncConf.knet?.links.count, links > 1, settings.secondAddresses.isEmpty {
+            logger.notice("proxies use only the first of \(links) links: set totem.secondInterface to add the second")
         }
         let inUse = try addressesInUse()
         logger.info(

@@ -41,8 +41,11 @@ final class BridgeSockets {
     private let envelopes: RingEnvelopes?
     /// The Totem proxies' transport, if the ring uses knet.
     private let knet: KnetProxies?
-    /// The second network of a redundant ring.
-    let second: SecondNetwork?
+    /// Nil if the Totem proxies use only one network.
+    let secondAddresses: SecondAddresses?
+    private let secondPort: UInt16?
+    /// The sockets on the second network of a redundant ring; nil with knet.
+    private let second: SecondNetwork?
     /// With two networks, the node to which each Totem proxy sends the token.
     private var successors: [UInt32: UInt32] = [:]
     private var proxies = PerSide<[UInt32: DatagramSocket]>(both: [:])
@@ -60,6 +63,8 @@ final class BridgeSockets {
     private static let legacyGroupToken = EventLoop.Token(rawValue: 1)
     private static let totemGroupToken = EventLoop.Token(rawValue: 2)
     private static let firstProxyToken: UInt64 = 1 << 16
+    /// The number of a knet link is in the token of its socket, above the node and the side.
+    private static let linkShift: UInt64 = 40
 
     /// Opens the group sockets of `settings`.
     init(
@@ -74,7 +79,14 @@ final class BridgeSockets {
         self.registry = registry
         self.recorder = recorder
         legacyGroup = try settings.openLegacyGroup(on: legacyInterface)
-        second = try SecondNetwork(settings, registry: registry, recorder: recorder)
+        secondAddresses = try SecondAddresses(settings)
+        let secondNetwork = settings.corosyncConf.networks.dropFirst().first
+        secondPort = secondNetwork?.port
+        if let secondAddresses, let secondNetwork, settings.corosyncConf.knet == nil {
+            second = try SecondNetwork(secondNetwork, secondAddresses, registry: registry, recorder: recorder)
+        } else {
+            second = nil
+        }
         hops = settings.corosyncConf.hops
         knet = settings.corosyncConf.knet.map {
             KnetProxies($0, settings.totemSecurity, recorder: recorder, logger: logger)
@@ -107,7 +119,12 @@ final class BridgeSockets {
         for node in furtherNodes.keys { endpoints.totem[node] = nil }
         furtherNodes = nodes
         for (node, address) in nodes { endpoints.totem[node] = Endpoint(address, totemPort) }
-        knet?.setEndpoints(endpoints.totem)
+        knet?.setLinks(Dictionary(uniqueKeysWithValues: endpoints.totem.map { ($0, [$1] + secondLink(of: $0)) }))
+    }
+
+    private func secondLink(of node: UInt32) -> [Endpoint] {
+        guard let address = secondAddresses?.byNode[node], let secondPort else { return [] }
+        return [Endpoint(address, secondPort)]
     }
 
     /// The latest send error, with its target; nil if there has been none.
@@ -133,8 +150,8 @@ final class BridgeSockets {
     func addresses(of node: UInt32, on side: SideID) -> [(address: IPAddress, interface: NetworkInterface)] {
         guard let first = endpoints[side][node]?.address else { return [] }
         guard side == .totem else { return [(first, legacyInterface)] }
-        guard let second, let other = second.addresses[node] else { return [(first, totemInterface)] }
-        return [(first, totemInterface), (other, second.interface)]
+        guard let secondAddresses, let other = secondAddresses.byNode[node] else { return [(first, totemInterface)] }
+        return [(first, totemInterface), (other, secondAddresses.interface)]
     }
 
     /// The node and side to which `address` belongs.
@@ -142,7 +159,7 @@ final class BridgeSockets {
         for side in SideID.allCases {
             if let node = endpoints[side].first(where: { $0.value.address == address })?.key { return (node, side) }
         }
-        return second?.owners[address].map { ($0, .totem) }
+        return secondAddresses?.owners[address].map { ($0, .totem) }
     }
 
     // MARK: Proxies
@@ -150,7 +167,9 @@ final class BridgeSockets {
     /// Opens the socket of the proxy of `node` on `side`. Its address must already be configured.
     func open(_ node: UInt32, on side: SideID) throws {
         guard endpoint(ofProxy: node, on: side) == nil, let endpoint = endpoints[side][node] else { return }
-        if side == .totem, let knet { return try knet.open(node, watching: Self.token(node, side), with: registry) }
+        if side == .totem, let knet {
+            return try knet.open(node, with: registry) { Self.token(node, side, link: $0) }
+        }
         let socket = try DatagramSocket.node(
             at: endpoint,
             on: side == .legacy ? legacyInterface : totemInterface,
@@ -180,8 +199,9 @@ final class BridgeSockets {
         return knet.has(node) ? endpoints.totem[node] : nil
     }
 
-    private static func token(_ node: UInt32, _ side: SideID) -> EventLoop.Token {
-        EventLoop.Token(rawValue: firstProxyToken + UInt64(node) << 1 + UInt64(side.rawValue))
+    private static func token(_ node: UInt32, _ side: SideID, link: Int = 0) -> EventLoop.Token {
+        let socket = UInt64(link) << linkShift + UInt64(node) << 1 + UInt64(side.rawValue)
+        return EventLoop.Token(rawValue: firstProxyToken + socket)
     }
 
     // MARK: Receiving
@@ -209,7 +229,8 @@ final class BridgeSockets {
             }
             let node = UInt32(truncatingIfNeeded: (token.rawValue - Self.firstProxyToken) >> 1)
             if side == .totem, let knet {
-                knet.receive(node, at: now) { dispatch($0, from: $1, .proxy(node, side: side), body) }
+                let link = Int(token.rawValue >> Self.linkShift)
+                knet.receive(node, link: link, at: now) { dispatch($0, from: $1, .proxy(node, side: side), body) }
             } else if let socket = proxies[side][node] {
                 receive(from: socket, .proxy(node, side: side), at: now, refused, body)
             }
@@ -251,7 +272,7 @@ final class BridgeSockets {
         _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
     ) {
         second?.receive(token) { datagram, source, proxy in
-            let sender = second?.owners[source.address].flatMap { endpoints.totem[$0] } ?? source
+            let sender = secondAddresses?.owners[source.address].flatMap { endpoints.totem[$0] } ?? source
             guard let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) else {
                 return refused(datagram, sender)
             }

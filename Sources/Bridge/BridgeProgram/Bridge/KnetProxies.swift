@@ -8,8 +8,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A bridge's Totem proxies as knet hosts, each with one link to every native member. Packets between proxies bypass
-/// knet (`HandOver`).
+/// A bridge's Totem proxies as knet hosts, each with one or two links to every native member. Packets between proxies
+/// bypass knet (`HandOver`).
 final class KnetProxies {
     private let settings: KnetSettings
     private let security: RingSecurity?
@@ -17,8 +17,8 @@ final class KnetProxies {
     private let recorder: PacketRecorder?
     private let buffers = KnetPacketBuffers()
     private var hosts: [UInt32: KnetHost] = [:]
-    /// Every node of the ring, proxies included.
-    private var endpoints: [UInt32: Endpoint] = [:]
+    /// The ends of the links of every node of the ring, proxies included. The processors know a node by its first.
+    private var links: [UInt32: [Endpoint]] = [:]
     private var owners: [IPAddress: UInt32] = [:]
     /// When the last datagram of each node arrived. A node that does not hear the bridge sends only pings.
     private(set) var lastDatagrams: [UInt32: Instant] = [:]
@@ -54,16 +54,16 @@ final class KnetProxies {
         return next
     }
 
-    /// Replaces the endpoints of the ring's nodes.
-    func setEndpoints(_ endpoints: [UInt32: Endpoint]) {
-        self.endpoints = endpoints
-        owners = Dictionary(endpoints.map { ($0.value.address, $0.key) }, uniquingKeysWith: min)
+    /// Replaces the links of the ring's nodes.
+    func setLinks(_ links: [UInt32: [Endpoint]]) {
+        self.links = links
+        owners = Dictionary(links.flatMap { node, ends in ends.map { ($0.address, node) } }, uniquingKeysWith: min)
         setPeers()
     }
 
     private func peers(besides proxies: some Collection<UInt32>) -> [KnetConfiguration.Peer] {
-        endpoints.filter { !proxies.contains($0.key) }.sorted { $0.key < $1.key }
-            .map { KnetConfiguration.Peer(id: UInt16(truncatingIfNeeded: $0.key), links: [$0.value]) }
+        links.filter { !proxies.contains($0.key) }.sorted { $0.key < $1.key }
+            .map { KnetConfiguration.Peer(id: UInt16(truncatingIfNeeded: $0.key), links: $0.value) }
     }
 
     private func setPeers() {
@@ -77,27 +77,27 @@ final class KnetProxies {
         }
     }
 
-    /// Opens the socket of the proxy of `node`.
-    func open(_ node: UInt32, watching token: EventLoop.Token, with registry: EventLoop.Registry) throws {
-        guard let endpoint = endpoints[node] else { return }
+    /// Opens the sockets of the proxy of `node`, and watches each under the token for its link's number.
+    func open(_ node: UInt32, with registry: EventLoop.Registry, as token: (Int) -> EventLoop.Token) throws {
+        guard let ends = links[node] else { return }
         let natives = peers(besides: Array(hosts.keys) + [node])
         let host = try KnetHost(
             node,
-            at: [endpoint],
+            at: ends,
             peers: natives,
             settings,
             security,
             in: buffers,
             recorder: recorder
         )
-        try host.watch(with: registry) { _ in token }
+        try host.watch(with: registry, as: token)
         // After a takeover, the ring has no quorum until the links are up.
         host.hastenLinks(at: MonotonicClock.now())
         hosts[node] = host
         setPeers()
     }
 
-    /// Closes the socket of the proxy of `node`, so that the real node can take over its identity.
+    /// Closes the sockets of the proxy of `node`, so that the real node can take over its identity.
     func close(_ node: UInt32) {
         hosts[node]?.handOver(at: MonotonicClock.now())
         hosts[node] = nil
@@ -105,11 +105,11 @@ final class KnetProxies {
     }
 
     /// Reads the pending datagrams of the proxy of `node`, and calls `body` with each Totem packet and its sender.
-    func receive(_ node: UInt32, at now: Instant, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
+    func receive(_ node: UInt32, link: Int, at now: Instant, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
         func heard(_ source: Endpoint) {
             if let sender = owners[source.address] { lastDatagrams[sender] = now }
         }
-        hosts[node]?.receive(0, at: now, heard: heard) { handle($0, $1, of: node, at: now, body) }
+        hosts[node]?.receive(link, at: now, heard: heard) { handle($0, $1, of: node, at: now, body) }
     }
 
     /// Runs the timers that are due.
@@ -128,9 +128,11 @@ final class KnetProxies {
         _ body: (UnsafeRawBufferPointer, Endpoint) -> Void
     ) {
         switch event {
-        case .received(_, let sender): if let source = endpoints[UInt32(sender)] { body(packet, source) }
-        case .linkUp(let peer, _): logger.info("knet: link from the proxy of node \(node) to node \(peer) is up")
-        case .linkDown(let peer, _): logger.info("knet: link from the proxy of node \(node) to node \(peer) is down")
+        case .received(_, let sender): if let source = links[UInt32(sender)]?.first { body(packet, source) }
+        case .linkUp(let peer, let link):
+            logger.info("knet: link \(link) from the proxy of node \(node) to node \(peer) is up")
+        case .linkDown(let peer, let link):
+            logger.info("knet: link \(link) from the proxy of node \(node) to node \(peer) is down")
         case .packetSize(let size, let peer, _):
             logger.debug("knet: packets from the proxy of node \(node) to node \(peer) carry \(size) bytes")
         case .compressed: break

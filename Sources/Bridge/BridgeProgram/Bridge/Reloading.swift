@@ -64,9 +64,9 @@ extension BridgeProcess {
             // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
             settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
+            sockets.secondAddresses?.add(new.secondAddresses)
+            settings.secondAddresses = sockets.secondAddresses?.byNode ?? [:]
             sockets.setFurtherNodes(settings.furtherNodes)
-            sockets.second?.add(new.secondAddresses)
-            settings.secondAddresses = sockets.second?.addresses ?? [:]
             machine.engine.reconfigure(settings.totemSettings, at: now, into: &effects)
         } catch {
             logger.error("reload failed, keeping the current configuration: \(error)")

@@ -1,4 +1,3 @@
-import BridgeConfiguration
 import ClusterTransport
 import Configuration
 import LinuxRuntime
@@ -10,7 +9,7 @@ import WireFormat
 /// the first. Proxies therefore need no per-network state, which they could not maintain while they communicate in
 /// memory.
 final class SecondNetwork {
-    let interface: NetworkInterface
+    private let addresses: SecondAddresses
     private let network: TotemNetwork
     private let registry: EventLoop.Registry
     private let recorder: PacketRecorder?
@@ -23,10 +22,6 @@ final class SecondNetwork {
     /// The count of refused datagrams when the group was last rejoined.
     private var knownFailures: UInt64 = 0
 
-    /// The address of every node.
-    private(set) var addresses: [UInt32: IPAddress] = [:]
-    /// The node of every address.
-    private(set) var owners: [IPAddress: UInt32] = [:]
     /// Datagrams received.
     private(set) var received: UInt64 = 0
     /// Datagrams that the kernel accepted.
@@ -40,35 +35,27 @@ final class SecondNetwork {
     private static let groupToken = EventLoop.Token(rawValue: 4)
     private static let firstProxyToken: UInt64 = 1 << 40
 
-    /// Opens the group's socket; nil for a ring with one network.
-    init?(_ settings: BridgeSettings, registry: EventLoop.Registry, recorder: PacketRecorder?) throws {
-        guard let interface = try settings.interfaceOfSecondNetwork() else { return nil }
-        let network = settings.corosyncConf.networks[1]
-        self.interface = interface
+    /// Opens the group's socket.
+    init(_ network: TotemNetwork, _ addresses: SecondAddresses, registry: EventLoop.Registry, recorder: PacketRecorder?)
+        throws
+    {
+        let interface = addresses.interface
+        self.addresses = addresses
         self.network = network
         self.registry = registry
         self.recorder = recorder
         group = try network.group.map { try DatagramSocket.receivingGroup(Endpoint($0, network.port), on: interface) }
         if let group { try registry.watch(group.descriptor, as: Self.groupToken) }
-        add(settings.secondAddresses)
-    }
-
-    /// Adds the addresses of new nodes.
-    func add(_ nodes: [UInt32: IPAddress]) {
-        for (node, address) in nodes where addresses[node] == nil {
-            addresses[node] = address
-            owners[address] = node
-        }
     }
 
     /// Opens the socket of the proxy of `node`. Its address must already be configured.
     func open(_ node: UInt32) throws {
-        guard let address = addresses[node] else { return }
+        guard let address = addresses.byNode[node] else { return }
         let socket = try DatagramSocket.node(
             at: Endpoint(address, network.port),
-            on: interface,
+            on: addresses.interface,
             hops: network.hops,
-            loops: interface.isLoopback
+            loops: addresses.interface.isLoopback
         )
         try registry.watch(socket.descriptor, as: EventLoop.Token(rawValue: Self.firstProxyToken + UInt64(node)))
         proxies[node] = socket
@@ -95,7 +82,7 @@ final class SecondNetwork {
         received += UInt64(incoming.count)
         for index in 0..<incoming.count {
             let source = incoming.source(index)
-            if let node = owners[source.address], proxies[node] != nil { continue }
+            if let node = addresses.owners[source.address], proxies[node] != nil { continue }
             recorder?.received(incoming.bytes(index), from: source, at: socket.local)
             body(incoming.bytes(index), source, proxy)
         }
@@ -103,7 +90,9 @@ final class SecondNetwork {
 
     /// Queues a datagram of `proxy` for `node`, or for the group if that is nil. It is sent no later than `flush`.
     func send(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, to node: UInt32?) {
-        guard let socket = proxies[proxy], let address = node.map({ addresses[$0] }) ?? network.group else { return }
+        guard let socket = proxies[proxy], let address = node.map({ addresses.byNode[$0] }) ?? network.group else {
+            return
+        }
         if sender !== socket {
             flush()
             sender = socket
