@@ -49,10 +49,11 @@ package enum ShellChange: Codable, Sendable {
     }
 
     /// rgmanager starts a new service automatically, and aborts a request that arrives while it initialises it.
-    /// RHEL 4's `clustat -x` ignores -s and lists all services, so only the next gate proves the start.
+    /// RHEL 4's `clustat -x` ignores -s, and lists all services.
     private static func enabling(_ service: String) -> ShellCommand {
         let request = Shell.line(["clusvcadm", "-e", service])
-        let starts = "\(Shell.line(["clustat", "-x", "-s", service])) | grep -q 'state_str=\"start'"
+        let entry = Shell.line(["grep", "-F", "<group name=\"\(service)\""])
+        let starts = "\(Shell.line(["clustat", "-x", "-s", service])) | \(entry) | grep -q 'state_str=\"start'"
         let wait = "n=0; until \(starts); do n=$((n+1)); [ $n -lt \(startAttempts) ] || exit $status; sleep 1; done"
         return ShellCommand("\(request) || { status=$?; \(wait); }", text: request)
     }

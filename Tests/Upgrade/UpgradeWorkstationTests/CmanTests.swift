@@ -75,7 +75,11 @@ import UpgradeDriver
     @Test func anAbortedRequestCountsOnlyIfRgmanagerStartsTheService() throws {
         let script = ShellChange.enable(service: "service:db").commands(content: [])[0].script
         let commands = ["starting", "started", "stopped", "failed"].map { state in
-            let clustat = "clustat() { echo '<group state_str=\"\(state)\"/>'; }"
+            // As on RHEL 4, the answer has the other services too.
+            let lines = [("service:db2", "started"), ("service:db", state)].map { name, state in
+                "echo '    <group name=\"\(name)\" state_str=\"\(state)\"/>'"
+            }
+            let clustat = "clustat() { \(lines.joined(separator: "; ")); }"
             return ShellCommand("sleep() { :; }; clusvcadm() { return 254; }; \(clustat); \(script)")
         }
         #expect(try shell.ask(commands).map(\.status) == [0, 0, 254, 254])

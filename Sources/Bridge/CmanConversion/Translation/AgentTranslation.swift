@@ -195,7 +195,8 @@ struct AgentTranslation {
         note(
             .task,
             "glibc 2.28 has changed the sort order, which corrupts text indexes; "
-                + "unless the databases have the collation C, run REINDEX after the move, before clients write"
+                + "unless the databases have the collation C, stop their clients before the handover, "
+                + "and run REINDEX before you start them again"
         )
         return Result(
             .heartbeat("pgsql"),

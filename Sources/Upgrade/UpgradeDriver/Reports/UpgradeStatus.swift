@@ -41,12 +41,16 @@ package struct UpgradeStatus: Encodable, Sendable {
             let state = node.state + (node.step.map { " (\($0.rawValue))" } ?? "")
             return [node.name, state] + [node.release, node.corosync, node.pacemaker].map { $0 ?? "-" }
         }
+        // The nodes of a plan that has ended are not asked for their versions.
+        let nodeTable = ([["node", "state", "release", "corosync", "Pacemaker"]] + nodeRows).map {
+            hasEnded ? Array($0.prefix(2)) : $0
+        }
         let blocks = [
             outages.map { "\($0.text.visible)." },
             serviceLines,
             remarks(clock: clock).map(\.visible),
             ["Cluster \(cluster.visible), method \(method.rawValue)"],
-            TextTable.lines([["node", "state", "release", "corosync", "Pacemaker"]] + nodeRows),
+            TextTable.lines(nodeTable),
             stepLines(clock: clock),
         ]
         return blocks.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") + "\n" }.joined(separator: "\n")
