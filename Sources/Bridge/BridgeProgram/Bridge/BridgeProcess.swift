@@ -73,7 +73,7 @@ public struct BridgeProcess: LoopParticipant {
     private var isInterrupted = false
     private var input = LineInput()
 
-    private static let inputToken = EventLoop.Token(rawValue: 3)
+    private static let inputToken = BridgeToken.input.token
     private static let firstAddressToken: UInt64 = 1 << 48
     /// The timeout for a clean stop, including the draining of queues. A ring with cman may have to lose its token
     /// first.

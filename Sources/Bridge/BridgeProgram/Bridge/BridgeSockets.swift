@@ -60,8 +60,8 @@ final class BridgeSockets {
     /// The count of refused datagrams when all groups were last rejoined.
     private var knownFailures: UInt64 = 0
 
-    private static let legacyGroupToken = EventLoop.Token(rawValue: 1)
-    private static let totemGroupToken = EventLoop.Token(rawValue: 2)
+    private static let legacyGroupToken = BridgeToken.legacyGroup.token
+    private static let totemGroupToken = BridgeToken.totemGroup.token
     private static let firstProxyToken: UInt64 = 1 << 16
     /// The number of a knet link is in the token of its socket, above the node and the side.
     private static let linkShift: UInt64 = 40

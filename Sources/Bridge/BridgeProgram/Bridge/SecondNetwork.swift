@@ -31,8 +31,7 @@ final class SecondNetwork {
     /// The latest send error.
     var lastError: SystemCallError? { outgoing.lastError }
 
-    // Multicasts are read before tokens, of whichever network.
-    private static let groupToken = EventLoop.Token(rawValue: 4)
+    private static let groupToken = BridgeToken.secondGroup.token
     private static let firstProxyToken: UInt64 = 1 << 40
 
     /// Opens the group's socket.

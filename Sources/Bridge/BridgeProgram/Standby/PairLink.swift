@@ -6,7 +6,7 @@ import WireFormat
 
 /// The socket over which two bridges exchange heartbeats.
 final class PairLink {
-    static let token = EventLoop.Token(rawValue: 4)
+    static let token = BridgeToken.pairLink.token
 
     /// When a datagram from the other host last failed authentication.
     private(set) var lastRefusal: Instant?
