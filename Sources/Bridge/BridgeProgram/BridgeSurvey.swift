@@ -80,19 +80,20 @@ public struct BridgeSurvey {
     /// Checks that the ring addresses are free for the proxies.
     private func freeAddresses() throws -> [Finding] {
         let subject = "totem addresses"
-        var networks = [(legacyNodes.map(\.totemAddress), interfaces.totem)]
+        var networks = [(legacyNodes.map(\.totemAddress), interfaces.totem, settings.corosyncConf.port)]
         if let second = try settings.interfaceOfSecondNetwork() {
-            networks.append((legacyNodes.compactMap { settings.secondAddresses[$0.id] }, second))
+            let addresses = legacyNodes.compactMap { settings.secondAddresses[$0.id] }
+            networks.append((addresses, second, settings.corosyncConf.networks[1].port))
         }
         let local = try NetworkInterface.localAddresses()
         let taken = "run only one bridge, and assign this address to its node only when you upgrade the node"
         var results: [Finding] = []
-        for (addresses, interface) in networks {
+        for (addresses, interface, port) in networks {
             let holders = try AddressSurvey.holders(of: addresses, on: interface) ?? [:]
             for address in addresses {
                 if let holder = holders[address]?.first {
                     results.append(.fail("another host (\(holder)) has \(address)", remedy: taken, about: subject))
-                } else if PortWatch(Endpoint(address, settings.corosyncConf.port)).isTaken {
+                } else if PortWatch(Endpoint(address, port)).isTaken {
                     results.append(.fail("a process of this host uses \(address)", remedy: taken, about: subject))
                 } else if !settings.manageAddresses, settings.addressHook == nil, !address.isLoopback,
                     !local.contains(address)

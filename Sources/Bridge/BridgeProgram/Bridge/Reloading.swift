@@ -47,7 +47,10 @@ extension BridgeProcess {
             let new = try result.get()
             settings.corosyncConf = new.corosyncConf
             settings.totemClusterConf = new.totemClusterConf
-            if new.nodes != settings.nodes {
+            let hasOtherLinks = settings.nodes.contains {
+                new.secondAddresses[$0.id] != settings.secondAddresses[$0.id]
+            }
+            if new.nodes != settings.nodes || hasOtherLinks {
                 logger.error(
                     "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
                 )

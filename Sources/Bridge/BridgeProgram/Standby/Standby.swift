@@ -204,8 +204,11 @@ extension StandbyRules {
             "\($0.id) \($0.name) \($0.legacyAddress) \($0.totemAddress) \($0.legacyVotes)"
         }
         let ports = settings.ports.map { "\($0.number) \($0.group) \($0.mapping)" }
+        // Otherwise a takeover could drop knet's second link. Without it, the hash is that of earlier releases.
+        let links =
+            settings.corosyncConf.knet == nil ? [] : settings.nodes.compactMap { settings.secondAddresses[$0.id] }
         // FNV-1a, which detects mistakes. The heartbeat is authenticated anyway.
-        files = (nodes + ports).joined(separator: "\n").utf8.reduce(0xCBF2_9CE4_8422_2325) {
+        files = (nodes + ports + links.map { "\($0)" }).joined(separator: "\n").utf8.reduce(0xCBF2_9CE4_8422_2325) {
             ($0 ^ UInt64($1)) &* 0x100_0000_01B3
         }
     }

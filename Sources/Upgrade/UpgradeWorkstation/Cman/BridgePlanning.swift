@@ -20,6 +20,10 @@ extension MigrationPlanner {
         _ = try YAMLSection(text: text, file: path(of: .bridge))
         guard let root = try YAMLNode.document(text) else { return }
         var settings = YAMLValue(root)
+        if root["totem"]?["secondInterface"] != nil, ring.networks.count > 1 {
+            let summary = "bridge.yaml gives the proxies a second link, but the driver moves only ring0_addr to a node"
+            planner.fail("addresses", summary, remedy: "remove totem.secondInterface")
+        }
         // The new systems may have other names for their interfaces.
         planAddresses(ring, interface: request.migration.bridgeHost == nil ? root["totem"]?["interface"]?.text : nil)
         guard !planner.hasFailed, let old = migration.nodes[plan.order[0]]?.oldAddress,
