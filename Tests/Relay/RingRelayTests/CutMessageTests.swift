@@ -95,6 +95,13 @@ import WireFormat
         #expect(try (old + padding).withUnsafeBytes { try both.upgrade($0) } == exact)
     }
 
+    @Test func aPaddedPacketOfCorosync3TranslatesBothWays() throws {
+        var both = BothWays(nodes: Self.nodes)
+        let exact = try Self.packet(0, [try Self.messages()[1]])
+        let old = try #require(try (exact + [0, 0]).withUnsafeBytes { try both.downgrade($0) })
+        #expect(try old.withUnsafeBytes { try both.upgrade($0) } == exact)
+    }
+
     @Test func aRestWaitsForTheBeginningThatWasLost() throws {
         let message = try Self.messages()[1]
         let first = try Self.packet(0, [[1, 2, 3]])

@@ -38,9 +38,9 @@ struct GroupPackets: Sendable {
         _ names: inout NameTable
     ) throws -> Outcome {
         var reader = WireReader(packet, byteOrder: byteOrder)
-        let generation: TotemGeneration = form == .addressed ? .corosync2 : .corosync3
-        // Leave anything that is not a totempg packet for the receivers to reject.
-        guard (try? header.visit(&reader)) != nil, header.lengthsAreSound(in: generation) else { return .same }
+        // Leave anything that is not a totempg packet for the receivers to reject. Both directions must agree on
+        // that, or an old node's retransmission of a packet that has passed unchanged would be refused.
+        guard (try? header.visit(&reader)) != nil, header.lengthsAreSound(in: .corosync2) else { return .same }
         var end = SenderTrace.End.ordinary
         var changes: [(index: Int, bytes: [UInt8])] = []
         var start = header.data.start
