@@ -109,6 +109,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case delayRelay(Int, isKilled: Bool)
         /// The routing rules that redirect an upgraded node's packets to its relay are removed.
         case loseRules(Int)
+        /// The relay of a node hangs, and the guard's stand-in takes its place.
+        case hangRelay(Int)
         /// The relay of an upgraded node dies permanently.
         case loseRelay(Int)
         /// A node leaves cleanly.
@@ -162,7 +164,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .freeze: true
             case .lose(let percent): percent > 5
-            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal,
+            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .hangRelay, .loseRelay, .leave, .kill, .part,
+                .heal,
                 .fail, .restoreLink,
                 .burst,
                 .expect,
@@ -279,7 +282,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .start(let node):
                 if touched.insert(node).inserted { late.insert(node) }
             case .change(let node, _), .replaceRelay(let node), .delayRelay(let node, _), .loseRules(let node),
-                .loseRelay(let node),
+                .hangRelay(let node), .loseRelay(let node),
                 .leave(let node),
                 .kill(let node),
                 .freeze(let node, _):

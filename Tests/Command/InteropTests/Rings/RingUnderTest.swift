@@ -86,6 +86,7 @@ final class RingUnderTest {
         case .replaceRelay(let node): try (members[node] as? UpgradedMember)?.replaceRelay()
         case .delayRelay(let node, let isKilled): try (members[node] as? UpgradedMember)?.delayRelay(isKilled: isKilled)
         case .loseRules(let node): try (members[node] as? UpgradedMember)?.loseRules()
+        case .hangRelay(let node): (members[node] as? UpgradedMember)?.hangRelay()
         case .loseRelay(let node): retire(node) { ($0 as? UpgradedMember)?.loseRelay() }
         case .leave(let node): retire(node) { $0.leave() }
         case .kill(let node): retire(node) { $0.kill() }

@@ -12,7 +12,8 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
     case wayBack = "way back"
     /// An old and an upgraded node die and come back, while half are upgraded.
     case kill = "upgrade with kills"
-    /// Half of the nodes. Then relays die, and restart immediately or never, and their routing rules are removed.
+    /// Half of the nodes. Then relays die and restart, and lose their routing rules. One hangs, and its stand-in dies
+    /// for good.
     case relays = "upgrade with failing relays"
     /// One node. Its relay then returns slowly, once after a crash and once after a stall.
     case slowRelay = "upgrade with a slow relay"
@@ -41,7 +42,7 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
                 + upgrade(all.filter { !later.contains($0) })
         case .relays:
             return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [
-                .loseRelay(nodes), .start(nodes),
+                .hangRelay(nodes), .loseRelay(nodes), .start(nodes),
             ]
         case .slowRelay: return upgrade([nodes]) + [true, false].map { .delayRelay(nodes, isKilled: $0) }
         case .half: return upgrade([nodes / 2])

@@ -1,5 +1,6 @@
 import Compat
 import Foundation
+import Laboratory
 import LaboratorySupport
 
 /// A real corosync 3 behind a relay, with the guard that watches it.
@@ -95,8 +96,35 @@ final class UpgradedMember: RingMember {
 
     /// Kills the relay and restarts it immediately, as systemd does.
     func replaceRelay() throws {
-        relays.last?.killAndWait()
-        relays.append(try startRelay())
+        try withoutStandIns {
+            killRelays()
+            relays.append(try startRelay())
+            // It carries packets before it is ready, and until then installs missing rules without a warning.
+            awaitRelay()
+        }
+    }
+
+    /// Holds the guard, which would otherwise race `body` with a stand-in.
+    private func withoutStandIns(_ body: () throws -> Void) rethrows {
+        watcher.kill(SIGSTOP)
+        defer { watcher.kill(SIGCONT) }
+        try body()
+    }
+
+    /// On a busy machine, the guard may have replaced a late relay with a stand-in, which the test has not started.
+    private func killRelays() {
+        var running: [HostProcess] { host.processes.filter { $0.arguments.dropFirst().first == "relay" } }
+        let haveEnded = waitUntil {
+            let relays = running
+            for relay in relays { _ = Foundation.kill(relay.pid, SIGKILL) }
+            return relays.isEmpty
+        }
+        if !haveEnded { failures.append("a relay survives SIGKILL") }
+    }
+
+    private func awaitRelay() {
+        let isReady = waitUntil { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
+        if !isReady { failures.append("the relay does not become ready") }
     }
 
     /// Kills or stops the relay for a third of the token timeout, which costs knet a ping or two. The membership must
@@ -109,37 +137,44 @@ final class UpgradedMember: RingMember {
             agedAtLinkChange = daemon.linkChanges
         }
         let ring = try daemon.ringID()
-        // The guard would replace it sooner.
-        watcher.kill(SIGSTOP)
-        defer { watcher.kill(SIGCONT) }
-        if isKilled { relays.last?.killAndWait() } else { relays.last?.kill(SIGSTOP) }
-        Thread.sleep(forTimeInterval: token / 3)
-        if isKilled { relays.append(try startRelay()) } else { relays.last?.kill(SIGCONT) }
-        Thread.sleep(forTimeInterval: token * 1.25)
+        try withoutStandIns {
+            if isKilled { killRelays() } else { relays.last?.kill(SIGSTOP) }
+            Thread.sleep(forTimeInterval: token / 3)
+            if isKilled { relays.append(try startRelay()) } else { relays.last?.kill(SIGCONT) }
+            Thread.sleep(forTimeInterval: token * 1.25)
+        }
         if try daemon.ringID() != ring { failures.append("ring \(ring) has ended while the relay was away") }
     }
 
     /// Removes the routing rules that redirect the daemon's packets to the relay, which must restore them.
     func loseRules() throws {
-        // A relay that has just replaced another one carries packets before it is ready, and then installs its rules
-        // without a warning.
-        let isReady = waitUntil { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
-        guard isReady else { return failures.append("the relay does not become ready") }
-        let before = relays.last?.errorLines.count ?? 0
+        // A stand-in writes to the guard's log.
+        var repairs: Int { (relays + [watcher]).flatMap(\.errorLines).count { $0.contains(Self.mended) } }
+        let before = repairs
         try host.ip("rule", "del", "priority", "5400")
-        let isMended = waitUntil { [relays] in
-            relays.last?.errorLines.dropFirst(before).contains { $0.contains(Self.mended) } ?? false
-        }
+        let isMended = waitUntil { repairs > before }
         if !isMended { failures.append("the relay did not put its rules back") }
     }
 
     private static let mended = "restored the missing routing rules"
 
+    /// Stops the relay until the guard has replaced it with a stand-in.
+    func hangRelay() {
+        relays.last?.kill(SIGSTOP)
+        let isReplaced = waitUntil { watcher.errorLines.contains { $0.contains("stand-in") && $0.contains("ready: ") } }
+        if !isReplaced { failures.append("the guard did not replace the hung relay") }
+    }
+
     /// Its relay dies, and no stand-in can start: the guard has to kill the daemon before that forms a ring of its own.
     func loseRelay() {
-        for file in inputs { unlink(file) }
-        relays.last?.killAndWait()
-        if !waitUntil({ !daemon.isRunning }) { failures.append("corosync outlived its relay") }
+        withoutStandIns {
+            // In this order, because a relay that runs can save its settings again.
+            killRelays()
+            for file in inputs { unlink(file) }
+        }
+        if !waitUntil({ !daemon.isRunning }) {
+            failures.append("corosync outlived its relay; the guard logged \(watcher.errorLines.suffix(5))")
+        }
         daemon.kill()
         watcher.stop()
     }
