@@ -8,7 +8,6 @@ from typing import Any
 
 from lab.bridged import configuration
 from lab.bridged.cluster import BRIDGE_UNIT, BridgedCluster
-from lab.bridged.guest.stand_ins import DISABLED, OWNERS, replace_file
 from lab.bridged.observer import RECENT, Observer
 from lab.bridged.plan import SERVICES
 from lab.cluster.node import Node, document
@@ -143,7 +142,7 @@ class Administrator:
         node.recover()
         node.want(True)
         if not node.upgraded:
-            self.start(node, "cman")
+            self._cluster.legacy.start(node, self._cluster.shape.legacy_address(node.number))
             return
         self.start(node, "corosync")
         self.start(node, "client")
@@ -168,7 +167,8 @@ class Administrator:
         peers = cluster.side(upgraded=True)
         was_bridged = self._is_bridged
         node.want(False)
-        self.stop(node, "cman")
+        if not cluster.legacy.stop(node):
+            raise Stuck(f"cman does not stop on {node.host.name}")
         node.upgraded = True
         cluster.boot(node)
         if was_bridged:
@@ -205,12 +205,10 @@ class Administrator:
         legacy = cluster.side(upgraded=False)
         if service not in cluster.legacy_services or not cluster.side(upgraded=True):
             raise Stuck(f"a handover needs {service} on the legacy side, and an upgraded node")
-        replace_file(cluster.laboratory.shared / OWNERS / service, DISABLED)
+        cluster.legacy.manager.disable(service)
         monitor = (configuration.init_script_path(service), "monitor")
         expect(f"{service} to stop", lambda: all(node.host.run(*monitor).code == OCF_NOT_RUNNING for node in legacy))
-        cluster.legacy_services.remove(service)
-        for host in (*legacy, *cluster.bridge_hosts):
-            cluster.write_cluster_conf(host)
+        cluster.remove_legacy_service(service)
         cluster.journal.record("handed-over", service=service)
         role = ("--meta", "--set-parameter", "target-role", "--parameter-value", "Started")
         self.run(cluster.side(upgraded=True)[0], "crm_resource", "--resource", service, *role)

@@ -4,15 +4,15 @@ import time
 from dataclasses import replace
 
 from lab.bridged import configuration
-from lab.bridged.guest.legacy_stack import CLUSTER_CONF
-from lab.bridged.guest.stand_ins import replace_file
 from lab.bridged.installation import bytecode
+from lab.bridged.legacy_side import LegacySide
 from lab.bridged.plan import BRIDGE, SERVICES, BridgedShape
 from lab.cluster.cluster import Cluster
 from lab.cluster.installation import UNITS, Installation, must
 from lab.cluster.journal import Journal
 from lab.cluster.node import Node
 from lab.harness import Laboratory, System
+from lab.legacy.system import CLUSTER_CONF
 
 BRIDGE_UNIT = f"ringbridge-bridge@{configuration.CLUSTER}"
 BRIDGE_YAML = f"/etc/ringbridge/{configuration.CLUSTER}.yaml"
@@ -34,6 +34,7 @@ class BridgedCluster(Cluster):
         self.bridge_hosts = [self.nodes[number] for number in shape.pair] or [self.add_host(BRIDGE, [addresses])]
         self.bridge = self.bridge_hosts[0]
         """The host whose bridge was last seen to be active."""
+        self.legacy = LegacySide()
         self.legacy_services = [name for name in SERVICES if name not in shape.homes]
         """Those that have not been handed over."""
         self.fence_latency = 0.0
@@ -67,7 +68,7 @@ class BridgedCluster(Cluster):
         """Installs the files and units of the host's role."""
         node.write("/etc/hosts", configuration.hosts_file(self.shape))
         node.write_corosync_files(configuration.corosync(self.shape), self.key)
-        self.write_cluster_conf(node)
+        node.write(CLUSTER_CONF, configuration.cluster_conf(self.shape, self.legacy_services))
         python = f"python3 -X pycache_prefix={bytecode(self.installation)} -m lab.bridged.guest"
         if node in self.bridge_hosts:
             node.write(BRIDGE_YAML, configuration.bridge_yaml(self.shape))
@@ -76,12 +77,17 @@ class BridgedCluster(Cluster):
         if node.upgraded:
             unit = f"Requires=corosync.service\nExecStart={python}.ring_client {node.number}\n"
             node.write(f"/{UNITS}/client.service", unit)
-        elif node.number in self.nodes:
-            node.write(f"/{UNITS}/cman.service", f"ExecStart={python}.legacy_stack\nKillMode=mixed\n")
 
-    def write_cluster_conf(self, node: Node) -> None:
-        """Installs the current cluster.conf, which the stand-ins notice by themselves."""
-        replace_file(node.host.path(str(CLUSTER_CONF)), configuration.cluster_conf(self.shape, self.legacy_services))
+    def remove_legacy_service(self, name: str) -> None:
+        """Removes a service from cluster.conf, on the legacy nodes and on the hosts of the bridge."""
+        self.legacy_services.remove(name)
+        text = configuration.cluster_conf(self.shape, self.legacy_services)
+        self.legacy.publish(text)
+        for host in self.bridge_hosts:
+            # The bridge must not read a part of the file.
+            draft = host.host.path(f"{CLUSTER_CONF}.new")
+            draft.write_text(text)
+            draft.replace(host.host.path(CLUSTER_CONF))
 
     def add_address(self, node: Node) -> None:
         """Gives a node the address of its side, and announces it."""

@@ -30,5 +30,6 @@ def install(directory: Path, package: Path | None) -> Installation:
         script.parent.mkdir(parents=True, exist_ok=True)
         script.write_text(configuration.init_script(service))
         script.chmod(0o755)
-    sources = b"".join(path.read_bytes() for path in sorted(PACKAGE.rglob("*.py")))
+    paths = [*PACKAGE.rglob("*.py"), *PACKAGE.with_name("legacy").glob("*.py")]
+    sources = b"".join(path.read_bytes() for path in sorted(paths))
     return replace(installed, fingerprint=f"{installed.fingerprint}-{hashlib.sha256(sources).hexdigest()[:12]}")

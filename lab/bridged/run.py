@@ -61,7 +61,7 @@ def run(plan: Plan, installation: Installation, directory: Path) -> None:
     with Laboratory(directory, plan.shape.rings) as laboratory, Journal(directory) as journal:
         journal.record("plan", script=str(plan), password=PASSWORD)
         cluster = BridgedCluster(plan.shape, installation, laboratory, journal)
-        with cluster.running(directory), Observer(cluster) as observer:
+        with cluster.running(directory), cluster.legacy, Observer(cluster) as observer:
             administrator = Administrator(cluster, observer)
             try:
                 administrator.begin()

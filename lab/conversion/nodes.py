@@ -17,7 +17,7 @@ from pathlib import Path
 
 from lab.conversion.expected import Cluster, Resource, atoi
 from lab.conversion.files import ROOTS, program
-from lab.migration.legacy.cman_tool import DAEMON_STATUS
+from lab.legacy.cman_tool import DAEMON_STATUS
 
 SSH = """#!/bin/bash
 node=${@: -2:1}

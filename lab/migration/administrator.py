@@ -13,8 +13,8 @@ from lab.driver.command import Command, Line
 from lab.driver.installation import HOOKS
 from lab.driver.server import Server
 from lab.driver.site import WORKSTATION
-from lab.migration.cases import Generation
-from lab.migration.configuration import CLUSTER_CONF, SPARE_HOSTS, public_address
+from lab.legacy.system import CLUSTER_CONF, Generation
+from lab.migration.configuration import SPARE_HOSTS, public_address
 from lab.migration.site import Site
 
 PATIENT = 180

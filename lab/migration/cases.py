@@ -4,25 +4,8 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from lab.bridged.plan import BridgedShape
+from lab.legacy.system import Generation
 from lab.migration.storage.mistakes import MISTAKES, Mistake, Variant, draw
-
-
-class Generation(StrEnum):
-    """The old system."""
-
-    RHEL4 = "rhel4"
-    RHEL5 = "rhel5"
-    RHEL6 = "rhel6"
-
-    @property
-    def init_scripts(self) -> tuple[str, ...]:
-        """Those of the cluster, in the order of a boot."""
-        return ("ccsd", "cman", "fenced", "rgmanager") if self is Generation.RHEL4 else ("cman", "rgmanager")
-
-    @property
-    def manager(self) -> str:
-        """The name of rgmanager's process."""
-        return "rgmanager" if self is Generation.RHEL6 else "clurgmgrd"
 
 
 class Course(StrEnum):

@@ -8,7 +8,6 @@ from lab.bridged.plan import BRIDGE, BridgedShape
 from lab.cluster.shape import Shape
 from lab.driver.site import WORKSTATION
 
-CLUSTER_CONF = "/etc/cluster/cluster.conf"
 SPARE_HOSTS = (71, 72)
 """The host numbers of the addresses for `--spare-address`."""
 

@@ -8,10 +8,10 @@ from lab.bridged.cluster import SEND_ARP
 from lab.cluster.installation import Installation, must
 from lab.driver import installation as driver
 from lab.harness import LaboratoryError, System
+from lab.legacy.rgmanager import AGENT
+from lab.legacy.system import Generation
 from lab.migration import systemd
-from lab.migration.cases import Generation
 from lab.migration.configuration import DISK, SERVICES
-from lab.migration.legacy.rgmanager import AGENT
 
 GUEST = Path(__file__).parent / "guest"
 DEVICE_MAPPER = "/usr/libexec/device-mapper.so"

@@ -17,16 +17,17 @@ from lab.driver.requests import Answer, Requests
 from lab.driver.server import KEPT, Keys, Server, make_keys, write_entrance
 from lab.driver.site import WORKSTATION
 from lab.harness import Host, Laboratory, LaboratoryError, Output, System
+from lab.legacy import tools
+from lab.legacy.ccsd import Ccsd
+from lab.legacy.cman import Cman
+from lab.legacy.fenced import FenceDomain
+from lab.legacy.node import OldNode
+from lab.legacy.rgmanager import ResourceManager, run_agents
+from lab.legacy.system import CLUSTER_CONF
 from lab.migration import configuration, systemd
 from lab.migration.cases import Case
-from lab.migration.configuration import CLUSTER_CONF, SERVICES, public_address
+from lab.migration.configuration import SERVICES, public_address
 from lab.migration.installation import system
-from lab.migration.legacy import tools
-from lab.migration.legacy.ccsd import Ccsd
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.fenced import FenceDomain
-from lab.migration.legacy.node import OldNode
-from lab.migration.legacy.rgmanager import ResourceManager, run_agents
 
 PERIOD = 0.1
 NOT_ON_OLD_SYSTEMS = ("/usr/bin/ringbridge", "/usr/bin/systemctl", "/usr/bin/python3", "/usr/sbin/cibadmin")

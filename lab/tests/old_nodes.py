@@ -1,19 +1,19 @@
-"""Old nodes for the tests of lab/migration/legacy: the real stand-ins, on temporary disks and without processes."""
+"""Old nodes for the tests of lab/legacy: the real stand-ins, on temporary disks and without processes."""
 
 import tempfile
 import time
 from pathlib import Path
 from unittest import mock
 
+from lab.legacy import tools
+from lab.legacy.ccsd import Document
+from lab.legacy.cman import Cman
+from lab.legacy.fenced import FenceDomain
+from lab.legacy.node import OldNode
+from lab.legacy.rgmanager import ResourceManager
+from lab.legacy.system import CLUSTER_CONF, Generation
 from lab.migration import configuration
-from lab.migration.cases import Case, Course, Generation
-from lab.migration.configuration import CLUSTER_CONF
-from lab.migration.legacy import tools
-from lab.migration.legacy.ccsd import Document
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.fenced import FenceDomain
-from lab.migration.legacy.node import OldNode
-from lab.migration.legacy.rgmanager import ResourceManager
+from lab.migration.cases import Case, Course
 
 
 class Member(Cman):
@@ -28,14 +28,14 @@ class Member(Cman):
     def _spawn(self):
         peers = [cman for cman in self.cluster.cmans() if cman.is_member]
         if self.host.name in self.configured and all(peer.version == self.version for peer in peers):
-            self._process = mock.Mock(**{"poll.return_value": None})
+            self._commands = mock.Mock()
             self.cluster.set_members(*self.cluster.members, self.host.name)
 
     def tell(self, line):
         cluster = self.cluster
         match line.split():
             case ["leave", *removed]:
-                self._process = None
+                self._commands = None
                 cluster.members.remove(self.host.name)
                 if removed:
                     cluster.expect(len(cluster.members))
@@ -65,11 +65,11 @@ class OldCluster:
         self.domain = FenceDomain()
         self.manager = ResourceManager(self.domain, self._agents)
         self._top = Path(test.enterContext(tempfile.TemporaryDirectory()))
-        self._clock = test.enterContext(mock.patch("lab.migration.legacy.rgmanager.time", time=time.time))
+        self._clock = test.enterContext(mock.patch("lab.legacy.rgmanager.time", time=time.time))
         self._clock.monotonic.return_value = 0
-        test.enterContext(mock.patch("lab.migration.legacy.init_scripts.time"))
+        test.enterContext(mock.patch("lab.legacy.init_scripts.time"))
         for module in ("init_scripts", "fenced"):
-            test.enterContext(mock.patch(f"lab.migration.legacy.{module}.wait_until", lambda condition, _: condition()))
+            test.enterContext(mock.patch(f"lab.legacy.{module}.wait_until", lambda condition, _: condition()))
         for name in order:
             self.boot(name)
         for script in (*generation.init_scripts[:-1], "cman", "rgmanager"):

@@ -5,7 +5,7 @@ import Testing
 /// The parsers on what the real tools of RHEL 4, 5 and 6 have printed.
 @Suite struct CmanTranscriptTests {
     private static let directory = URL(fileURLWithPath: #filePath)
-        .appending(path: "../../../../lab/migration/transcripts").standardized
+        .appending(path: "../../../../lab/legacy/transcripts").standardized
 
     /// The results of the commands that match `pattern` as a whole.
     private func answers(to pattern: String, of generation: String) throws -> [ShellAnswer] {

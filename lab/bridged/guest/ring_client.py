@@ -6,6 +6,7 @@ import struct
 import sys
 import time
 from ctypes import CFUNCTYPE, POINTER, byref, c_int, c_size_t, c_uint32, c_uint64, c_void_p
+from pathlib import Path
 from typing import Any
 
 from lab.bridged.guest import traffic
@@ -14,6 +15,7 @@ CS_OK = 1
 CS_ERR_TRY_AGAIN = 6
 CS_DISPATCH_ALL = 2
 CPG_TYPE_AGREED = 2
+LOG = traffic.Log(Path(traffic.LOG))
 GROUP = f"cman.{traffic.PORT}".encode()
 CPG_NAME = struct.Struct("I128s")
 HEADER = struct.Struct("BBxxIii")
@@ -44,15 +46,15 @@ class Callbacks(ctypes.Structure):
 
 
 def _delivered(_handle: int, _group: int, node: int, _pid: int, data: int, size: int) -> None:
-    traffic.received(node, ctypes.string_at(data, size)[HEADER.size :].decode(errors="replace"))
+    LOG.received(node, ctypes.string_at(data, size)[HEADER.size :].decode(errors="replace"))
 
 
 def _changed(*arguments: Any) -> None:
     *_, left, left_count, joined, joined_count = arguments
     for address in left[:left_count]:
-        traffic.log("left", address.nodeid)
+        LOG.add("left", address.nodeid)
     for address in joined[:joined_count]:
-        traffic.log("joined", address.nodeid)
+        LOG.add("joined", address.nodeid)
 
 
 def _is_done(result: int) -> bool:
@@ -72,7 +74,7 @@ def main(node: int) -> None:
     while not _is_done(cpg.cpg_join(handle, CPG_NAME.pack(len(GROUP), GROUP))):
         time.sleep(traffic.PERIOD)
     cpg.cpg_fd_get(handle, byref(descriptor))
-    sender = traffic.Sender(node)
+    sender = traffic.Sender(node, LOG)
     while True:
         due = time.monotonic() + traffic.PERIOD
         while select.select([descriptor.value], [], [], max(0, due - time.monotonic()))[0]:

@@ -10,6 +10,7 @@ TIME left NODE                 the node has left the cluster or the group, or ha
 
 import time
 import zlib
+from pathlib import Path
 
 PORT = 42
 """Like rgmanager's and clvmd's, it is blocked in a transition and without quorum."""
@@ -25,28 +26,34 @@ def payload(life: str, number: str) -> str:
     return f"{life}:{number}:" + f"{checksum:08x}" * (1 + checksum % LONGEST_PADDING // 8)
 
 
-def log(*words: object) -> None:
-    """Adds a line."""
-    with open(LOG, "a") as file:
-        print(f"{time.time():.3f}", *words, file=file)
+class Log:
+    """What one node's client sees."""
 
+    def __init__(self, path: Path) -> None:
+        self._path = path
 
-def received(sender: int, text: str) -> None:
-    """Logs a delivery."""
-    fields = text.split(":")
-    if len(fields) == 3 and text == payload(fields[0], fields[1]):
-        log("message", sender, *fields[:2])
-    else:
-        log("damaged", sender)
+    def add(self, *words: object) -> None:
+        """Adds a line."""
+        with self._path.open("a") as file:
+            print(f"{time.time():.3f}", *words, file=file)
+
+    def received(self, sender: int, text: str) -> None:
+        """Logs a delivery."""
+        fields = text.split(":")
+        if len(fields) == 3 and text == payload(fields[0], fields[1]):
+            self.add("message", sender, *fields[:2])
+        else:
+            self.add("damaged", sender)
 
 
 class Sender:
     """The messages of one connection."""
 
-    def __init__(self, node: int) -> None:
+    def __init__(self, node: int, log: Log) -> None:
         self._life = f"{node}.{time.time() * 1000:.0f}"
         self._number = 0
-        log("connected", self._life)
+        self._log = log
+        log.add("connected", self._life)
 
     @property
     def next(self) -> str:
@@ -55,5 +62,5 @@ class Sender:
 
     def advance(self) -> None:
         """The cluster has accepted `next`."""
-        log("sent", self._number)
+        self._log.add("sent", self._number)
         self._number += 1

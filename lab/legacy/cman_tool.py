@@ -5,11 +5,10 @@ from functools import reduce
 
 from lab.cluster.waiting import wait_until
 from lab.driver.requests import Answer
-from lab.migration.cases import Generation
-from lab.migration.configuration import CLUSTER_CONF
-from lab.migration.legacy.ccsd import Document
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.node import OldNode
+from lab.legacy.ccsd import Document
+from lab.legacy.cman import Cman
+from lab.legacy.node import OldNode
+from lab.legacy.system import CLUSTER_CONF, Generation
 
 DONE = (0, "")
 LEAVE_TIMEOUT = 60

@@ -1,11 +1,11 @@
-"""The stand-ins must keep the traps that no transcript shows in full. The sources are cited in lab/migration/legacy."""
+"""The stand-ins must keep the traps that no transcript shows in full. The sources are cited in lab/legacy."""
 
 import re
 import unittest
 from pathlib import Path
 
-from lab.migration.cases import Generation
-from lab.migration.legacy.ccsd import Document
+from lab.legacy.ccsd import Document
+from lab.legacy.system import Generation
 from lab.tests.old_nodes import OldCluster
 
 
@@ -107,7 +107,7 @@ class KernelServicesTests(unittest.TestCase):
         return self.cluster.run("node1", "cat /proc/cluster/services")[1]
 
     def test_it_is_that_of_the_transcript(self):
-        transcript = (Path(__file__).parents[1] / "migration/transcripts/rhel4.txt").read_text()
+        transcript = (Path(__file__).parents[1] / "legacy/transcripts/rhel4.txt").read_text()
         self.assertIn(f"services\n{self.listing()}[exit 0]", transcript.replace("[1 3 2]", "[1 2 3]"))
 
     def test_the_fence_domain_recovers_while_it_has_a_victim(self):

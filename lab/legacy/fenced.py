@@ -1,11 +1,14 @@
 """A model of the fence domain. Membership and quorum come from each node's own cman."""
 
 import math
+import time
 
 from lab.cluster.waiting import wait_until
-from lab.migration.legacy.cman import Cman
+from lab.legacy.cman import Cman
 
 DEFAULT_POST_JOIN_DELAY = 6
+SETTLING = 0.1
+"""In seconds. A member reports the loss of a node and of its quorum in separate lines."""
 
 
 class FenceDomain:
@@ -27,10 +30,17 @@ class FenceDomain:
 
     def step(self) -> None:
         """Tries to fence each victim once."""
-        master = next((member for member in list(self.members) if member.is_quorate), None)
         for victim in list(self.members):
-            if master and victim.host.name not in master.members and _fence(master, victim.host.name):
+            if not self._fencer(victim):
+                continue
+            time.sleep(SETTLING)
+            if victim in self.members and (fencer := self._fencer(victim)) and _fence(fencer, victim.host.name):
                 self.members.discard(victim)
+
+    def _fencer(self, victim: Cman) -> Cman | None:
+        """Any member that has lost the victim, because one that hangs notices nothing."""
+        members = sorted(self.members, key=lambda member: member.host.name)
+        return next((each for each in members if each.is_active and victim.host.name not in each.members), None)
 
     def _has_merged(self, cman: Cman) -> bool:
         peers = [member for member in list(self.members) if member.is_member]

@@ -2,8 +2,8 @@
 
 import unittest
 
-from lab.migration.cases import Generation
-from lab.migration.legacy.rgmanager import State
+from lab.legacy.rgmanager import State
+from lab.legacy.system import Generation
 from lab.tests.old_nodes import OldCluster
 
 

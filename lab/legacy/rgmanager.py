@@ -15,9 +15,9 @@ from enum import IntEnum
 from typing import TypeVar
 from xml.etree.ElementTree import Element
 
-from lab.migration.cases import Generation
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.fenced import FenceDomain
+from lab.legacy.cman import Cman
+from lab.legacy.fenced import FenceDomain
+from lab.legacy.system import Generation
 
 Agents = Callable[[Cman, Element, str], bool]
 """Runs `start` or `stop` for the resources of a service on a node, and tells whether that has succeeded."""

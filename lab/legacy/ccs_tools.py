@@ -1,11 +1,10 @@
 """The tools that read and distribute cluster.conf."""
 
 from lab.driver.requests import Answer
-from lab.migration.cases import Generation
-from lab.migration.configuration import CLUSTER_CONF
-from lab.migration.legacy.ccsd import Document
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.cman_tool import set_version
+from lab.legacy.ccsd import Document
+from lab.legacy.cman import Cman
+from lab.legacy.cman_tool import set_version
+from lab.legacy.system import CLUSTER_CONF, Generation
 
 REFUSED = "Connection refused"
 

@@ -8,13 +8,13 @@ from datetime import datetime
 from functools import reduce
 from pathlib import Path
 
-from lab.migration.cases import Generation
+from lab.legacy import tools
+from lab.legacy.ccsd import Document
+from lab.legacy.system import Generation
 from lab.migration.installation import OWN_TOOLS, TOOLS
-from lab.migration.legacy import tools
-from lab.migration.legacy.ccsd import Document
 from lab.tests.old_nodes import OldCluster
 
-TRANSCRIPTS = Path(__file__).parent.parent / "migration/transcripts"
+TRANSCRIPTS = Path(__file__).parent.parent / "legacy/transcripts"
 ENTRY = re.compile(
     r"^## (?P<title>.*)|^# (?P<dead>node\d) loses its power|^# (?P<node>node\d) (?P<time>[\d:]{8})"
     r"|^\$ (?P<command>.*)\n(?P<output>(?s:.*?))^\[exit (?P<code>\d+)\]",

@@ -4,9 +4,9 @@ import time
 
 from lab.cluster.waiting import wait_until
 from lab.driver.requests import Answer
-from lab.migration.cases import Generation
-from lab.migration.legacy.cman_tool import DONE, leave
-from lab.migration.legacy.node import OldNode
+from lab.legacy.cman_tool import DONE, leave
+from lab.legacy.node import OldNode
+from lab.legacy.system import Generation
 
 CCSD_SLEEP = 1
 """How many seconds its start takes, and the sleep after SIGTERM (ccs/init.d/ccsd:48@2006)."""

@@ -1,8 +1,8 @@
 """Passes each command of an old node to its stand-in."""
 
 from lab.driver.requests import Answer
-from lab.migration.legacy import ccs_tools, cman_tool, init_scripts, rgmanager_tools
-from lab.migration.legacy.node import OldNode
+from lab.legacy import ccs_tools, cman_tool, init_scripts, rgmanager_tools
+from lab.legacy.node import OldNode
 
 NO_PROCESS = (1, "")
 SOME_PID = 4194304

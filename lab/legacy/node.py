@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from lab.migration.cases import Generation
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.fenced import FenceDomain
-from lab.migration.legacy.rgmanager import ResourceManager
+from lab.legacy.cman import Cman
+from lab.legacy.fenced import FenceDomain
+from lab.legacy.rgmanager import ResourceManager
+from lab.legacy.system import Generation
 
 
 @dataclass

@@ -4,11 +4,11 @@ import time
 from collections.abc import Iterator
 
 from lab.driver.requests import Answer
-from lab.migration.cases import Generation
-from lab.migration.legacy.cman import Cman
-from lab.migration.legacy.cman_tool import cluster_id
-from lab.migration.legacy.node import OldNode
-from lab.migration.legacy.rgmanager import Group, Status
+from lab.legacy.cman import Cman
+from lab.legacy.cman_tool import cluster_id
+from lab.legacy.node import OldNode
+from lab.legacy.rgmanager import Group, Status
+from lab.legacy.system import Generation
 
 NO_CMAN = (1, "Could not connect to cluster service\n")
 CLUSTAT_WITHOUT_CMAN = {

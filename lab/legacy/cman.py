@@ -6,13 +6,12 @@ import subprocess
 import threading
 import time
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 from xml.etree import ElementTree
 
 from lab.harness import Host
-from lab.migration.cases import Generation
-from lab.migration.configuration import CLUSTER_CONF
-from lab.migration.legacy.ccsd import Ccsd, Document
+from lab.legacy.ccsd import Ccsd, Document
+from lab.legacy.system import CLUSTER_CONF, Generation
 
 CONFIG_VERSION = 3
 """The parameter of kernel cman's RECONFIG."""
@@ -48,15 +47,17 @@ class Cman:
         self.configuration = ElementTree.Element("cluster")
         """cluster.conf as cman has last read it."""
         self.version = 0
+        self.is_in_transition = False
+        """Only kernel cman has transitions."""
         self._program = program
         self._path = CLUSTER_CONF if generation is Generation.RHEL6 else FROM_CCSD
         self._file = host.path(self._path)
-        self._process: subprocess.Popen[str] | None = None
+        self._commands: IO[str] | None = None
 
     @property
     def is_running(self) -> bool:
         """Whether it is joining or has joined."""
-        return self._process is not None and self._process.poll() is None
+        return self._commands is not None
 
     @property
     def is_member(self) -> bool:
@@ -67,6 +68,11 @@ class Cman:
     def is_quorate(self) -> bool:
         """Whether it is a member of a cluster with quorum."""
         return self.is_member and bool(self.quorum["quorate"])
+
+    @property
+    def is_active(self) -> bool:
+        """Whether its services may act. During a transition, the quorum is still that of the previous membership."""
+        return self.is_quorate and not self.is_in_transition
 
     @property
     def configured(self) -> dict[str, int]:
@@ -97,6 +103,7 @@ class Cman:
         if self.is_running or not (self.generation is Generation.RHEL6 or self.fetch()):
             return
         self.members, self.arrivals = {}, {}
+        self.is_in_transition = False
         self._read()
         self.version = int(self.configuration.attrib["config_version"])
         self._spawn()
@@ -114,19 +121,24 @@ class Cman:
 
     def tell(self, line: str) -> None:
         """Sends a command of the line interface."""
-        if self._process and self.is_running:
-            with contextlib.suppress(BrokenPipeError):
-                print(line, file=self._process.stdin, flush=True)
+        if commands := self._commands:
+            # The member can exit at any time, and then its pipe is closed.
+            with contextlib.suppress(BrokenPipeError, ValueError):
+                commands.write(f"{line}\n")
+                commands.flush()
 
     def _spawn(self) -> None:
-        command = [str(self._program), "node", "--json", "--config", self._path, "--name", self.host.name]
+        # It detaches, because nsenter would stop along with a paused host, and then keep that from losing power.
+        command = ["setsid", "--fork", str(self._program)]
+        command += ["node", "--json", "--config", self._path, "--name", self.host.name]
         if dialect := DIALECTS.get(self.generation):
             command += ["--dialect", dialect, "--state", "/var/lib/corosync"]
         with (self.host.disk / "var/log/cman.log").open("a") as log:
-            self._process = subprocess.Popen(
+            process = subprocess.Popen(
                 [*self.host.enter, *command], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True
             )
-        threading.Thread(target=self._follow, args=(self._process,), daemon=True).start()
+        self._commands = process.stdin
+        threading.Thread(target=self._follow, args=(process,), daemon=True).start()
 
     def _load(self, text: str) -> None:
         with contextlib.suppress(OSError):
@@ -140,11 +152,13 @@ class Cman:
 
     def _follow(self, process: "subprocess.Popen[str]") -> None:
         assert process.stdout
-        with process.stdout, (self.host.disk / "var/log/cman.log").open("a", buffering=1) as log:
-            for line in process.stdout:
-                log.write(line)
-                self._apply(json.loads(line))
-        process.wait()
+        with contextlib.suppress(BrokenPipeError), process, (self.host.disk / "var/log/cman.log").open("a", 1) as log:
+            try:
+                for line in process.stdout:
+                    log.write(line)
+                    self._apply(json.loads(line))
+            finally:
+                self._commands = None
 
     def _apply(self, event: dict[str, Any]) -> None:
         match event["event"]:
@@ -154,6 +168,8 @@ class Cman:
                 self.members = self.members | {name: event["id"]}
             case "member-down":
                 self.members = {name: number for name, number in self.members.items() if number != event["id"]}
+            case "transition":
+                self.is_in_transition = event["phase"] == "began"
             case "ring":
                 self.ring = int(event["ring"].rpartition(".")[2])
             case "quorum":
