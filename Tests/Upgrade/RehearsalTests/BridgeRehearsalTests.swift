@@ -9,11 +9,10 @@ import UpgradeModel
 
 /// Rehearses an upgrade from cman, with the files of `ringbridge bridge`.
 @Suite struct BridgeRehearsalTests {
-    private func rehearsal(votesOfFirst: Int = 1, nodes count: Int = 3, cman: String = "<cman/>") throws
+    private func rehearsal(votesOfFirst: Int = 1, nodes: [Int] = [1, 2, 3], cman: String = "<cman/>") throws
         -> UpgradeRehearsal
     {
         let folder = try TemporaryFolder()
-        let nodes = 1...count
         let votes = { (node: Int) in node == 1 ? votesOfFirst : 1 }
         try folder.write(
             "cluster.conf",
@@ -61,6 +60,11 @@ import UpgradeModel
         #expect(report.outcomes.contains { $0.fault == .gatewayDeath && $0.isRollback })
     }
 
+    @Test func nodeIDsNeedNotBeConsecutive() throws {
+        let report = try rehearsal(nodes: [4, 17, 60]).run(seeds: [], command: "ringbridge rehearse") { _, _ in }
+        #expect(report.hasPassed, "\(report.text)")
+    }
+
     @Test func votesThatLoseQuorumAtAStep() throws {
         let report = try rehearsal(votesOfFirst: 3).run(seeds: [], command: "ringbridge rehearse") { _, _ in }
         let finding = try #require(report.findings.first)
@@ -73,11 +77,12 @@ import UpgradeModel
 
     /// Each of two nodes is alone on its side, and continues when the bridge fails.
     @Test func noStepOfTwoNodesIsSafe() throws {
-        let pair = try rehearsal(nodes: 2, cman: "<cman two_node=\"1\" expected_votes=\"1\"/>")
+        let pair = try rehearsal(nodes: [1, 2], cman: "<cman two_node=\"1\" expected_votes=\"1\"/>")
         let report = pair.run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
         #expect(
             report.findings.contains { $0.finding.severity == .critical && $0.finding.sentence.contains("third node") },
             "\(report.text)"
         )
+        #expect(!report.text.contains("messages are not delivered correctly"), "\(report.text)")
     }
 }

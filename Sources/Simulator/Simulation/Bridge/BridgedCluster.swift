@@ -12,7 +12,6 @@ import WireFormat
 ///
 /// Of `n` nodes, node `k` is host `k` on the legacy side and host `n + k` on the Totem side; the bridge is host `2n`.
 package final class BridgedCluster {
-    static let name = "alpha"
     static let port: UInt8 = 20
     /// The legacy members' broadcast address.
     package static let legacyGroup = Endpoint(IPAddress(ipv4: 0x0A01_FFFF), 6809)
@@ -41,13 +40,15 @@ package final class BridgedCluster {
         case startNode(Int, wasLegacy: Bool, since: Instant)
     }
 
-    let network: VirtualNetwork
+    package let network: VirtualNetwork
+    let setup: BridgedSetup
     /// The node id of each host except the bridge.
     let nodeIDs: [UInt32]
     let count: Int
     private(set) var history: LegacyHistory
     var ringHistory: RingHistory
     var clientViews = ClientViews()
+    package internal(set) var noticed: NoticedChanges
     var violations: [Violation] = []
     /// Native legacy members that ran, and lost their membership, in order of time.
     var losses: [Loss] = []
@@ -77,7 +78,7 @@ package final class BridgedCluster {
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []
     private(set) var totemHosts: [EngineHost<TotemPart>] = []
     /// Whether each node lives on the legacy side.
-    private(set) var isLegacy: [Bool]
+    package var isLegacy: [Bool]
     /// Nodes that were hit by a fault or moved, and so may legitimately be lost.
     private(set) var disturbed: Set<UInt32> = []
 
@@ -86,71 +87,66 @@ package final class BridgedCluster {
     /// Nodes that have left one side and have not come back on the other.
     private(set) var moving: Set<Int> = []
 
-    private let profile: CmanConfiguration.Profile
     private var random: RandomSource
     private var tasks: [Task] = []
     private var sent: [ProcessID: Int] = [:]
     private(set) var parts: (legacy: LegacyPart, totem: TotemPart)?
     private(set) var bridgeHost: BridgeHost?
 
-    init(
+    /// Nodes with the ids from 1 and one vote each, of which the first `legacy` start on the legacy side.
+    convenience init(
         legacy: Int,
         totem: Int,
-        transport kind: RingTransport.Kind,
+        transport: RingTransport.Kind,
         generation: TotemGeneration,
         profile: CmanConfiguration.Profile,
         seed: UInt64
     ) {
+        let machines = 0..<legacy + totem
+        let setup = BridgedSetup(
+            cluster: "alpha",
+            nodes: machines.map { (UInt32($0 + 1), "node\($0 + 1)", 1) },
+            transport: transport,
+            generation: generation,
+            profile: profile
+        )
+        self.init(setup, isLegacy: machines.map { $0 < legacy }, seed: seed)
+    }
+
+    /// All machines start out stopped.
+    package init(_ setup: BridgedSetup, isLegacy: [Bool], seed: UInt64) {
         var random = RandomSource(seed: seed)
         network = VirtualNetwork(seed: random.next())
         self.random = random
-        self.profile = profile
-        count = legacy + totem
-        let ids = (0..<UInt32(count)).map { $0 + 1 }
+        self.setup = setup
+        self.isLegacy = isLegacy
+        let ids = setup.transport.nodeIDs
+        count = ids.count
         nodeIDs = ids + ids
-        isLegacy = (0..<count).map { $0 < legacy }
-        history = LegacyHistory(nodeIDs: nodeIDs, profiles: ids.map { _ in profile } + ids.map { _ in .ringbridge })
+        let profiles = ids.map { _ in setup.profile } + ids.map { _ in .ringbridge }
+        history = LegacyHistory(nodeIDs: nodeIDs, profiles: profiles)
         history.proxiedHosts = count..<2 * count
         ringHistory = RingHistory(nodeIDs: nodeIDs)
+        noticed = NoticedChanges(nodeIDs: ids)
         staleAcknowledgements = StaleAcknowledgements(nodes: ids)
-        let transport = RingTransport(kind: kind, nodeIDs: ids)
-        let parts = (
-            legacy: LegacyPart(cluster: self),
-            totem: TotemPart(cluster: self, transport: transport, generation: generation)
-        )
+        let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self))
         self.parts = parts
         legacyHosts = (0..<count).map { EngineHost(environment: parts.legacy, network: network, number: $0) }
         totemHosts = (0..<count).map { EngineHost(environment: parts.totem, network: network, number: count + $0) }
-        attach(transport, generation)
+        attach()
     }
 
-    private func attach(_ transport: RingTransport, _ generation: TotemGeneration) {
+    private func attach() {
         for host in legacyHosts {
             network.join(Self.legacyGroup, host: network.attach(host))
             network.takeDown(host.number)
         }
         for host in totemHosts {
             let number = network.attach(host)
-            if transport.kind == .udp { network.join(RingTransport.group, host: number) }
+            if setup.transport.kind == .udp { network.join(RingTransport.group, host: number) }
             network.takeDown(number)
         }
-        var configuration = BridgeEngineConfiguration(
-            clusterName: Self.name,
-            nodes: transport.nodeIDs.map {
-                .init(
-                    id: $0,
-                    name: "node\($0)",
-                    legacyAddresses: [Self.legacyEndpoint($0)],
-                    totemAddress: RingTransport.endpoint(of: $0).address
-                )
-            }
-        )
-        configuration.totem = BridgeEngineConfiguration.Totem(nodes: count, generation: generation)
-        configuration.legacy.allowsUnsafeSizes = profile != .kernel
-        if let program = parts?.totem.program, program.hasCman {
-            configuration.totem.cman = BridgeEngineConfiguration.Cman(file: program.file)
-        }
-        let bridge = BridgeHost(on: network, configuration: configuration, transport: transport)
+        let bridge = BridgeHost(on: network, configuration: setup.bridge, transport: setup.transport)
         bridge.answer = { [unowned self] node, side, delay in
             schedule(.finishProbing(node, side), at: network.now + delay)
         }
@@ -227,7 +223,7 @@ package final class BridgedCluster {
         network.schedule(step: tasks.count - 1, at: time)
     }
 
-    func run(for interval: Interval) {
+    package func run(for interval: Interval) {
         network.run(until: network.now + interval, perform: perform)
     }
 
@@ -264,7 +260,7 @@ package final class BridgedCluster {
     }
 
     /// Faults name machines: the nodes from 0, then the bridge.
-    private func apply(_ fault: Fault) {
+    package func apply(_ fault: Fault) {
         noteOutage(by: fault)
         switch fault {
         case .links(let profile) where profile.loss <= Self.bearableLoss: break
@@ -298,27 +294,26 @@ package final class BridgedCluster {
     }
 
     /// Starts machine `machine` unless it runs.
-    func start(_ machine: Int) {
+    package func start(_ machine: Int) {
         guard machine < count else {
             if bridgeHost?.engine == nil { bridgeHost?.start(seed: random.next()) }
             return
         }
         let node = nodeIDs[machine]
-        guard let parts, !moving.contains(machine), legacyHosts[machine].engine == nil,
-            totemHosts[machine].engine == nil
-        else { return }
+        guard let parts, !moving.contains(machine), !isRunning(machine) else { return }
+        noticed.start(machine)
         if isLegacy[machine] {
             let host = legacyHosts[machine]
             claim(Self.legacyEndpoint(node), for: host.number)
             parts.legacy.forget(machine)
             staleAcknowledgements.forget(node)
-            host.start(parts.legacy.engine(of: node, profile: profile, seed: random.next()))
+            host.start(CmanNode(configuration: setup.member(machine), seed: random.next()))
             note(.state("started"), of: host.process)
             host.command { engine, now, effects in engine.join(at: now, into: &effects) }
         } else {
             let host = totemHosts[machine]
             claim(RingTransport.endpoint(of: node), for: host.number)
-            host.start(parts.totem.engine(of: node, seed: random.next()))
+            host.start(parts.totem.engine(of: machine, seed: random.next()))
             note(.state("started"), of: host.process)
             parts.totem.start(host)
         }
@@ -336,7 +331,7 @@ package final class BridgedCluster {
         network.bind(endpoint, to: host)
     }
 
-    func crash(_ machine: Int) {
+    package func crash(_ machine: Int) {
         disturb(machine)
         guard machine < count else {
             hasBridgeCrashed = true
@@ -363,16 +358,17 @@ package final class BridgedCluster {
         release(host.number)
     }
 
+    /// Starts a clean leave. The node runs until it is crashed.
+    package func leave(_ node: Int) {
+        legacyHosts[node].command { engine, now, effects in engine.leave(removed: false, at: now, into: &effects) }
+        totemHosts[node].command { engine, now, effects in engine.leave(at: now, into: &effects) }
+    }
+
     private func move(_ node: Int) {
         guard !moving.contains(node) else { return }
         disturb(node)
-        if let engine = legacyHosts[node].engine, engine.state == .member {
-            legacyHosts[node].command { engine, now, effects in engine.leave(removed: false, at: now, into: &effects) }
-        } else if let engine = totemHosts[node].engine, engine.isSynchronised {
-            totemHosts[node].command { engine, now, effects in engine.leave(at: now, into: &effects) }
-        } else {
-            return
-        }
+        guard members(seenBy: node) != nil else { return }
+        leave(node)
         moving.insert(node)
         schedule(.startNode(node, wasLegacy: isLegacy[node], since: network.now), at: network.now + Self.moveTime)
     }
@@ -383,21 +379,19 @@ package final class BridgedCluster {
             end(node)
             isLegacy[node].toggle()
         }
-        let side: SideID = isLegacy[node] ? .legacy : .totem
-        guard bridgeHost?.held[side]?.contains(nodeIDs[node]) == true else {
+        guard isAddressHeld(of: node) else {
             moving.remove(node)
             return start(node)
         }
         if network.now - since > Self.releaseLimit {
-            violations.append(
-                Violation("addresses are given up", "node \(nodeIDs[node]) on \(side) is held since \(since.seconds)")
-            )
+            let detail = "node \(nodeIDs[node]) on \(side(of: node)) is held since \(since.seconds)"
+            violations.append(Violation("addresses are given up", detail))
         } else {
             schedule(.startNode(node, wasLegacy: wasLegacy, since: since), at: network.now + .seconds(1))
         }
     }
 
-    private func send(_ length: Int, from node: Int, to target: Int?) {
+    package func send(_ length: Int, from node: Int, to target: Int?) {
         let process = isLegacy[node] ? legacyHosts[node].process : totemHosts[node].process
         let label = MessageLabel(
             host: process.host,
@@ -405,7 +399,7 @@ package final class BridgedCluster {
             number: sent[process, default: 0] + 1
         )
         // Programs on the ring know nothing of the kernel's limit: the bridge has to refuse what they send.
-        let isUnsafe = profile == .kernel && CmanNode.unsafePayloads.contains(length)
+        let isUnsafe = setup.profile == .kernel && CmanNode.unsafePayloads.contains(length)
         let payload = label.payload(length: isUnsafe && isLegacy[node] ? MessageLabel.safeLength(length) : length)
         let targetID = target.map { nodeIDs[$0] } ?? 0
         guard target != node, let parts else { return }

@@ -18,12 +18,11 @@ extension BridgedCluster {
         for machine in 0...count { start(machine) }
     }
 
-    private func members(of host: EngineHost<LegacyPart>) -> [UInt32] {
-        host.engine?.members.filter { $0.state == .member }.map(\.id) ?? []
-    }
-
-    /// Restarts native legacy members outside the surviving cluster, because the legacy protocol cannot merge.
-    func fence() {
+    /// Restarts native legacy members outside the surviving cluster, because the legacy protocol cannot merge. Returns
+    /// those machines.
+    @discardableResult
+    package func fence() -> [Int] {
+        var victims: [Int] = []
         let settled = legacyHosts.filter { $0.engine?.state == .member }
         let survivors = settled.max { left, right in rank(left) < rank(right) }.map { Set(members(of: $0)) } ?? []
         for (machine, host) in legacyHosts.enumerated() where host.engine != nil {
@@ -31,12 +30,14 @@ extension BridgedCluster {
                 host.engine?.state == .member && Set(members(of: host)) == survivors
                 && survivors.contains(nodeIDs[machine])
             guard !belongs else { continue }
+            victims.append(machine)
             crash(machine)
             scheduleStart(of: machine, at: network.now + Self.reboot)
         }
         // cman of RHEL 5 does not merge either: a member that sees a disallowed node continues only after that node has
         // restarted.
         for host in totemHosts where !(host.engine?.cmanDisallowed.isEmpty ?? true) { restart(host.number - count) }
+        return victims
     }
 
     private func rank(_ host: EngineHost<LegacyPart>) -> Int {
@@ -45,8 +46,7 @@ extension BridgedCluster {
 
     /// Whether every node runs, and all are one cluster.
     var isWhole: Bool {
-        (0..<count).allSatisfy { legacyHosts[$0].engine != nil || totemHosts[$0].engine != nil }
-            && convergenceViolations().isEmpty
+        (0..<count).allSatisfy(isRunning) && convergenceViolations().isEmpty
     }
 
     /// The reasons why the two sides are not one cluster of all nodes.

@@ -21,9 +21,11 @@ extension BridgedCluster {
     static let synchronised = "synchronised"
 
     /// Violations of the message guarantees.
-    /// - Parameter expectsDelivery: whether every message that could arrive must have arrived.
-    func messageViolations(expectsDelivery: Bool) -> [Violation] {
-        var violations = LegacyInvariants.deliveryViolations(of: history)
+    /// - Parameters:
+    ///   - expectsDelivery: whether every message that could arrive must have arrived.
+    ///   - checksViews: whether the legacy members' views must also agree, and give quorum to only one partition.
+    package func messageViolations(expectsDelivery: Bool, checksViews: Bool = true) -> [Violation] {
+        var violations = LegacyInvariants.deliveryViolations(of: history, checksViews: checksViews)
         let joins = parts?.totem.program.hasCman == true ? nil : groupJoins
         violations += ExtendedVirtualSynchrony.violations(
             of: ringHistory,

@@ -18,20 +18,6 @@ final class LegacyPart: EngineEnvironment {
         self.cluster = cluster
     }
 
-    func engine(of node: UInt32, profile: CmanConfiguration.Profile, seed: UInt64) -> CmanNode {
-        var configuration = CmanConfiguration(
-            clusterName: BridgedCluster.name,
-            nodeName: "node\(node)",
-            addresses: [BridgedCluster.legacyEndpoint(node)]
-        )
-        configuration.wantedNodeID = node
-        configuration.expectedVotes = UInt32(cluster.count)
-        configuration.profile = profile
-        configuration.allowsUnsafeSizes = profile != .kernel
-        configuration.listeningPorts = [BridgedCluster.port]
-        return CmanNode(configuration: configuration, seed: seed)
-    }
-
     func forget(_ host: Int) { labels[host] = [:] }
 
     /// Gives a message to the node. Returns false if it is refused.
@@ -87,6 +73,7 @@ final class LegacyPart: EngineEnvironment {
             cluster.note(.member(member.id, isUp: false), of: process)
             cluster.note(.state("reason \(reason)"), of: process)
             cluster.noteLoss(of: member.id, by: host.number, reason)
+            cluster.noticed.note(lost: [member.id], by: host.number)
             hasNewView = false
         case .transitionEnded: hasNewView = true
         case .message(let message):
@@ -105,8 +92,8 @@ final class LegacyPart: EngineEnvironment {
                 cluster.note(.failed(label, error), of: process)
             }
         case .state(let state): cluster.note(.state(state.rawValue), of: process)
-        case .barrier, .quorum, .heard, .transitionBegan, .unheard, .portClosed, .listener, .reconfigured, .refused:
-            break
+        case .quorum(let quorum): cluster.noticed.note(isQuorate: quorum.isQuorate, of: host.number)
+        case .barrier, .heard, .transitionBegan, .unheard, .portClosed, .listener, .reconfigured, .refused: break
         }
     }
 
@@ -147,19 +134,19 @@ final class TotemPart: EngineEnvironment {
     unowned let cluster: BridgedCluster
     let transport: RingTransport
     let program: RingProgram
-    /// Nil for the defaults.
+    /// Nil for those of the setup.
     var timers: TotemTimers?
     private var storedRingSequences: [UInt32: UInt64] = [:]
 
-    init(cluster: BridgedCluster, transport: RingTransport, generation: TotemGeneration) {
+    init(cluster: BridgedCluster) {
         self.cluster = cluster
-        self.transport = transport
-        program = RingProgram(generation, port: BridgedCluster.port, of: BridgedCluster.name, over: transport)
+        transport = cluster.setup.transport
+        program = cluster.setup.program
     }
 
-    func engine(of node: UInt32, seed: UInt64) -> ClusterProcessor {
-        var configuration = program.configuration(of: node, timers: timers, at: cluster.network.now)
-        configuration.totem.storedRingSequence = storedRingSequences[node] ?? 0
+    func engine(of machine: Int, seed: UInt64) -> ClusterProcessor {
+        var configuration = cluster.setup.processor(machine, timers: timers, at: cluster.network.now)
+        configuration.totem.storedRingSequence = storedRingSequences[cluster.nodeIDs[machine]] ?? 0
         return ClusterProcessor(of: program.generation, configuration: configuration, seed: seed)
     }
 
@@ -222,6 +209,7 @@ final class TotemPart: EngineEnvironment {
                 of: process,
                 at: cluster.network.now
             )
+            cluster.noticed.note(lost: program.named(membership).left, by: host.number - cluster.count)
             if !membership.isTransitional { cluster.noteRing(program.named(membership).members, of: process) }
             if !program.hasCman {
                 for node in membership.left { cluster.note(.member(node, isUp: false), of: process) }
@@ -254,8 +242,10 @@ final class TotemPart: EngineEnvironment {
             }
             cluster.groupJoins[process] = cluster.network.now
         case .cman(.disallowed(let node)): cluster.note(.state("disallows node \(node)"), of: process)
-        case .quorum(let quorum) where !quorum.isQuorate: cluster.note(.state(BridgedCluster.inquorate), of: process)
-        case .quorum, .unheard, .configuration, .storeExpectedVotes, .cman: break
+        case .quorum(let quorum):
+            cluster.noticed.note(isQuorate: quorum.isQuorate, of: host.number - cluster.count)
+            if !quorum.isQuorate { cluster.note(.state(BridgedCluster.inquorate), of: process) }
+        case .unheard, .configuration, .storeExpectedVotes, .cman: break
         }
     }
 

@@ -28,9 +28,13 @@ public struct LegacyInvariants {
 
     /// Violations in deliveries: foreign or damaged messages, duplicates, and messages out of order.
     public static func deliveryViolations(of history: LegacyHistory) -> [Violation] {
+        deliveryViolations(of: history, checksViews: true)
+    }
+
+    static func deliveryViolations(of history: LegacyHistory, checksViews: Bool) -> [Violation] {
         var checker = LegacyInvariants(history)
         checker.checkDeliveries()
-        checker.checkViews()
+        if checksViews { checker.checkViews() }
         return checker.violations
     }
 

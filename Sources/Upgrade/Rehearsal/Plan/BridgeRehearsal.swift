@@ -3,6 +3,7 @@ import BridgePreflight
 import ClusterServices
 import Configuration
 import Preflight
+import Simulation
 import TotemNode
 import UpgradeModel
 
@@ -27,7 +28,7 @@ extension UpgradeRehearsal {
             token: corosync.timers.token,
             waitsForAll: corosync.quorumOptions.waitForAll ?? corosync.quorumOptions.twoNode
         )
-        let files = BridgeFiles(settings)
-        cluster = { upgraded, seed in RehearsedBridge(files, upgraded: upgraded, seed: seed) }
+        let setup = BridgedSetup(settings)
+        cluster = { upgraded, seed in RehearsedBridge(setup, upgraded: upgraded, seed: seed) }
     }
 }

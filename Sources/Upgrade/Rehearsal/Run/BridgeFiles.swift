@@ -6,48 +6,27 @@ import EngineKit
 import Sides
 import Simulation
 import TotemNode
-import WireFormat
 
-/// The simulator's settings from a bridge.yaml and the two files that it names.
-struct BridgeFiles: Sendable {
-    /// The bridge's configuration, with the simulator's node addresses.
-    var engine: BridgeEngineConfiguration
-    /// The votes of each node in corosync.conf.
-    var totemVotes: [UInt32]
-    /// The port of the test messages, which the operator has not mapped to a group.
-    var port: UInt8
-
+extension BridgedSetup {
+    /// The simulator's settings from a bridge.yaml and the two files that it names.
     init(_ settings: BridgeSettings) {
-        engine = BridgeEngineConfiguration(
-            clusterName: settings.cluster,
-            nodes: settings.nodes.map {
-                .init(
-                    id: $0.id,
-                    name: $0.name,
-                    votes: UInt32($0.legacyVotes),
-                    legacyAddresses: [BridgedCluster.legacyEndpoint($0.id)],
-                    totemAddress: RingTransport.endpoint(of: $0.id).address
-                )
-            }
-        )
+        self.init(cluster: settings.cluster, nodes: settings.nodes.map { ($0.id, $0.name, UInt32($0.legacyVotes)) })
         let cman = settings.clusterConf
         let corosync = settings.corosyncConf
-        engine.expectedVotes = cman.expectedVotes
-        engine.legacy.configVersion = cman.version
-        engine.legacy.twoNode = cman.twoNode
-        engine.legacy.timers = settings.legacyTimers
-        engine.totem.timers = corosync.timers
-        engine.totem.configurationVersion = corosync.configVersion == 0 ? nil : corosync.configVersion
-        engine.totem.expectedVotes = corosync.expectedVotes
-        engine.totem.quorumOptions = corosync.quorumOptions
-        totemVotes = settings.nodes.map(\.totemVotes)
-        let taken = Set(settings.ports.map(\.number))
-        port = (20...UInt8.max).first { !taken.contains($0) } ?? 20
+        bridge.expectedVotes = cman.expectedVotes
+        bridge.legacy.configVersion = cman.version
+        bridge.legacy.twoNode = cman.twoNode
+        bridge.legacy.timers = settings.legacyTimers
+        bridge.totem.timers = corosync.timers
+        bridge.totem.configurationVersion = corosync.configVersion == 0 ? nil : corosync.configVersion
+        bridge.totem.expectedVotes = corosync.expectedVotes
+        bridge.totem.quorumOptions = corosync.quorumOptions
+        ringVotes = settings.nodes.map(\.totemVotes)
     }
 
     var timeouts: RehearsalTimeouts {
-        let legacy = engine.legacy.timers
-        let ring = engine.totem.timers.token + engine.totem.timers.consensus
+        let legacy = bridge.legacy.timers
+        let ring = bridge.totem.timers.token + bridge.totem.timers.consensus
         // A silent member is detected, a transition removes it, and its proxy leaves.
         let loss = legacy.deadNode + legacy.hello + legacy.transition * 2 + ring * 2
         return RehearsalTimeouts(loss: loss, recovery: loss * 6 + .seconds(60), move: .seconds(5), pace: .seconds(1))

@@ -2,20 +2,6 @@ import EngineKit
 import Simulation
 import UpgradeModel
 
-/// A change that a node noticed and that affects its services.
-struct Change: Sendable, Hashable {
-    enum Kind: Sendable, Hashable {
-        /// The node with this index has left.
-        case lost(Int)
-        case lostQuorum
-    }
-
-    /// The index of the node that noticed the change.
-    var node: Int
-    var kind: Kind
-    var time: Instant
-}
-
 /// The upper bounds on a simulated cluster's reaction times.
 struct RehearsalTimeouts: Sendable {
     /// The time to detect a lost node and continue without it.
@@ -33,7 +19,7 @@ protocol RehearsedCluster: AnyObject {
     var network: VirtualNetwork { get }
     var timeouts: RehearsalTimeouts { get }
     /// The changes that nodes noticed, oldest first.
-    var changes: [Change] { get }
+    var changes: [NoticedChanges.Change] { get }
 
     /// Advances the simulated time.
     func run(for interval: Interval)
