@@ -87,6 +87,7 @@ Part.core.module(
     ],
     isHot: true
 )
+Part.core.module("PacemakerConfiguration", ["Configuration", "Reporting"])
 Part.core.module("UpgradeModel", ["EngineKit", "Reporting"])
 Part.core.module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"])
 Part.core.module("Laboratory")
@@ -186,7 +187,7 @@ Part.bridge.module(
     "BridgePreflight",
     [
         "BridgeConfiguration", "BridgeStatusAPI", "ClusterServices", "Configuration", "DaemonQueries", "EngineKit",
-        "LinuxRuntime", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat",
+        "LinuxRuntime", "PacemakerConfiguration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat",
     ]
 )
 Part.bridge.module(
@@ -420,7 +421,10 @@ Part.outages.tests(
 // MARK: Upgrade
 
 Part.upgrade.module("Applications", ["Reporting"])
-Part.upgrade.module("PacemakerPreflight", ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"])
+Part.upgrade.module(
+    "PacemakerPreflight",
+    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"]
+)
 Part.upgrade.module(
     "Preflight",
     [
@@ -431,9 +435,9 @@ Part.upgrade.module(
 Part.upgrade.module(
     "Rehearsal",
     [
-        "BridgeConfiguration", "BridgePreflight", "Bridging", "ClusterServices", "CmanNode", "Configuration",
-        "EngineKit", "PacemakerPreflight", "Preflight", "RelayConfiguration", "Reporting", "RingRelay", "Sides",
-        "Simulation", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat",
+        "BridgeConfiguration", "BridgePreflight", "ClusterServices", "CmanNode", "Configuration", "EngineKit",
+        "PacemakerPreflight", "Preflight", "RelayConfiguration", "Reporting", "RingRelay", "Sides", "Simulation",
+        "TotemNode", "TotemWire", "UpgradeModel",
     ],
     embedding: ["Report/rehearsal.css"]
 )
@@ -476,7 +480,10 @@ Part.upgrade.module(
 Part.upgrade.tests("Applications", ["Applications", "EngineKit"])
 Part.upgrade.tests(
     "PacemakerPreflight",
-    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Reporting", "TestSupport"],
+    [
+        "Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "PacemakerPreflight",
+        "Reporting", "TestSupport",
+    ],
     exclude: ["Cases"]
 )
 Part.upgrade.tests(

@@ -1,6 +1,7 @@
 import BridgeConfiguration
 import Configuration
 import DaemonQueries
+import PacemakerConfiguration
 import Reporting
 
 /// Checks that Pacemaker can run services beside proxies, and that the loss of the bridge neither starts a service
@@ -11,8 +12,6 @@ package struct ServiceChecks {
     private let legacy: [PacemakerExclusion]
     private let upgraded: [PacemakerExclusion]
 
-    private static let falseValues: Set = ["false", "off", "no", "n", "0"]
-
     /// A node that is between the sides belongs in neither list.
     package init(
         _ cib: BridgedCIB,
@@ -22,8 +21,7 @@ package struct ServiceChecks {
     ) {
         // Without a name in corosync.conf, only the CIB has the name that Pacemaker uses.
         func named(_ node: PacemakerExclusion) -> PacemakerExclusion {
-            let name = cib.nodes.first { $0["id"] == String(node.id) }?["uname"]
-            return PacemakerExclusion(id: node.id, name: name ?? node.name)
+            PacemakerExclusion(id: node.id, name: cib.name(of: node.id) ?? node.name)
         }
         self.cib = cib
         self.services = services
@@ -47,8 +45,9 @@ package struct ServiceChecks {
 
     private var sharedServices: [Finding] {
         var owners: [ServiceClaim: String] = [:]
-        for primitive in cib.primitives where !primitive.isDisabled {
-            for claim in ServiceClaim.all(of: primitive) { owners[claim] = primitive.ids.last }
+        for primitive in cib.primitives where !primitive.isAlwaysStopped {
+            let outermost = cib.lineage(of: primitive).last?.id
+            for claim in ServiceClaim.all(of: primitive, in: cib) { owners[claim] = outermost }
         }
         return services.all.compactMap { service in
             guard let claim = ServiceClaim.all(of: service).first(where: { owners[$0] != nil }),
@@ -65,17 +64,13 @@ package struct ServiceChecks {
         }
     }
 
-    private func isRemote(_ node: PacemakerExclusion) -> Bool {
-        cib.nodes.contains { $0["id"] == String(node.id) && $0["type"] == "remote" }
-    }
-
     private func missingEntries(of node: PacemakerExclusion) -> [Finding] {
         var findings: [Finding] = []
         if cib.bans(of: node.name).isEmpty {
             let summary = "no constraint keeps Pacemaker's resources and probes off the legacy node \(node.name)"
             findings.append(.fail(nil, summary, remedy: "run `\(node.addBan)`"))
         }
-        if !isRemote(node) {
+        if !cib.isRemote(node.id) {
             let summary = "Pacemaker fences the legacy node \(node.name) if it starts while the bridge is down"
             findings.append(.fail(nil, summary, remedy: "run `\(node.markRemote)`"))
         }
@@ -84,7 +79,7 @@ package struct ServiceChecks {
 
     private func leftoverEntries(of node: PacemakerExclusion) -> [Finding] {
         var findings: [Finding] = []
-        if isRemote(node) {
+        if cib.isRemote(node.id) {
             let summary = "\(node.name) is upgraded, but Pacemaker neither uses nor fences it while its type is remote"
             findings.append(.fail(nil, summary, remedy: "run `\(node.markMember)`"))
         }
@@ -101,16 +96,19 @@ package struct ServiceChecks {
 
     private var unsafeProperties: [Finding] {
         guard !cib.primitives.isEmpty else { return [] }
-        let switches = ["stonith-enabled", "fencing-enabled", "startup-fencing"].map { ($0, Self.falseValues) }
-        var findings = (switches + [("no-quorum-policy", ["ignore"])]).compactMap { name, unsafe -> Finding? in
-            guard let value = cib.property(name).first(where: unsafe.contains) else { return nil }
+        func isOff(_ value: String) -> Bool { CIBValue.boolean(value) == false }
+        let properties: [BridgedCIB.Name] = [.stonithEnabled, .fencingEnabled, .startupFencing, .noQuorumPolicy]
+        var findings = properties.compactMap { property -> Finding? in
+            let found = cib.property(property).first { property == .noQuorumPolicy ? $0 == "ignore" : isOff($0) }
+            guard let value = found else { return nil }
+            let name = property.rawValue
             return .fail(
                 nil,
                 "with \(name)=\(value), Pacemaker can start a service that still runs on an unreachable upgraded node",
                 remedy: "run `crm_attribute --name \(name) --delete`"
             )
         }
-        if !cib.hasFenceDevice, cib.property("have-watchdog").allSatisfy(Self.falseValues.contains) {
+        if !cib.hasFenceDevice, cib.property(.haveWatchdog).allSatisfy(isOff) {
             let summary = "Pacemaker has no enabled fence device, so it cannot recover any service"
             findings.append(.fail(nil, summary, remedy: "add a fence device for each upgraded node"))
         }

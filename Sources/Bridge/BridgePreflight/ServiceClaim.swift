@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerConfiguration
 import WireFormat
 
 /// Something that identifies a service in both rgmanager and Pacemaker.
@@ -32,15 +33,16 @@ enum ServiceClaim: Hashable, CustomStringConvertible {
         return [.name(service.name), .name(service.qualifiedName)] + claims
     }
 
-    static func all(of primitive: BridgedCIB.Primitive) -> [ServiceClaim] {
-        func values(_ names: String...) -> [String] { names.flatMap { primitive.parameters[$0] ?? [] } }
-        var claims = (primitive.ids + primitive.formerNames).map(name)
-        claims += values("ip", "ipv6addr").map(normalizedAddress)
-        claims += values("device").map(device)
-        claims += values("vgname", "volgrpname").map(volumeGroup)
-        if values("rgmanager_type") == ["script"] { claims += values("file").map(normalizedScript) }
-        if ["lsb", "service", "systemd"].contains(primitive.agentClass) {
-            claims.append(normalizedScript(primitive.type))
+    static func all(of primitive: Resource, in cib: BridgedCIB) -> [ServiceClaim] {
+        func values(_ names: BridgedCIB.Name...) -> [String] { names.flatMap(primitive.parameters.values) }
+        let lineage = cib.lineage(of: primitive)
+        var claims = (lineage.map(\.id) + lineage.flatMap { $0.meta.values(of: .formerName) }).map(name)
+        claims += values(.ip, .ipv6addr).map(normalizedAddress)
+        claims += values(.device).map(device)
+        claims += values(.vgname, .volgrpname).map(volumeGroup)
+        if values(.wrappedType) == ["script"] { claims += values(.file).map(normalizedScript) }
+        if ["lsb", "service", "systemd"].contains(primitive.standard) {
+            claims.append(normalizedScript(String(primitive.type)))
         }
         return claims
     }

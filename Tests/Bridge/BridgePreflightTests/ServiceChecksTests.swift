@@ -101,6 +101,41 @@ import Testing
         }
     }
 
+    /// As `cibadmin --query --scope configuration` prints it, and inside another tool's XML.
+    @Test(arguments: [("", ""), ("<result><cib>", "</cib></result>")])
+    func readsAConfigurationWithoutItsRoot(_ before: String, _ after: String) throws {
+        let end = #"<status><node_state id="2" crmd="1790000000"/></status></cib>"#
+        let found = try failures(["<cib>": before, end: after, "<!--r-->": Self.primitive("ip", "192.0.2.9")])
+        #expect(found.count == 1 && found[0].contains("has the address 192.0.2.9"))
+    }
+
+    /// Each address has a rule of its own, and only one of them is the service's.
+    private static func addresses(_ count: Int, clashingAt clash: Int) -> String {
+        let sets = (0..<count).map { index in
+            let address = index == clash ? "192.0.2.9" : "10.0.\(index / 250).\(index % 250)"
+            return #"<instance_attributes><rule/><nvpair name="ip" value="\#(address)"/></instance_attributes>"#
+        }
+        return #"<primitive id="x">\#(sets.joined())</primitive>"#
+    }
+
+    @Test(arguments: [0, 100, 255]) func countsEveryValueThatARuleCouldGive(_ clash: Int) throws {
+        let found = try failures(["<!--r-->": Self.addresses(256, clashingAt: clash)])
+        #expect(found.count == 1 && found[0].contains("has the address 192.0.2.9"))
+    }
+
+    @Test func refusesMoreValuesThanItCanCount() {
+        let error = #expect(throws: ConfigurationError.self) {
+            try failures(["<!--r-->": Self.addresses(257, clashingAt: 256)])
+        }
+        #expect(error?.problem == "gives ip more than 256 values in one place")
+    }
+
+    @Test(arguments: [("Stopped", 0), ("Started", 1)])
+    func aRuleDoesNotHideAnInheritedRole(_ inherited: String, _ count: Int) throws {
+        let primitive = #"<primitive id="web">\#(Self.role("Stopped", rule: "<rule/>"))</primitive>"#
+        #expect(try failures(["<!--r-->": primitive, "<!--d-->": Self.role(inherited)]).count == count)
+    }
+
     @Test(arguments: ["", "node 1: node1", clusterConf, String(cib.dropLast(3))])
     func refusesWhatIsNotACIB(_ text: String) {
         #expect(throws: ConfigurationError.self) { try BridgedCIB(text: text, source: "cib.xml") }

@@ -3,6 +3,7 @@ import Foundation
 import Reporting
 import Testing
 
+@testable import PacemakerConfiguration
 @testable import PacemakerPreflight
 
 /// Checks of the applications from the CIB alone, and checks of the CIB against the table of releases.

@@ -6,6 +6,7 @@ import Reporting
 import TestSupport
 import Testing
 
+@testable import PacemakerConfiguration
 @testable import PacemakerPreflight
 
 @Suite struct PacemakerCIBTests {

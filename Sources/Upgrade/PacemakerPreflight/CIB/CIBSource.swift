@@ -1,3 +1,4 @@
+import Applications
 import Configuration
 import EngineKit
 import Glibc
@@ -5,25 +6,22 @@ import LinuxRuntime
 import Reporting
 
 extension PacemakerCIB {
-    /// Where the text came from.
-    enum Origin: Sendable, Equatable {
-        /// A file that the administrator named.
-        case file
-        case live
-        /// This node's cib.xml, with the reason why the live CIB could not be read.
-        case disk(reason: String)
+    /// What the checks of an upgrade and of replicated services read.
+    private static let selection = {
+        let cloneOptions = CloneOption.allCases.map(\.rawValue)
+        var selection = CIBSelection(names: ApplicationKind.parameterNames.union(cloneOptions + [nfsStateParameter]))
+        selection.isStateAttribute = { ReplicatedService.isStateAttribute($0) }
+        selection.agentsWithHistory = [SAPEnqueue.agentType]
+        return selection
+    }()
+
+    /// Parses cib.xml or the output of `cibadmin --query`. `file` is for messages.
+    public init(text: String, file: String) throws(ConfigurationError) {
+        try self.init(text: text, file: file, keeping: Self.selection)
     }
 
-    /// Where Pacemaker keeps the CIB. Only root and hacluster may read it.
-    public static let standardPath = "/var/lib/pacemaker/cib/cib.xml"
-
-    /// The largest CIB that is read, in bytes.
-    static let sizeLimit = 128 << 20
-
-    /// Reads the file at `path` once, so that it may be a pipe.
     public init(contentsOf path: String) throws(ConfigurationError) {
-        let remedy = "if it is a CIB, pass \(Self.standardPath), which has no status section"
-        try self.init(text: try ConfigurationFile.text(of: path, limit: Self.sizeLimit, ifLarger: remedy), file: path)
+        try self.init(contentsOf: path, keeping: Self.selection)
     }
 
     /// Reads the file at `path`. Without a path it reads the live CIB, or else this node's cib.xml; nil if neither can

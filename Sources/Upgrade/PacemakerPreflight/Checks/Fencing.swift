@@ -62,8 +62,7 @@ struct Fencing {
         devices = cib.resources.filter(\.isFenceDevice).map { device($0, watchdog: watchdog) }
         // Without a device of its own, the watchdog serves all nodes.
         if watchdog.isPossible, !devices.contains(where: \.isWatchdog) {
-            let resource = Resource(id: "watchdog", kind: .primitive, place: cib.place, agent: "stonith:fence_watchdog")
-            devices.append(Device(resource: resource, abilities: upgrade.nodes.map { _ in watchdog }))
+            devices.append(Device(resource: .watchdog(at: cib.place), abilities: upgrade.nodes.map { _ in watchdog }))
         }
         let byID = Dictionary(devices.map { ($0.resource.id, $0) }) { first, _ in first }
         let topologies = Dictionary(grouping: cib.fencingLevels, by: \.target)

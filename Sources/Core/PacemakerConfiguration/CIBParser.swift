@@ -1,4 +1,3 @@
-import Applications
 import Configuration
 import Glibc
 import Reporting
@@ -7,6 +6,8 @@ import Reporting
 final class CIBParser: XMLElementHandler {
     /// The kind of an open element.
     private enum Context {
+        /// Around the CIB, if fragments are accepted.
+        case envelope
         case cib, configuration, properties, nodes, resources, constraints, defaults, topology, tags, status
         case node(Int)
         case remoteNode(String)
@@ -35,6 +36,7 @@ final class CIBParser: XMLElementHandler {
     private static let targetAttributeLimit = 64
     private static let valueLimit = 65_536
 
+    private let selection: CIBSelection
     private var cib: PacemakerCIB
     private var open: [Context] = []
     private var sets = AttributeSets()
@@ -49,7 +51,10 @@ final class CIBParser: XMLElementHandler {
 
     private static let remedy = "pass Pacemaker's cib.xml, or the output of `cibadmin --query`"
 
-    init(_ empty: PacemakerCIB) { cib = empty }
+    init(_ empty: PacemakerCIB, _ selection: CIBSelection) {
+        cib = empty
+        self.selection = selection
+    }
 
     func parse() throws(ConfigurationError) -> PacemakerCIB {
         // These declarations let a small file expand into a huge one.
@@ -102,17 +107,19 @@ final class CIBParser: XMLElementHandler {
     }
 
     private func context(of element: String, _ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
-        guard let parent = open.last else {
-            if element != "cib" { refuse(place, "the root element is <\(element)>, not <cib>") }
+        let parent = open.last ?? .envelope
+        switch (parent, element) {
+        case (.envelope, "cib"):
             cib.featureSet = attributes["crm_feature_set"]
             cib.schema = attributes["validate-with"]
             cib.hasQuorum = attributes["have-quorum"].flatMap(CIBValue.boolean)
             return .cib
-        }
-        switch (parent, element) {
-        case (.cib, "configuration"):
+        case (.envelope, _) where !selection.acceptsFragments:
+            refuse(place, "the root element is <\(element)>, not <cib>")
+        case (.cib, "configuration"), (.envelope, "configuration"):
             hasConfiguration = true
             return .configuration
+        case (.envelope, _): return .envelope
         case (.cib, "status"): return .status
         case (.status, "node_state"): return beginNodeState(attributes, place)
         case (.nodeState, "transient_attributes"), (.nodeState, "instance_attributes"): return .nodeState
@@ -200,7 +207,7 @@ final class CIBParser: XMLElementHandler {
             refuse(place, "the value of \(name) is longer than \(Self.valueLimit) bytes")
         }
         sets.addPair(attributes)
-        guard let name = attributes["name"], ReplicatedService.isStateAttribute(name) else { return }
+        guard let name = attributes["name"], selection.isStateAttribute(name) else { return }
         switch open.dropLast().last {
         case .properties: cib.replication.properties[name] = attributes["value"]
         case .node(let index):
@@ -229,6 +236,8 @@ final class CIBParser: XMLElementHandler {
         guard attributes["type"] != "remote", let id = attributes["id"].flatMap({ UInt32($0) }),
             let name = attributes["uname"]
         else {
+            let isRemote = attributes["type"] == "remote"
+            cib.otherNodes.append(.init(id: attributes["id"] ?? "", name: attributes["uname"], isRemote: isRemote))
             return .remoteNode(attributes["uname"] ?? "")
         }
         cib.nodes.append(PacemakerCIB.Node(id: id, name: name, place: place))
@@ -260,7 +269,7 @@ final class CIBParser: XMLElementHandler {
                 isPromotable: element == "master"
             )
         )
-        if parent != nil || attributes["type", default: SAPEnqueue.agentType] == SAPEnqueue.agentType {
+        if parent != nil || attributes["type"].map(selection.agentsWithHistory.contains) ?? true {
             possiblyReplicated.insert(attributes["id"] ?? "")
         }
         return .resource(cib.resources.count - 1)
@@ -277,12 +286,10 @@ final class CIBParser: XMLElementHandler {
         location.subjects = attributes["rsc"].map { [$0] } ?? []
         location.isForPromotedRole = Self.isPromoted(attributes["role"])
         if let node = attributes["node"] {
-            location.rules = [
-                Location.Rule(
-                    score: attributes["score"].flatMap(CIBValue.score),
-                    comparisons: [(node.lowercased(), true)]
-                )
-            ]
+            let score = attributes["score"].flatMap(CIBValue.score)
+            location.rules = [Location.Rule(score: score, comparisons: [(node.lowercased(), true)])]
+            let isBan = score == -CIBValue.infinity && attributes["role", default: "Started"] == "Started"
+            if isBan, attributes["resource-discovery"] == "never" { location.excludedNode = node.lowercased() }
         }
         cib.locations.append(location)
         return .location
@@ -342,7 +349,9 @@ final class CIBParser: XMLElementHandler {
         let isOnline = isSet("in_ccm") && isSet("crmd") && attributes["join"] == "member"
         cib.nodeStates.append(
             PacemakerCIB.NodeState(
+                id: attributes["id"],
                 name: attributes["uname"] ?? attributes["id"] ?? "",
+                hasController: isSet("crmd"),
                 isOnline: isOnline,
                 place: place
             )
@@ -355,7 +364,7 @@ final class CIBParser: XMLElementHandler {
         let last = cib.nodeStates.count - 1
         let prefix = "fail-count-"
         if name == "standby" { cib.nodeStates[last].isInStandby = CIBValue.boolean(value) == true }
-        if ReplicatedService.isStateAttribute(name) {
+        if selection.isStateAttribute(name) {
             // Pacemaker 1.1 can add the number of the instance to the name of a score.
             cib.replication.attributes[String(name.prefix { $0 != ":" }), default: [:]][cib.nodeStates[last].name] =
                 value
@@ -370,17 +379,23 @@ final class CIBParser: XMLElementHandler {
     /// lib/pengine/complex.c).
     private func resolve() throws(ConfigurationError) {
         var defaults = Attributes()
-        let options = Attributes.Name.allCases.map(\.rawValue) + CloneOption.allCases.map(\.rawValue)
-        let parameters = ApplicationKind.parameterNames.union([PacemakerCIB.nfsStateParameter])
-        sets.resolve(names: targetAttributes.union(options).union(parameters)) { owner, set in
+        let names = targetAttributes.union(Attributes.Name.allCases.map(\.rawValue)).union(selection.names)
+        try sets.resolve(names: names, withCandidates: selection.namesWithCandidates) {
+            [place = cib.place] owner, set throws(ConfigurationError) in
+            func add(to attributes: inout Attributes) throws(ConfigurationError) {
+                attributes.add(set)
+                guard let name = attributes.crowdedName else { return }
+                let problem = "gives \(name) more than \(Attributes.Candidates.limit) values in one place"
+                throw ConfigurationError(place, problem, remedy: "remove the attribute sets that no longer apply")
+            }
             switch owner {
-            case .cluster: cib.properties.add(set)
-            case .resourceDefaults: defaults.add(set)
-            case .node(let index): cib.nodes[index].attributes.add(set)
-            case .meta(let index): cib.resources[index].meta.add(set)
-            case .parameters(let index): cib.resources[index].parameters.add(set)
-            case .templateMeta(let id): templates[id]?.meta.add(set)
-            case .templateParameters(let id): templates[id]?.parameters.add(set)
+            case .cluster: try add(to: &cib.properties)
+            case .resourceDefaults: try add(to: &defaults)
+            case .node(let index): try add(to: &cib.nodes[index].attributes)
+            case .meta(let index): try add(to: &cib.resources[index].meta)
+            case .parameters(let index): try add(to: &cib.resources[index].parameters)
+            case .templateMeta(let id): try add(to: &templates[id, default: Template(agent: "")].meta)
+            case .templateParameters(let id): try add(to: &templates[id, default: Template(agent: "")].parameters)
             case .other: break
             }
         }

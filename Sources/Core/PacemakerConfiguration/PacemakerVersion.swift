@@ -9,7 +9,7 @@ public struct PacemakerVersion: Sendable, Hashable, Comparable, CustomStringConv
         guard !numbers.isEmpty, numbers.count == parts.count else { return nil }
     }
 
-    init(_ major: Int, _ minor: Int, _ patch: Int) { numbers = [major, minor, patch] }
+    package init(_ major: Int, _ minor: Int, _ patch: Int) { numbers = [major, minor, patch] }
 
     public var description: String { numbers.map(String.init).joined(separator: ".") }
 
@@ -22,13 +22,13 @@ public struct PacemakerVersion: Sendable, Hashable, Comparable, CustomStringConv
     var isSeries: Bool { numbers.count < 3 }
 
     /// Whether `other` is this version, or belongs to this series.
-    func includes(_ other: PacemakerVersion) -> Bool { other.numbers.starts(with: numbers) }
+    package func includes(_ other: PacemakerVersion) -> Bool { other.numbers.starts(with: numbers) }
 
     /// Whether this is `other` or later; for a series, whether one of its versions is.
-    func mayReach(_ other: PacemakerVersion) -> Bool { self >= other || includes(other) }
+    package func mayReach(_ other: PacemakerVersion) -> Bool { self >= other || includes(other) }
 
     /// The oldest version that can share a cluster with this one ("Upgrading" in Pacemaker Administration 3.0.0).
-    var oldestPeer: PacemakerVersion? {
+    package var oldestPeer: PacemakerVersion? {
         switch major {
         case 3...: PacemakerVersion(2, 0, 0)
         case 2: PacemakerVersion(1, 1, 11)

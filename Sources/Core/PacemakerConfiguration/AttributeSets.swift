@@ -1,3 +1,5 @@
+import Configuration
+
 /// The name/value sets of a CIB as they are written. An `id-ref` may point forward, so they are resolved when all have
 /// been read.
 struct AttributeSets {
@@ -60,7 +62,11 @@ struct AttributeSets {
 
     /// Calls `body` for each set, in file order, with those of its pairs that have one of `names`. Like Pacemaker, it
     /// ignores a dangling reference.
-    func resolve(names: Set<String>, _ body: (Owner, Attributes) -> Void) {
+    func resolve(
+        names: Set<String>,
+        withCandidates: Set<String>,
+        _ body: (Owner, Attributes) throws(ConfigurationError) -> Void
+    ) throws(ConfigurationError) {
         let wanted = Set(pairs.compactMap(\.reference))
         var referred: [String: Pair] = [:]
         for pair in pairs {
@@ -74,12 +80,13 @@ struct AttributeSets {
                     let value = pair.value ?? other?.value, value != "#default"
                 else { continue }
                 attributes.insert(set.hasRule ? .conditional : .fixed(value), named: name, score: set.score)
+                if withCandidates.contains(name) { attributes.addCandidate(value, named: name, hasRule: set.hasRule) }
             }
             return attributes
         }
         for (index, set) in sets.enumerated() {
             guard let source = set.reference.map({ setsByID[$0] }) ?? index else { continue }
-            body(set.owner, resolved[source])
+            try body(set.owner, resolved[source])
         }
     }
 

@@ -1,56 +1,5 @@
 import Applications
 
-/// The state of replicated resources in the CIB.
-struct ReplicationStatus: Sendable {
-    enum Role: Sendable {
-        case stopped, started, promoted
-    }
-
-    /// The result of an `<lrm_rsc_op>`.
-    struct Operation: Sendable {
-        private static let success = "0"
-        private static let runningPromoted = "8"
-
-        var call: Int
-        var role: Role
-
-        /// Nil if the operation does not indicate a role. An instance that has failed or is changing its role does not
-        /// count as a replica.
-        init?(_ attributes: [String: String]) {
-            guard let id = attributes["call-id"].flatMap({ Int($0) }) else { return nil }
-            let task = attributes["operation"]
-            let isPending = id < 0
-            guard ["start", "stop", "promote", "demote"].contains(task) || task == "monitor" && !isPending else {
-                return nil
-            }
-            call = isPending ? .max : id
-            switch (task, attributes["rc-code"]) {
-            case _ where isPending: role = task == "promote" ? .started : .stopped
-            case ("promote", Self.success), ("monitor", Self.runningPromoted): role = .promoted
-            case ("start", Self.success), ("demote", Self.success), ("monitor", Self.success): role = .started
-            default: role = .stopped
-            }
-        }
-    }
-
-    /// The latest operation, by primitive and node.
-    private(set) var operations: [String: [String: Operation]] = [:]
-    /// By name and node. Transient attributes come later in the CIB, and replace permanent ones.
-    var attributes: [String: [String: String]] = [:]
-    var properties: [String: String] = [:]
-    /// The node attributes that location rules refer to.
-    var ruleAttributes: Set<String> = []
-
-    mutating func add(_ operation: Operation, of resource: String, on node: String) {
-        // The failure of a recurring monitor has the call id of its last success.
-        let known = operations[resource]?[node]
-        guard
-            known.map({ operation.call > $0.call || operation.call == $0.call && operation.role == .stopped }) != false
-        else { return }
-        operations[resource, default: [:]][node] = operation
-    }
-}
-
 extension PacemakerCIB {
     /// The promotable clones that are meant to run, and SAP's pairs of ASCS and ERS.
     package var replicatedServices: [ReplicatedService] {
@@ -101,12 +50,6 @@ extension PacemakerCIB {
         let version = (schema ?? "").split { $0 == "-" || $0 == "." }.compactMap { Int($0) }
         let isOld = version.isEmpty ? runningVersion?.major ?? 0 < 3 : version.lexicographicallyPrecedes([3, 7])
         return isOld ? "Master" : "Promoted"
-    }
-
-    func topLevel(of resource: Resource) -> Resource {
-        var top = resource
-        while let parent = top.parent { top = resources[parent] }
-        return top
     }
 
     /// The nodes in service whose location constraints allow `resource`, not counting those of `crm_resource --ban`.
