@@ -191,6 +191,11 @@ import WireFormat
         #expect(fenced?.cause == cause)
     }
 
+    /// Its peers' daemons log "state is now lost" while its corosync is still a member.
+    @Test func theStallAfterAResetDoesNotHideACrashOfPacemaker() throws {
+        #expect(try alarms("pacemaker-crash-then-reset", from: .logs).map(\.cause) == ["pacemaker-died"])
+    }
+
     @Test func aLossThatIsLoggedLateIsNoBlockedPair() throws {
         #expect(try alarms("hang-long-token", from: .both).first?.nodes == [2])
     }

@@ -35,7 +35,7 @@ struct Fence {
     let target: Host
     let begin: Int64
     /// Whether the node was still a member of the ring when the attempt began.
-    let wasMember: Bool
+    var wasMember: Bool
     var decision: (event: LogEvent, reason: PacemakerEvent.FenceReason)?
     var request: Sighting?
     /// The program that asked, unless it was Pacemaker's controller.

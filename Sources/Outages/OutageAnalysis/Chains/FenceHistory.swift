@@ -12,7 +12,11 @@ struct FenceHistory {
         case failed(Fence.Result)
         case succeeded(Fence.Result)
         case watchdog(LogEvent)
-        case lost, booted
+        /// The ring has dropped the node.
+        case lost
+        /// Pacemaker's daemons also say so if only the node's Pacemaker has gone, and its corosync is still a member.
+        case lostToPacemaker
+        case booted
         case joined(with: [Host])
 
         /// The line with a result also names the client.
@@ -34,6 +38,8 @@ struct FenceHistory {
     /// The latest fence of each host, until the host is a member again.
     private var current: [Host: Int] = [:]
     private var lost: Set<Host> = []
+    /// Those of `lost` for which there is only Pacemaker's word.
+    private var lostToPacemaker: Set<Host> = []
 
     /// Pacemaker tries again at least at each `cluster-recheck-interval`, which is 15 minutes by default.
     private static let retryInterval = 20 * 60 * Span.second
@@ -93,9 +99,9 @@ struct FenceHistory {
         case .fencing(let target, .succeeded): return (roster[name: target], sighting, .succeeded(result))
         case .pacemaker(.toldFenced): return (roster[event], sighting, .succeeded(result))
         case .pacemaker(.peer(let name, let isMember)):
-            return roster[name: name] == roster[event]
-                ? nil
-                : (roster[name: name], sighting, isMember ? .joined(with: [roster[event], roster[name: name]]) : .lost)
+            let peer = roster[name: name]
+            guard peer != roster[event] else { return nil }
+            return (peer, sighting, isMember ? .joined(with: [roster[event], peer]) : .lostToPacemaker)
         case .selfFenced: return (roster[event], sighting, .watchdog(event))
         case .watchdogStarved where isLastWord(event): return (roster[event], sighting, .watchdog(event))
         case .booted, .started: return (roster[event], sighting, .booted)
@@ -148,12 +154,18 @@ struct FenceHistory {
     private mutating func process(_ report: Report) {
         let (target, sighting, step) = report
         switch step {
-        case .lost: lost.insert(target)
+        case .lostToPacemaker: if lost.insert(target).inserted { lostToPacemaker.insert(target) }
+        case .lost:
+            lost.insert(target)
+            guard lostToPacemaker.remove(target) != nil, let index = current[target] else { return }
+            let isLater = sighting.time - fences[index].begin > Episode.slack
+            if isLater, fences[index].decision?.reason != .nodeLost { fences[index].wasMember = true }
         case .joined(let members):
             // Fenced nodes that meet only each other are not back, unless they are the majority.
             guard members.contains(where: { current[$0] == nil }) || 2 * members.count > roster.members.count else {
                 return
             }
+            lostToPacemaker.remove(target)
             // A ring that another node joins is irrelevant to a node that was never dropped and is still to be fenced.
             guard lost.remove(target) != nil || current[target].map({ fences[$0].boot != nil }) == true,
                 let index = current[target]
@@ -210,7 +222,7 @@ struct FenceHistory {
             guard fence.success == nil else { return }
             fence.success = result
             if fence.boot == nil { fence.rejoin = nil }
-        case .lost, .joined, .booted: break
+        case .lost, .lostToPacemaker, .joined, .booted: break
         }
     }
 
