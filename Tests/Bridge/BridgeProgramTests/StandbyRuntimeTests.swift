@@ -40,6 +40,25 @@ import WireFormat
         }
     }
 
+    @Test func bridgesThatDisagreeAboutKnetsSecondLinkHaveDifferentFiles() throws {
+        let folder = try TemporaryFolder()
+        let nodes = "<clusternodes><clusternode name='n' nodeid='1'/></clusternodes>"
+        try folder.write("cluster.conf", "<cluster name='a' config_version='1'>\(nodes)</cluster>")
+        let node = "node {\nnodeid: 1\nname: n\nring0_addr: 10.0.1.1\nring1_addr: 10.0.2.1\n}\n"
+        try folder.write("corosync.conf", "totem {\nversion: 2\n}\nnodelist {\n\(node)}\n")
+        let digests = try ["", ", secondInterface: eth2", ", secondInterface: eth3"].map { key in
+            let text = """
+                cluster: a
+                legacy: { clusterConf: cluster.conf, addresses: { n: 10.0.0.1 } }
+                totem: { corosyncConf: corosync.conf\(key) }
+                """
+            let settings = try BridgeSettings(contentsOf: try folder.write("bridge.yaml", text))
+            return StandbyRules(settings, seat: .first).files
+        }
+        // Each host has its own names for its interfaces.
+        #expect(digests[0] != digests[1] && digests[1] == digests[2])
+    }
+
     @Test func theFileTellsARebootFromARestart() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write("alpha", "")

@@ -74,7 +74,6 @@ public struct BridgeProcess: LoopParticipant {
     private var input = LineInput()
 
     private static let inputToken = BridgeToken.input.token
-    private static let firstAddressToken: UInt64 = 1 << 48
     /// The timeout for a clean stop, including the draining of queues. A ring with cman may have to lose its token
     /// first.
     private var stopLimit: Interval {
@@ -149,7 +148,7 @@ public struct BridgeProcess: LoopParticipant {
             if let hook = settings.addressHook { .hook(hook) } else if settings.manageAddresses { .managed } else {
                 .present
             }
-        addresses = AddressManager(policy: policy, registry: registry, firstToken: Self.firstAddressToken)
+        addresses = AddressManager(policy: policy, registry: registry, firstToken: BridgeToken.firstAddress)
         let local = LocalHost(settings)
         hostNode = local.node?.id
         standby = try Standby(settings, on: local, registry: registry, logger: logger)
@@ -191,7 +190,9 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func begin() throws(SystemCallError) {
         let now = MonotonicClock.now()
         if let links = settings.corosyncConf.knet?.links.count, links > 1, settings.secondAddresses.isEmpty {
-            logger.notice("proxies use only the first of \(links) links: set totem.secondInterface to add the second")
+            // `upgrade plan` refuses that key.
+            let remedy = isDriven ? "" : ": set totem.secondInterface to add the second"
+            logger.notice("proxies use only the first of \(links) links\(remedy)")
         }
         let inUse = try addressesInUse()
         logger.info(
@@ -262,7 +263,7 @@ public struct BridgeProcess: LoopParticipant {
         } else if token == PairLink.token {
             for heartbeat in standby?.receive(at: now) ?? [] { updateStandby { $0.receive(heartbeat, at: now) } }
             advanceStandby(to: now)
-        } else if token.rawValue > Self.firstAddressToken {
+        } else if token.rawValue > BridgeToken.firstAddress {
             addresses.ready(token)
             settle(at: now)
         } else if !machine.isActive {

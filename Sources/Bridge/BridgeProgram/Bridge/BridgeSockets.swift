@@ -62,9 +62,6 @@ final class BridgeSockets {
 
     private static let legacyGroupToken = BridgeToken.legacyGroup.token
     private static let totemGroupToken = BridgeToken.totemGroup.token
-    private static let firstProxyToken: UInt64 = 1 << 16
-    /// The number of a knet link is in the token of its socket, above the node and the side.
-    private static let linkShift: UInt64 = 40
 
     /// Opens the group sockets of `settings`.
     init(
@@ -200,8 +197,8 @@ final class BridgeSockets {
     }
 
     private static func token(_ node: UInt32, _ side: SideID, link: Int = 0) -> EventLoop.Token {
-        let socket = UInt64(link) << linkShift + UInt64(node) << 1 + UInt64(side.rawValue)
-        return EventLoop.Token(rawValue: firstProxyToken + socket)
+        let socket = UInt64(link) << BridgeToken.linkShift + UInt64(node) << 1 + UInt64(side.rawValue)
+        return EventLoop.Token(rawValue: BridgeToken.firstProxy + socket)
     }
 
     // MARK: Receiving
@@ -224,12 +221,13 @@ final class BridgeSockets {
         case Self.totemGroupToken: receiveMulticasts(at: now, refused, body)
         case _ where second?.watches(token) == true: receiveOverSecond(token, at: now, refused, body)
         default:
-            guard token.rawValue >= Self.firstProxyToken, let side = SideID(rawValue: UInt8(token.rawValue & 1)) else {
+            guard token.rawValue >= BridgeToken.firstProxy, let side = SideID(rawValue: UInt8(token.rawValue & 1))
+            else {
                 return
             }
-            let node = UInt32(truncatingIfNeeded: (token.rawValue - Self.firstProxyToken) >> 1)
+            let node = UInt32(truncatingIfNeeded: (token.rawValue - BridgeToken.firstProxy) >> 1)
             if side == .totem, let knet {
-                let link = Int(token.rawValue >> Self.linkShift)
+                let link = Int(token.rawValue >> BridgeToken.linkShift)
                 knet.receive(node, link: link, at: now) { dispatch($0, from: $1, .proxy(node, side: side), body) }
             } else if let socket = proxies[side][node] {
                 receive(from: socket, .proxy(node, side: side), at: now, refused, body)

@@ -32,7 +32,6 @@ final class SecondNetwork {
     var lastError: SystemCallError? { outgoing.lastError }
 
     private static let groupToken = BridgeToken.secondGroup.token
-    private static let firstProxyToken: UInt64 = 1 << 40
 
     /// Opens the group's socket.
     init(_ network: TotemNetwork, _ addresses: SecondAddresses, registry: EventLoop.Registry, recorder: PacketRecorder?)
@@ -56,7 +55,8 @@ final class SecondNetwork {
             hops: network.hops,
             loops: addresses.interface.isLoopback
         )
-        try registry.watch(socket.descriptor, as: EventLoop.Token(rawValue: Self.firstProxyToken + UInt64(node)))
+        let token = EventLoop.Token(rawValue: BridgeToken.firstOfSecondNetwork + UInt64(node))
+        try registry.watch(socket.descriptor, as: token)
         proxies[node] = socket
     }
 
@@ -69,7 +69,7 @@ final class SecondNetwork {
 
     /// Whether `token` belongs to one of its sockets.
     func watches(_ token: EventLoop.Token) -> Bool {
-        token == Self.groupToken || token.rawValue >= Self.firstProxyToken
+        token == Self.groupToken || token.rawValue >= BridgeToken.firstOfSecondNetwork
     }
 
     /// Calls `body` with each datagram from other hosts at the socket of `token`, its source, and the proxy it is for

@@ -190,7 +190,7 @@ final class Standby {
 }
 
 extension StandbyRules {
-    fileprivate init(_ settings: BridgeSettings, seat: Seat) {
+    init(_ settings: BridgeSettings, seat: Seat) {
         self.init(
             seat: seat,
             votes: settings.certainVotes,
