@@ -8,6 +8,7 @@ from xml.etree.ElementTree import Element
 
 from lab.bridged.guest import traffic
 from lab.cluster.node import Node
+from lab.cluster.waiting import wait_until
 from lab.harness import Host
 from lab.legacy import cman_tool, init_scripts
 from lab.legacy.ccsd import Ccsd, Document
@@ -16,6 +17,9 @@ from lab.legacy.fenced import FenceDomain
 from lab.legacy.node import OldNode
 from lab.legacy.rgmanager import ResourceManager
 from lab.legacy.system import Generation
+
+HEAD_START = 3
+"""For how many seconds a later node waits for another's rgmanager before it starts its own."""
 
 
 class CmanWithClient(Cman):
@@ -78,7 +82,7 @@ class LegacySide:
         cman = CmanWithClient(node.host, self._ccsds)
         cman.ccsd.start()
         old = OldNode(cman, address, self._domain, self.manager)
-        scripts = threading.Thread(target=_boot, args=(old,), daemon=True)
+        scripts = threading.Thread(target=self._boot, args=(old, not self._clients), daemon=True)
         self._clients[node.number] = cman
         self._starts[node.number] = (old, scripts)
         scripts.start()
@@ -96,6 +100,13 @@ class LegacySide:
             old.cman.ccsd.commit(Document(text))
             self.manager.reload(old.cman)
 
+    def _boot(self, node: OldNode, is_first: bool) -> None:
+        if any(init_scripts.run(node, [name, "start"]) != cman_tool.DONE for name in ("cman", "fenced")):
+            return
+        # The cases rely on the first node having the services.
+        wait_until(lambda: is_first or bool(self.manager.active), HEAD_START)
+        init_scripts.run(node, ["rgmanager", "start"])
+
     def _send(self) -> None:
         for client in list(self._clients.values()):
             client.send()
@@ -103,12 +114,6 @@ class LegacySide:
     def _repeat(self, task: Callable[[], None]) -> None:
         while not self._is_over.wait(traffic.PERIOD):
             task()
-
-
-def _boot(node: OldNode) -> None:
-    for name in ("cman", "fenced", "rgmanager"):
-        if init_scripts.run(node, [name, "start"]) != cman_tool.DONE:
-            return
 
 
 def _run_scripts(cman: Cman, service: Element, action: str) -> bool:

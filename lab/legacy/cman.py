@@ -49,6 +49,8 @@ class Cman:
         self.version = 0
         self.is_in_transition = False
         """Only kernel cman has transitions."""
+        self.has_left = False
+        """Whether it has left or was expelled, as opposed to losing its power."""
         self._program = program
         self._path = CLUSTER_CONF if generation is Generation.RHEL6 else FROM_CCSD
         self._file = host.path(self._path)
@@ -104,6 +106,7 @@ class Cman:
             return
         self.members, self.arrivals = {}, {}
         self.is_in_transition = False
+        self.has_left = False
         self._read()
         self.version = int(self.configuration.attrib["config_version"])
         self._spawn()
@@ -128,9 +131,7 @@ class Cman:
                 commands.flush()
 
     def _spawn(self) -> None:
-        # It detaches, because nsenter would stop along with a paused host, and then keep that from losing power.
-        command = ["setsid", "--fork", str(self._program)]
-        command += ["node", "--json", "--config", self._path, "--name", self.host.name]
+        command = [str(self._program), "node", "--json", "--config", self._path, "--name", self.host.name]
         if dialect := DIALECTS.get(self.generation):
             command += ["--dialect", dialect, "--state", "/var/lib/corosync"]
         with (self.host.disk / "var/log/cman.log").open("a") as log:
@@ -183,5 +184,6 @@ class Cman:
             case "reconfigured" if event["parameter"] == CONFIG_VERSION:
                 self.version = event["value"]
             case "left":
+                self.has_left = True
                 self.members = {}
                 self.tell("quit")

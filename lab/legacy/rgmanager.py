@@ -116,7 +116,7 @@ class ResourceManager:
         """Follows quorum, the configuration and fencing."""
         with self._lock:
             quorate = [cman for cman in self.daemons if cman.is_quorate and self._poll(cman)]
-            changed = [cman for cman in set(quorate) ^ set(self.active) if cman.is_running]
+            changed = [cman for cman in set(quorate) ^ set(self.active) if cman.is_running or cman.has_left]
             if not set(quorate) & set(self.active):
                 self.groups = {}
             self.active = [cman for cman in self.active if cman in quorate]

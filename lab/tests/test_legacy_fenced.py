@@ -71,6 +71,12 @@ class FencingTests(unittest.TestCase):
                 cman._apply({"event": "transition", "phase": phase})
             self.assertEqual(self.step()[0], fences)
 
+    def test_an_expelled_node_stops_its_services(self):
+        expelled = self.cluster.nodes["node1"].cman
+        expelled._apply({"event": "left"})
+        expelled._commands = None
+        self.assertEqual(self.step(), ([], set()))
+
     def test_a_hung_node_does_not_hold_up_its_own_fencing(self):
         hung = self.cluster.nodes.pop("node1").cman
         self.cluster.set_members("node2", "node3")

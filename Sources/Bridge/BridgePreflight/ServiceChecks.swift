@@ -108,7 +108,7 @@ package struct ServiceChecks {
                 remedy: "run `crm_attribute --name \(name) --delete`"
             )
         }
-        if !cib.hasFenceDevice, cib.property(.haveWatchdog).allSatisfy(isOff) {
+        if !cib.hasFenceDevice, !cib.property(.haveWatchdog).contains(where: { CIBValue.boolean($0) == true }) {
             let summary = "Pacemaker has no enabled fence device, so it cannot recover any service"
             findings.append(.fail(nil, summary, remedy: "add a fence device for each upgraded node"))
         }

@@ -77,10 +77,15 @@ struct AttributeSets {
             for pair in pairs[set.pairs] {
                 let other = pair.reference.flatMap { referred[$0] }
                 guard let name = pair.name ?? other?.name, name.utf8.count <= Self.longestName, names.contains(name),
-                    let value = pair.value ?? other?.value, value != "#default"
+                    let value = pair.value ?? other?.value
                 else { continue }
+                // It gives no value, but can remove that of another set.
+                let isDefault = value == "#default"
+                if withCandidates.contains(name) {
+                    attributes.addCandidate(value, named: name, isCertain: !set.hasRule && !isDefault)
+                }
+                guard !isDefault else { continue }
                 attributes.insert(set.hasRule ? .conditional : .fixed(value), named: name, score: set.score)
-                if withCandidates.contains(name) { attributes.addCandidate(value, named: name, hasRule: set.hasRule) }
             }
             return attributes
         }

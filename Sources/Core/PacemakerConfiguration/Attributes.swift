@@ -62,7 +62,7 @@ package struct Attributes: Sendable, Hashable {
     /// Every value that could apply, whatever the rules and the scores of the sets.
     package struct Candidates: Sendable, Hashable {
         /// Far more than the nodes and times for which a real CIB has rules.
-        package static let limit = 256
+        static let limit = 256
 
         package var values: Set<String> = []
         /// Whether a set without a rule has a value, so that none is inherited.
@@ -91,10 +91,12 @@ package struct Attributes: Sendable, Hashable {
         if entries[name] == nil { entries[name] = Entry(setting: setting, score: score) }
     }
 
-    mutating func addCandidate(_ value: String, named name: String, hasRule: Bool) {
+    mutating func addCandidate(_ value: String, named name: String, isCertain: Bool) {
         candidates[name, default: Candidates()].values.insert(value)
-        if !hasRule { candidates[name]?.isAlwaysSet = true }
+        if isCertain { candidates[name]?.isAlwaysSet = true }
     }
+
+    private var isEmpty: Bool { entries.isEmpty && candidates.isEmpty }
 
     /// A name with more candidates than their limit.
     var crowdedName: String? { candidates.filter { $0.value.values.count > Candidates.limit }.keys.min() }
@@ -102,14 +104,14 @@ package struct Attributes: Sendable, Hashable {
     /// Adds a set that follows in the file. The higher score wins, and of equal scores the later set, as in Pacemaker
     /// 2.1.5 and 3.0.0.
     mutating func add(_ later: Attributes) {
-        if entries.isEmpty { return self = later }
+        if isEmpty { return self = later }
         entries.merge(later.entries) { $0.score > $1.score ? $0 : $1 }
         candidates.merge(later.candidates) { $0.union($1) }
     }
 
     /// Fills in the unset values from `outer`.
     mutating func inherit(from outer: Attributes) {
-        if entries.isEmpty { return self = outer }
+        if isEmpty { return self = outer }
         entries.merge(outer.entries) { own, _ in own }
         candidates.merge(outer.candidates) { own, outer in own.isAlwaysSet ? own : own.union(outer) }
     }

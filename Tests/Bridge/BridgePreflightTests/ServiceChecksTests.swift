@@ -69,6 +69,8 @@ import Testing
         primitive("rgmanager-name", "service:web", in: "meta_attributes"),
         #"<template id="t" class="systemd" type="httpd.service"/><primitive id="x" template="t"/>"#,
         #"<primitive id="web">\#(role("Stopped", rule: "<rule/>"))</primitive>"#,
+        ##"<primitive id="web">\##(role("#default"))\##(role("Stopped"))</primitive>"##,
+        ##"<primitive id="web">\##(role("Stopped"))\##(role("#default"))</primitive>"##,
     ])
     func findsAServiceWithTwoOwners(_ resource: String) throws {
         let found = try failures(["<!--r-->": resource])

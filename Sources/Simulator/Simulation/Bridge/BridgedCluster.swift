@@ -75,6 +75,8 @@ package final class BridgedCluster {
     var groupJoins: [ProcessID: Instant] = [:]
     /// The nodes that such a client saw in the group when it sent a message.
     var audiences: [MessageLabel: Set<UInt32>] = [:]
+    /// Messages that must arrive even if a proxy was not in the group yet, or the sender was told of a failure.
+    private(set) var owedToAll: Set<MessageLabel> = []
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []
     private(set) var totemHosts: [EngineHost<TotemPart>] = []
     /// Whether each node lives on the legacy side.
@@ -391,7 +393,7 @@ package final class BridgedCluster {
         }
     }
 
-    package func send(_ length: Int, from node: Int, to target: Int?) {
+    package func send(_ length: Int, from node: Int, to target: Int?, isOwedToAll: Bool = false) {
         let process = isLegacy[node] ? legacyHosts[node].process : totemHosts[node].process
         let label = MessageLabel(
             host: process.host,
@@ -410,6 +412,7 @@ package final class BridgedCluster {
             ? parts.legacy.send(payload, label: label, to: targetID, from: legacyHosts[node])
             : parts.totem.send(payload, label: label, to: targetID, from: totemHosts[node])
         if isAccepted { sent[process, default: 0] += 1 }
+        if isAccepted, isOwedToAll { owedToAll.insert(label) }
         if isAccepted, isUnsafe, !isLegacy[node] { note(.failed(label, .tooLarge(length)), of: process) }
     }
 }

@@ -71,11 +71,13 @@ extension BridgedCluster {
                 }
             )
             for record in history.records[sender] ?? [] {
-                guard case .sent(let label, _, let target, _) = record.fact, !failed.contains(label) else { continue }
+                guard case .sent(let label, _, let target, _) = record.fact else { continue }
+                let isOwed = owedToAll.contains(label)
+                guard isOwed || !failed.contains(label) else { continue }
                 for receiver in living where receiver != sender && (target == 0 || target == nodeIDs[receiver.host]) {
                     guard let there = togetherSince[sender]?[nodeIDs[receiver.host]], there < record.time,
                         let back = togetherSince[receiver]?[nodeIDs[sender.host]], back < record.time,
-                        audiences[label]?.contains(nodeIDs[receiver.host]) != false,
+                        isOwed || audiences[label]?.contains(nodeIDs[receiver.host]) != false,
                         delivered[receiver]?.contains(label) != true
                     else { continue }
                     violations.append(

@@ -13,7 +13,7 @@ package final class RelayedHosts: EngineEnvironment {
     private static var group: StaticString { "simulation" }
 
     package let network: VirtualNetwork
-    package let networks: RelayedNetworks
+    let networks: RelayedNetworks
     /// Which corosync each host starts next.
     package var isUpgraded: [Bool]
     package private(set) var history: RingHistory

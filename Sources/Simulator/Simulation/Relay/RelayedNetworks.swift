@@ -6,21 +6,21 @@ import WireFormat
 /// The nodes and networks of a cluster that is being upgraded.
 package struct RelayedNetworks: Sendable {
     /// The ports, by purpose.
-    package enum Port: UInt16 {
+    enum Port: UInt16 {
         case old = 5405
         case new = 5407
         case relay = 5408
     }
 
     /// Where datagrams come in: a port on one of the networks.
-    package struct Entrance {
-        package var port: Port
-        package var network: Int
+    struct Entrance {
+        var port: Port
+        var network: Int
 
         /// Its encoding in `Arrival.interface`.
-        package var number: Int { network << 16 | Int(port.rawValue) }
+        var number: Int { network << 16 | Int(port.rawValue) }
 
-        package init(_ port: Port, on network: Int) {
+        init(_ port: Port, on network: Int) {
             self.port = port
             self.network = network
         }
@@ -34,11 +34,11 @@ package struct RelayedNetworks: Sendable {
     /// Ids of all nodes, in order.
     package let nodes: [UInt32]
     /// How old nodes use their networks.
-    package let mode: RedundantRingMode
+    let mode: RedundantRingMode
     /// Links of knet between upgraded nodes; none when they speak over udpu.
-    package let links: Int
+    let links: Int
     /// How many networks there are.
-    package let count: Int
+    let count: Int
     /// The addresses of each node, in the order of `nodes`, by network.
     private let table: [[IPAddress]]
 
@@ -67,13 +67,13 @@ package struct RelayedNetworks: Sendable {
     }
 
     /// The nodes in the order of their addresses.
-    package var byAddress: [UInt32] { zip(nodes, table).sorted { $0.1[0] < $1.1[0] }.map(\.0) }
+    var byAddress: [UInt32] { zip(nodes, table).sorted { $0.1[0] < $1.1[0] }.map(\.0) }
 
     /// The address of `node` on a network.
-    package func address(of node: UInt32, on network: Int) -> IPAddress { addresses(of: node)[network] }
+    func address(of node: UInt32, on network: Int) -> IPAddress { addresses(of: node)[network] }
 
     /// The addresses of `node`, which is one of them, by network.
-    package func addresses(of node: UInt32) -> [IPAddress] {
+    func addresses(of node: UInt32) -> [IPAddress] {
         // Mostly the ids are 1, 2 and so on.
         let likely = Int(node) - 1
         if nodes.indices.contains(likely), nodes[likely] == node { return table[likely] }
@@ -81,7 +81,7 @@ package struct RelayedNetworks: Sendable {
     }
 
     /// A port of `node` on a network.
-    package func endpoint(of node: UInt32, _ port: Port, on network: Int) -> Endpoint {
+    func endpoint(of node: UInt32, _ port: Port, on network: Int) -> Endpoint {
         Endpoint(address(of: node, on: network), port.rawValue)
     }
 

@@ -10,9 +10,9 @@ package struct RelayedNode: NodeEngine {
     /// A datagram on its way to another host.
     package struct Destination: Sendable, Hashable {
         /// Where it leaves from: port and number of the network.
-        package var port: UInt16
-        package var network: Int
-        package var target: Endpoint
+        var port: UInt16
+        var network: Int
+        var target: Endpoint
     }
 
     /// An event of the host, with the data that it needs from the effects' store.
@@ -28,7 +28,7 @@ package struct RelayedNode: NodeEngine {
     package private(set) var processor: RelayedProcessor
     /// Between an old processor and its networks.
     private(set) var ring: RedundantRing
-    package let isUpgraded: Bool
+    let isUpgraded: Bool
     /// The completion state that the host has recorded.
     private var completion: RelayCompletion
     /// nil on old hosts, and while it hangs.
@@ -52,7 +52,7 @@ package struct RelayedNode: NodeEngine {
 
     /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`, and its disk
     /// has `completion`.
-    package init(
+    init(
         _ processor: RelayedProcessor,
         isUpgraded: Bool,
         node: UInt32,
@@ -81,7 +81,7 @@ package struct RelayedNode: NodeEngine {
 
     // MARK: Commands
 
-    package mutating func start(at now: Instant, into output: inout Output) {
+    mutating func start(at now: Instant, into output: inout Output) {
         if isUpgraded { startRelay(inheritsDaemon: false, at: now) }
         processor.start(at: now, into: &effects)
         settle(at: now, into: &output)
@@ -105,7 +105,7 @@ package struct RelayedNode: NodeEngine {
     }
 
     /// Puts a new relay in the place of the one that has died.
-    package mutating func replaceRelay(at now: Instant, into output: inout Output) {
+    mutating func replaceRelay(at now: Instant, into output: inout Output) {
         guard isUpgraded else { return }
         relayGuard.noteReplacement()
         knet?.replaceRelay(at: now, into: &knetEffects)
@@ -114,7 +114,7 @@ package struct RelayedNode: NodeEngine {
     }
 
     /// The relay hangs, and is left to the guard. Unless it `isReplaceable`, no other one starts.
-    package mutating func hangRelay(isReplaceable: Bool, at now: Instant) {
+    mutating func hangRelay(isReplaceable: Bool, at now: Instant) {
         guard relay != nil else { return }
         relay = nil
         knet?.hasRelay = false
@@ -122,19 +122,19 @@ package struct RelayedNode: NodeEngine {
     }
 
     /// `ringbridge reopen`.
-    package mutating func reopen(at now: Instant, into output: inout Output) {
+    mutating func reopen(at now: Instant, into output: inout Output) {
         completion = completion.reopened
         relay?.noteRecord(completion, isOnDisk: true, at: now, into: &relayEffects)
         settle(at: now, into: &output)
     }
 
-    package mutating func leave(at now: Instant, into output: inout Output) {
+    mutating func leave(at now: Instant, into output: inout Output) {
         processor.leave(at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
     /// Sends a message; false when there is no room for it.
-    package mutating func send(_ payload: [UInt8], group: StaticString, at now: Instant, into output: inout Output)
+    mutating func send(_ payload: [UInt8], group: StaticString, at now: Instant, into output: inout Output)
         -> Bool
     {
         let isSent = payload.withUnsafeBytes { bytes in

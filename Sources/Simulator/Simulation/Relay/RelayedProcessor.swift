@@ -16,9 +16,9 @@ package struct RelayedProcessor: Sendable {
     private var memberEffects = ProcessorEffects(capacity: 4096)
 
     /// Whether votequorum last reported quorum. False before its first report, and without services.
-    package private(set) var isQuorate = false
+    private(set) var isQuorate = false
     /// The expected votes that the next process of this node has to know.
-    package private(set) var storedExpectedVotes: UInt32 = 0
+    private(set) var storedExpectedVotes: UInt32 = 0
 
     /// A processor without services.
     init(_ processor: any TotemProcessor) {

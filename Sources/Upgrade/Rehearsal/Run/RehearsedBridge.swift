@@ -91,7 +91,9 @@ final class RehearsedBridge: RehearsedCluster {
         rebooting.formUnion(cluster.fence())
     }
 
-    func send(from node: Int, length: Int) { cluster.send(min(length, Self.longest), from: node, to: nil) }
+    func send(from node: Int, length: Int) {
+        cluster.send(min(length, Self.longest), from: node, to: nil, isOwedToAll: isWhole)
+    }
 
     // MARK: State
 

@@ -104,6 +104,8 @@ extension MigrationPlanner {
         guard var cib = try? CIBElement(text), let configuration = cib.elements("configuration").first else {
             return planner.fail("files", "\(file) is not a CIB", remedy: "check it with `crm_verify --xml-file`")
         }
+        // An error must name a line of the user's file, and not of the edited copy below.
+        _ = try BridgedCIB(text: text, source: file)
         let exclusions = plan.nodes.map { PacemakerExclusion(id: $0.id, name: $0.name) }
         for exclusion in exclusions {
             migration.nodes[exclusion.name]?.exclusion = exclusion.addition

@@ -112,14 +112,16 @@ final class UpgradedMember: RingMember {
     }
 
     /// On a busy machine, the guard may have replaced a late relay with a stand-in, which the test has not started.
+    private var runningRelays: [Int32] {
+        host.processes.filter { $0.arguments.dropFirst().first == "relay" }.map(\.pid)
+    }
+
     private func killRelays() {
-        var running: [HostProcess] { host.processes.filter { $0.arguments.dropFirst().first == "relay" } }
-        let haveEnded = waitUntil {
-            let relays = running
-            for relay in relays { _ = Foundation.kill(relay.pid, SIGKILL) }
-            return relays.isEmpty
-        }
-        if !haveEnded { failures.append("a relay survives SIGKILL") }
+        relays.last?.killAndWait()
+        let standIns = runningRelays
+        for standIn in standIns { _ = Foundation.kill(standIn, SIGKILL) }
+        let haveEnded = waitUntil { !host.processes.contains { standIns.contains($0.pid) } }
+        if !haveEnded { failures.append("a stand-in survives SIGKILL") }
     }
 
     private func awaitRelay() {
@@ -160,9 +162,10 @@ final class UpgradedMember: RingMember {
 
     /// Stops the relay until the guard has replaced it with a stand-in.
     func hangRelay() {
-        relays.last?.kill(SIGSTOP)
-        let isReplaced = waitUntil { watcher.errorLines.contains { $0.contains("stand-in") && $0.contains("ready: ") } }
-        if !isReplaced { failures.append("the guard did not replace the hung relay") }
+        var standIns: Int { watcher.errorLines.count { $0.contains("\(Self.ready): ") } }
+        let before = standIns
+        for relay in runningRelays { _ = Foundation.kill(relay, SIGSTOP) }
+        if !waitUntil({ standIns > before }) { failures.append("the guard did not replace the hung relay") }
     }
 
     /// Its relay dies, and no stand-in can start: the guard has to kill the daemon before that forms a ring of its own.

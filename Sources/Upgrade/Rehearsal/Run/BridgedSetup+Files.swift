@@ -17,6 +17,7 @@ extension BridgedSetup {
         bridge.legacy.configVersion = cman.version
         bridge.legacy.twoNode = cman.twoNode
         bridge.legacy.timers = settings.legacyTimers
+        bridge.legacy.allowsUnsafeSizes = settings.legacyAllowsUnsafeSizes
         bridge.totem.timers = corosync.timers
         bridge.totem.configurationVersion = corosync.configVersion == 0 ? nil : corosync.configVersion
         bridge.totem.expectedVotes = corosync.expectedVotes
