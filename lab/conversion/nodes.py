@@ -30,13 +30,13 @@ LSB_STOPPED = 3
 
 
 def plan(
-    cluster: Cluster, path: Path, work: Path, changes: Sequence[Mapping[str, str]] = ()
+    cluster: Cluster, path: Path, work: Path, changes: Sequence[Mapping[str, str]] = (), further: Sequence[str] = ()
 ) -> subprocess.CompletedProcess[str]:
     """The driver finds the nodes through a stand-in for ssh. `changes` has further files for the first nodes."""
     (work / "root").mkdir(parents=True)
     (work / "system").symlink_to(ROOTS[0])
     _write(work / "ssh", SSH.encode())
-    options = ["--ssh=root@node1", f"--output={work / 'plan'}"]
+    options = ["--ssh=root@node1", f"--output={work / 'plan'}", *further]
     for number, name in enumerate(cluster.nodes, 1):
         options.append(f"--ssh-node={name}=root@node{number}")
         _write(work / f"node{number}/etc/cluster/cluster.conf", path.read_bytes())

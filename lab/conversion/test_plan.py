@@ -1,10 +1,15 @@
-"""Lets `plan` survey storage that cluster.conf does not show. It needs root, so `make test-conversion` runs it."""
+"""Lets `plan` survey storage that cluster.conf does not show, and read an edited conversion.
 
+It needs root, so `make test-conversion` runs it.
+"""
+
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from lab.conversion.expected import Cluster
+from lab.conversion.files import program
 from lab.conversion.nodes import plan
 
 CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" expected_votes="1"/>
@@ -50,3 +55,19 @@ class StorageTests(unittest.TestCase):
         status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)
         self.assertEqual(status, 1, text)
         self.assertIn("`drbdadm role` fails", text)
+
+
+class EditedConversionTests(unittest.TestCase):
+    def test_an_error_in_the_cib_has_the_line_of_the_edited_file(self) -> None:
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path = work / "cluster.conf"
+        path.write_text(CLUSTER_CONF)
+        cib = work / "converted/cib.xml"
+        subprocess.run([program(), "convert", str(path), f"--output={cib.parent}"], capture_output=True, check=False)
+        before, end, after = cib.read_text().partition("</resources>")
+        before += "\n" * 50
+        cib.write_text(f'{before}<primitive id="x" template="gone"/>{end}{after}')
+        result = plan(Cluster(path), path, work / "nodes", further=[f"--converted={cib.parent}"])
+        line = before.count("\n") + 1
+        self.assertEqual(result.returncode, 1)
+        self.assertIn(f"cib.xml:{line}: resource x uses the template gone", " ".join(result.stdout.split()))
