@@ -112,8 +112,12 @@ class LegacySide:
             client.send()
 
     def _repeat(self, task: Callable[[], None]) -> None:
-        while not self._is_over.wait(traffic.PERIOD):
-            task()
+        try:
+            while not self._is_over.wait(traffic.PERIOD):
+                task()
+        finally:
+            # A dead fenced would fence no healthy node, and so pass. Without the clients' messages, the run fails.
+            self._is_over.set()
 
 
 def _run_scripts(cman: Cman, service: Element, action: str) -> bool:

@@ -3,9 +3,11 @@
 import contextlib
 import random
 import unittest
+from unittest import mock
 
 from lab.bridged.administrator import EXCLUSION, INCLUSION
 from lab.bridged.draw import FAULTS, draw
+from lab.bridged.legacy_side import LegacySide
 from lab.bridged.plan import Action, parse
 from lab.harness import REPOSITORY
 
@@ -48,3 +50,13 @@ class AdministratorTests(unittest.TestCase):
         guide = (REPOSITORY / "docs/upgrade/cman-to-corosync.md").read_text()
         for command in (*EXCLUSION, *INCLUSION):
             self.assertIn(command.format(id=1, name="node1"), guide)
+
+
+class LegacySideTests(unittest.TestCase):
+    def test_the_clients_stop_when_a_stand_in_crashes(self):
+        side = LegacySide()
+        with self.assertRaises(KeyError):
+            side._repeat(mock.Mock(side_effect=KeyError))
+        send = mock.Mock(side_effect=AssertionError("it still sends"))
+        side._repeat(send)
+        send.assert_not_called()
