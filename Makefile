@@ -157,6 +157,10 @@ measure-rates: setup-interop build-tests
 test-machines: setup-interop build-tests package
 	python3 -m lab.machines $(SCENARIOS)
 
+.PHONY: release-check
+release-check: test-faults test-upgrade test-patching test-bridged campaign
+	RINGBRIDGE=$(CURDIR)/.build-test/debug/ringbridge scripts/test-guide
+
 check: export RINGBRIDGE_STRICT = 1
 check: test lint
 
