@@ -24,7 +24,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-    ]
+    ],
+    targets: [.plugin(name: "EmbedFiles", capability: .buildTool())]
 )
 
 // Modules for `scripts/fuzz` and `make bench`. They are hidden from other users, because a product's API must stay
@@ -69,7 +70,7 @@ Part.core.module("CmanWire", ["WireFormat"], isHot: true)
 Part.core.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], isHot: true)
 Part.core.module("TotemSecurity", ["CCrypto", "WireFormat"], isHot: true)
 Part.core.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
-Part.core.module("Reporting", ["CCrypto"], embedding: ["Pages/house.css"])
+Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
 Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], isHot: true)
 Part.core.module("YAMLReading", ["CLibYAML"])
 Part.core.module(
@@ -177,7 +178,7 @@ Part.bridge.module(
 Part.bridge.module(
     "CmanConversion",
     ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
-    embedding: ["Agents/wrapper.sh", "Agents/confirm.sh"]
+    embedsFiles: true
 )
 Part.bridge.module(
     "BridgeStatusAPI",
@@ -350,7 +351,7 @@ Part.decoder.module(
         "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "Laboratory",
         "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
     ],
-    embedding: ["Report/compat.css"]
+    embedsFiles: true
 )
 Part.decoder.module(
     "RecorderProgram",
@@ -359,8 +360,7 @@ Part.decoder.module(
 Part.decoder.module(
     "WiresharkPlugin",
     ["CmanWire", "Dissection", "TotemWire", "WireFormat"],
-    embedding: ["reading", "recognition", "services", "rings", "totem", "knet", "cman", "entry"]
-        .map { "Runtime/\($0).lua" }
+    embedsFiles: true
 )
 
 Part.decoder.testSupport(
@@ -406,7 +406,7 @@ Part.outages.module(
         "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "Reporting", "TotemSecurity", "TotemWire",
         "UpgradeModel", "WireFormat",
     ],
-    embedding: ["Page/page.css", "Page/page.js"]
+    embedsFiles: true
 )
 
 Part.outages.tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"])
@@ -439,7 +439,7 @@ Part.upgrade.module(
         "PacemakerPreflight", "Preflight", "RelayConfiguration", "Reporting", "RingRelay", "Sides", "Simulation",
         "TotemNode", "TotemWire", "UpgradeModel",
     ],
-    embedding: ["Report/rehearsal.css"]
+    embedsFiles: true
 )
 Part.upgrade.module(
     "StatusQueries",
@@ -462,8 +462,7 @@ Part.upgrade.module(
         "Reporting", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel",
         "WireFormat",
     ],
-    embedding: ["Units/ringbridge-relay.service", "Units/ringbridge-guard.service", "Units/ringbridge-bridge.service"]
-        + ["corosync", "pacemaker", "dlm"].map { "Units/\($0)-ringbridge.conf" }
+    embedsFiles: true
 )
 Part.upgrade.module(
     "UpgradeWorkstation",
@@ -473,8 +472,7 @@ Part.upgrade.module(
         "PacemakerPreflight", "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
     ],
-    embedding: ["check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper"]
-        .map { "Hooks/\($0).sh" } + ["Report/report.css", "Ports/probe.py", "Ports/listeners.py"]
+    embedsFiles: true
 )
 
 Part.upgrade.tests("Applications", ["Applications", "EngineKit"])
@@ -519,10 +517,19 @@ Part.upgrade.tests(
 
 Part.command.cModule("CBuild", [.define("BUILD_COMMIT", to: "\"\(commit)\"")])
 Part.command.module(
-    "DemoProgram",
+    "DemoCluster",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "CmanConversion", "EngineKit",
-        "LinuxRuntime", "NodeProgram", "Reporting", "StatusAPI", "StatusQueries", "UpgradeDriver", "WireFormat",
+        "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "EngineKit", "LinuxRuntime", "NodeProgram",
+        "StatusAPI", "WireFormat",
+    ]
+)
+Part.command.module("DemoProgram", ["CmanConversion", "DemoCluster", "Reporting", "UpgradeDriver"])
+// For `make demo`. Each further import delays a new user's first result.
+Part.command.executable(
+    "ringbridge-demo",
+    [
+        "BridgeConfiguration", "BridgeProgram", "Captures", "Configuration", "Crossing", "DemoCluster", "Dissection",
+        "NodeProgram", "TotemSecurity",
     ]
 )
 Part.command.module(
@@ -532,7 +539,7 @@ Part.command.module(
         "Reporting", "StatusAPI", "StatusQueries", "UpgradeModel", "WireFormat", logging, nio("NIOCore"),
         nio("NIOHTTP1"), nio("NIOPosix"),
     ],
-    embedding: ["Page/page.css", "Page/page.js"]
+    embedsFiles: true
 )
 Part.command.executable(
     "ringbridge",
@@ -543,7 +550,7 @@ Part.command.executable(
         "NodeProgram", "OutageAnalysis", "PacemakerPreflight", "Preflight", "PreflightKit", "RecorderProgram",
         "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting", "StatusAPI", "StatusQueries", "TotemNode",
         "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeWorkstation", "WireFormat",
-        "WiresharkPlugin", argumentParser,
+        "WiresharkPlugin", "DemoCluster", argumentParser,
     ]
 )
 
@@ -584,9 +591,9 @@ Part.command.tests(
 Part.command.tests(
     "Program",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoProgram", "KnetNode",
+        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoCluster", "KnetNode",
         "Laboratory", "LaboratorySupport", "LinuxRuntime", "NodeProgram", "StatusQueries", "TestSupport", "TotemNode",
-        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge",
+        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge", "ringbridge-demo",
     ]
 )
 
@@ -673,15 +680,14 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
 
     private func sources(_ name: String) -> String { "Sources/\(rawValue)/\(name)" }
 
-    /// Scripts and styles are embedded, so that the program stays a single file.
-    func module(_ name: String, _ imports: Imports = [], isHot: Bool = false, embedding files: [String] = []) {
+    func module(_ name: String, _ imports: Imports = [], isHot: Bool = false, embedsFiles: Bool = false) {
         package.targets.append(
             .target(
                 name: name,
                 dependencies: imports,
                 path: sources(name),
-                resources: files.map { .embedInCode($0) },
-                swiftSettings: settings(isHot: isHot)
+                swiftSettings: settings(isHot: isHot),
+                plugins: embedsFiles ? ["EmbedFiles"] : []
             )
         )
     }

@@ -1,4 +1,5 @@
 import CmanConversion
+import DemoCluster
 import Reporting
 import UpgradeDriver
 

@@ -1,3 +1,4 @@
+import DemoCluster
 import UpgradeDriver
 
 /// The driver upgrades a Pacemaker cluster. Real nodes would need ssh, systemd and root, so it runs against a model.

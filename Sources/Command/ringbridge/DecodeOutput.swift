@@ -1,4 +1,5 @@
 import ArgumentParser
+import Crossing
 import Dissection
 import OutageAnalysis
 

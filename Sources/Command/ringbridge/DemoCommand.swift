@@ -1,6 +1,6 @@
 import ArgumentParser
+import DemoCluster
 import DemoProgram
-import FoundationEssentials
 
 /// `ringbridge demo`: small clusters, upgraded on this host.
 struct DemoCommand: ParsableCommand {
@@ -36,9 +36,9 @@ struct DemoCommand: ParsableCommand {
     var verbose = false
 
     func run() throws {
-        let executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let demonstration = try Demonstration(path: folder, executable: executable, ring: pair, isVerbose: verbose)
-        throw ExitCode(demonstration.run() ? 0 : 1)
+        let demonstration = try Demonstration(path: folder, ring: pair ?? .corosync3, isVerbose: verbose)
+        let hasPassed = demonstration.run { if pair == nil { try demonstration.showRelayAndDriver() } }
+        throw ExitCode(hasPassed ? 0 : 1)
     }
 }
 

@@ -8,7 +8,7 @@ enum BridgeUnit {
     /// The unit adds `spareAddress` again after a reboot.
     static func text(spareAddress: InterfaceAddress?) -> String {
         let preparation = spareAddress.map { "ExecStartPre=/usr/bin/env \($0.command("replace"))\n" } ?? ""
-        return String(decoding: PackageResources.ringbridge_bridge_service, as: UTF8.self)
+        return EmbeddedFiles.ringbridge_bridge_service
             .replacing(" run --config", with: " run --driven --config")
             .replacing("%i", with: NodePaths.bridgeInstance)
             .replacing("\nExecStart=", with: "\n\(preparation)ExecStart=")

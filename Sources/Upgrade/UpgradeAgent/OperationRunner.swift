@@ -10,12 +10,12 @@ final class OperationRunner {
     /// Pacemaker's own unit allows half an hour for its stop.
     private static let systemctlSeconds: Int64 = 1900
 
-    private static let unitTexts: [ServiceUnit: [UInt8]] = [
-        .guard: PackageResources.ringbridge_guard_service,
-        .relay: PackageResources.ringbridge_relay_service,
-        .corosync: PackageResources.corosync_ringbridge_conf,
-        .pacemaker: PackageResources.pacemaker_ringbridge_conf,
-        .dlm: PackageResources.dlm_ringbridge_conf,
+    private static let unitTexts: [ServiceUnit: String] = [
+        .guard: EmbeddedFiles.ringbridge_guard_service,
+        .relay: EmbeddedFiles.ringbridge_relay_service,
+        .corosync: EmbeddedFiles.corosync_ringbridge_conf,
+        .pacemaker: EmbeddedFiles.pacemaker_ringbridge_conf,
+        .dlm: EmbeddedFiles.dlm_ringbridge_conf,
     ]
 
     /// The executable that the units start.
@@ -84,8 +84,8 @@ final class OperationRunner {
             guard let bytes = contents[file.name] else { throw Obstacle(.stepFailed, "\(file.name) was not sent") }
             try NodeFiles.write(bytes, to: file.path, mode: file.isSecret ? 0o400 : 0o644)
         case .writeUnit(let unit, let path):
-            guard let bytes = Self.unitTexts[unit] else { throw Obstacle(.stepFailed, "there is no file for \(path)") }
-            try write(unit: String(decoding: bytes, as: UTF8.self), to: path)
+            guard let text = Self.unitTexts[unit] else { throw Obstacle(.stepFailed, "there is no file for \(path)") }
+            try write(unit: text, to: path)
         case .delete(let path): try NodeFiles.remove(path)
         case .deleteMatching(let directory, let pattern):
             guard access(directory, F_OK) == 0 else { return }

@@ -5,7 +5,6 @@ import TestSupport
 import Testing
 import TotemWire
 
-@testable import DemoProgram
 
 /// Processes with cman above their ring, configured by a cluster.conf as the daemons of their time.
 @Suite(Lanes(2)) struct CmanOnTotemProcessTests {

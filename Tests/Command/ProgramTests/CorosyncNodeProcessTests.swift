@@ -5,7 +5,6 @@ import NodeProgram
 import TestSupport
 import Testing
 
-@testable import DemoProgram
 
 /// Three processes that form a Totem ring over UDP.
 @Suite(Lanes(2)) struct CorosyncNodeProcessTests {

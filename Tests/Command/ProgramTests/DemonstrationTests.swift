@@ -1,4 +1,4 @@
-import DemoProgram
+import DemoCluster
 import Foundation
 import LinuxRuntime
 import TestSupport

@@ -5,7 +5,6 @@ import NodeProgram
 import TestSupport
 import Testing
 
-@testable import DemoProgram
 
 /// Processes that form rings over several links of knet, on the loopback interface.
 @Suite(Lanes(2)) struct KnetMemberProcessTests {

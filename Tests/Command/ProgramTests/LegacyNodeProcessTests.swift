@@ -4,7 +4,6 @@ import NodeProgram
 import TestSupport
 import Testing
 
-@testable import DemoProgram
 
 /// Three processes that speak the legacy protocol to each other over UDP.
 @Suite(Lanes(1)) struct LegacyNodeProcessTests {

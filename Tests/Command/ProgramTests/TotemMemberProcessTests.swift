@@ -10,7 +10,6 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-@testable import DemoProgram
 
 /// Processes of every dialect that form rings over UDP, encrypted too, and over two networks of which one fails.
 @Suite(Lanes(2)) struct TotemMemberProcessTests {

@@ -20,12 +20,12 @@ package enum AgentInstaller {
     package static let wrapper = File(
         "/usr/lib/ocf/resource.d/rgmanager/wrapper",
         mode: 0o755,
-        bytes: PackageResources.wrapper_sh
+        bytes: Array(EmbeddedFiles.wrapper_sh.utf8)
     )
     private static let confirmation = File(
         "/usr/sbin/\(FencingTranslation.confirmingAgent)",
         mode: 0o755,
-        bytes: PackageResources.confirm_sh
+        bytes: Array(EmbeddedFiles.confirm_sh.utf8)
     )
     private static let delimiter = "END-OF-FILE"
     private static let header = """

@@ -10,8 +10,8 @@ struct StatusPage {
     /// The number of events shown.
     private static let eventLimit = 20
 
-    private static let style = Page.style(String(decoding: PackageResources.page_css, as: UTF8.self))
-    private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
+    private static let style = Page.style(EmbeddedFiles.page_css)
+    private static let script = EmbeddedFiles.page_js
 
     /// The page may only run its own script and connect to this monitor.
     static let policy =

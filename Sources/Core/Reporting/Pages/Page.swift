@@ -4,7 +4,7 @@ import FoundationEssentials
 /// The head and style shared by all HTML pages. Pages load no external resources and run only their own script.
 package enum Page {
     /// Colours, text, tables and findings, which look alike on all pages.
-    private static let houseStyle = String(decoding: PackageResources.house_css, as: UTF8.self)
+    private static let houseStyle = EmbeddedFiles.house_css
 
     /// The shared style followed by the page's `own` rules.
     package static func style(_ own: String) -> String { houseStyle + own }

@@ -4,7 +4,7 @@ import Reporting
 extension CompatReport {
     /// index.html: one page without scripts, whose only links lead to the files of the runs.
     var html: String {
-        let style = Page.style(String(decoding: PackageResources.compat_css, as: UTF8.self))
+        let style = Page.style(EmbeddedFiles.compat_css)
         let names = builds.map(\.name).joined(separator: ", ")
         var page = Page.head(
             title: "Compatibility of \(names)",

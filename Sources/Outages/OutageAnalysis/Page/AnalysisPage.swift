@@ -16,8 +16,8 @@ struct AnalysisPage {
     private static let packetLimit = 2000
     private static let columnLimit = 64
 
-    private static let style = Page.style(String(decoding: PackageResources.page_css, as: UTF8.self))
-    private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
+    private static let style = Page.style(EmbeddedFiles.page_css)
+    private static let script = EmbeddedFiles.page_js
 
     func append(to text: inout TextBuffer) {
         // Only the page's own script may run, whatever a capture contains, and nothing is loaded.

@@ -5,7 +5,7 @@ import UpgradeModel
 struct RehearsalPage {
     let report: RehearsalReport
 
-    private static let style = Page.style(String(decoding: PackageResources.rehearsal_css, as: UTF8.self))
+    private static let style = Page.style(EmbeddedFiles.rehearsal_css)
     private static let policy = "default-src 'none'; style-src 'unsafe-inline'"
 
     private var plan: UpgradeSchedule { report.plan }

@@ -15,7 +15,7 @@ extension NodeShell {
         let arguments = targets.flatMap {
             [$0.endpoint.address, "\($0.endpoint.port)", $0.asksStatus ? "http" : "tcp"]
         }
-        let output = try python(PackageResources.probe_py, ["\(seconds)"] + arguments, text: "the probe of the ports")
+        let output = try python(EmbeddedFiles.probe_py, ["\(seconds)"] + arguments, text: "the probe of the ports")
         guard
             let rounds = PortRound.list(
                 output,
@@ -30,12 +30,12 @@ extension NodeShell {
     }
 
     func listeners(mounts: [String]) throws(Obstacle) -> [Listener] {
-        let output = try python(PackageResources.listeners_py, mounts, text: "the listing of the ports")
+        let output = try python(EmbeddedFiles.listeners_py, mounts, text: "the listing of the ports")
         return Listener.list(output, mounts: mounts)
     }
 
-    private func python(_ source: [UInt8], _ arguments: [String], text: String) throws(Obstacle) -> String {
-        let program = Shell.quoted(String(decoding: source, as: UTF8.self))
+    private func python(_ source: String, _ arguments: [String], text: String) throws(Obstacle) -> String {
+        let program = Shell.quoted(source)
         // In /, because Python imports from the current directory.
         let script = """
             cd / && for p in \(Shell.line(Self.interpreters)); do

@@ -3,7 +3,7 @@ import UpgradeDriver
 
 /// The self-contained pages for a change ticket.
 enum ChangePage {
-    private static let style = Page.style(String(decoding: PackageResources.report_css, as: UTF8.self))
+    private static let style = Page.style(EmbeddedFiles.report_css)
     private static let policy = "default-src 'none'; style-src 'unsafe-inline'"
 
     static func html(of plan: PlanReport) -> String {

@@ -6,17 +6,17 @@ import UpgradeDriver
 enum ShippedHooks {
     static let directoryName = "shipped-hooks"
 
-    private static let files: [String: [UInt8]] = [
-        Hook.check.rawValue: PackageResources.check_sh,
-        Hook.prepare.rawValue: PackageResources.prepare_sh,
-        Hook.upgradeSystem.rawValue: PackageResources.upgrade_system_sh,
-        Hook.healthy.rawValue: PackageResources.healthy_sh,
-        "common.sh": PackageResources.common_sh,
-        "job.sh": PackageResources.job_sh,
-        "settings.sh": PackageResources.settings_sh,
-        "apt.sh": PackageResources.apt_sh,
-        "dnf.sh": PackageResources.dnf_sh,
-        "zypper.sh": PackageResources.zypper_sh,
+    private static let files: [String: String] = [
+        Hook.check.rawValue: EmbeddedFiles.check_sh,
+        Hook.prepare.rawValue: EmbeddedFiles.prepare_sh,
+        Hook.upgradeSystem.rawValue: EmbeddedFiles.upgrade_system_sh,
+        Hook.healthy.rawValue: EmbeddedFiles.healthy_sh,
+        "common.sh": EmbeddedFiles.common_sh,
+        "job.sh": EmbeddedFiles.job_sh,
+        "settings.sh": EmbeddedFiles.settings_sh,
+        "apt.sh": EmbeddedFiles.apt_sh,
+        "dnf.sh": EmbeddedFiles.dnf_sh,
+        "zypper.sh": EmbeddedFiles.zypper_sh,
     ]
 
     /// Those that the site does not replace. The others would not know what its own upgrade-system installs.
@@ -26,9 +26,9 @@ enum ShippedHooks {
 
     /// The plan keeps its own copy, so that a later release of Ringbridge resumes it with the same hooks.
     static func install(in directory: PlanDirectory) throws {
-        for (name, bytes) in files {
+        for (name, text) in files {
             let path = "\(directory.shippedHooksPath)/\(name)"
-            try SmallFile.replace(path, with: bytes, isDurable: true)
+            try SmallFile.replace(path, with: Array(text.utf8), isDurable: true)
             guard Hook(rawValue: name) == nil || chmod(path, 0o700) == 0 else {
                 throw SystemCallError("write \(path)", code: errno)
             }

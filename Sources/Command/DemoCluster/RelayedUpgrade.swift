@@ -7,7 +7,7 @@ import LinuxRuntime
 /// On the loopback interface every node's address is local, so the upgraded node's packets reach its relay without
 /// routing rules. Only one node can be upgraded this way.
 extension Demonstration {
-    func upgradeThroughRelay() throws {
+    package func upgradeThroughRelay() throws {
         console.introduce(
             "The relay keeps corosync 2 and corosync 3 in one ring",
             "The relay is the real program. The nodes are emulated, as above."

@@ -82,12 +82,12 @@ struct DemoFiles {
         return "node\(id)-\(name).\(suffix)"
     }
 
-    /// The arguments of `ringbridge node` for node `id` of `side`.
+    /// The arguments of `ringbridge` for node `id` of `side`.
     func arguments(of id: Int, _ side: DemoNode.Side) -> [String] {
         switch side {
-        case .legacy, .totem: ["--config", path(Self.name("yaml", of: id, side))]
-        case .corosync2: ["--config", path("relay-old.conf"), "--name", "node\(id)", "--dialect", "corosync-2"]
-        case .corosync3: ["--config", path("relay-new.conf"), "--name", "node\(id)"]
+        case .legacy, .totem: DemoRole.node(configuration: path(Self.name("yaml", of: id, side))).arguments
+        case .corosync2: ["node", "--config", path("relay-old.conf"), "--name", "node\(id)", "--dialect", "corosync-2"]
+        case .corosync3: ["node", "--config", path("relay-new.conf"), "--name", "node\(id)"]
         }
     }
 

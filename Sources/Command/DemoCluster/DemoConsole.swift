@@ -1,8 +1,8 @@
 import Glibc
 
 /// The output of a demonstration: parts, their numbered steps, and the results of each.
-struct DemoConsole {
-    enum Level {
+package struct DemoConsole {
+    package enum Level {
         case summary
         /// Printed with `--verbose`, or if its step fails.
         case detail
@@ -24,22 +24,22 @@ struct DemoConsole {
     }
 
     /// Begins a part.
-    mutating func introduce(_ title: String, _ text: String, _ level: Level = .summary) {
+    package mutating func introduce(_ title: String, _ text: String, _ level: Level = .summary) {
         withheld = []
         write("\n\(title)\n\(String(repeating: "=", count: title.count))\n\(text)", level)
     }
 
     /// Begins a step.
-    mutating func begin(_ title: String, _ level: Level = .summary) {
+    package mutating func begin(_ title: String, _ level: Level = .summary) {
         withheld = []
         if isVerbose || level == .summary { step += 1 }
         write("\n" + "\(step)".padded(to: Self.indent.count) + title, level)
     }
 
-    mutating func result(_ text: String, _ level: Level = .summary) { write(Self.indent + text, level) }
+    package mutating func result(_ text: String, _ level: Level = .summary) { write(Self.indent + text, level) }
 
     /// For the output of another program.
-    mutating func quote(_ text: String, _ level: Level = .summary) {
+    package mutating func quote(_ text: String, _ level: Level = .summary) {
         for line in text.split(separator: "\n") { result("| \(line)", level) }
     }
 

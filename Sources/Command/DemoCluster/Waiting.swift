@@ -4,23 +4,35 @@ import LinuxRuntime
 
 /// Waits for the processes, and fails if one of them does.
 extension Demonstration {
-    /// The timeout of every wait, in seconds.
-    private static let timeout: Int64 = 20
+    /// For how many seconds a wait goes on after the last progress of any node.
+    private static let timeout: Int64 = 40
     /// In microseconds.
     private static let pollInterval: UInt32 = 5000
     /// In milliseconds.
     private static let questionInterval: Int64 = 300
 
-    /// Waits until `condition` holds.
+    /// Waits until `condition` holds, for as long as the nodes make progress.
     func wait(_ what: String, until condition: () throws -> Bool) throws {
-        let end = MonotonicClock.now() + .seconds(Self.timeout)
-        while true {
-            for node in nodes { node.poll() }
+        // A state that returns is no progress, or a membership that keeps changing would never time out.
+        var seen: Set<[Int]> = []
+        var lastProgress = MonotonicClock.now()
+        while MonotonicClock.now() < lastProgress + .seconds(Self.timeout) {
+            for node in nodes {
+                node.poll()
+                if seen.insert([node.id] + node.progress).inserted { lastProgress = MonotonicClock.now() }
+            }
             if try condition() { return }
             try checkProcesses()
-            guard MonotonicClock.now() < end else {
-                throw Failure(description: "timed out after \(Self.timeout) s waiting until: \(what)")
-            }
+            usleep(Self.pollInterval)
+        }
+        throw Failure(description: "no progress for \(Self.timeout) s while waiting until: \(what)")
+    }
+
+    /// Runs a process that only computes, however long that takes, and returns its exit status.
+    func complete(_ role: DemoRole, output name: String) throws -> Int32 {
+        let process = try ChildProcess(executable, role.arguments, output: .file(files.path(name)))
+        while true {
+            if let status = process.exitStatus() { return status }
             usleep(Self.pollInterval)
         }
     }

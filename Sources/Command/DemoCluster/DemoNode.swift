@@ -50,7 +50,7 @@ final class DemoNode {
         self.files = files
         client = try NodeClient(
             executable: executable,
-            arguments: ["node"] + files.arguments(of: id, side),
+            arguments: files.arguments(of: id, side),
             log: files.path(DemoFiles.name("log", of: id, side))
         )
     }
@@ -60,6 +60,9 @@ final class DemoNode {
 
     /// Nil while the process runs.
     var exitStatus: Int32? { client.process.exitStatus() }
+
+    /// Changes whenever the node reports something new.
+    var progress: [Int] { [messages.count, confirmed, listenerCount, hasLeft ? 1 : 0] + members }
 
     func send(_ command: String) { client.send(command) }
 

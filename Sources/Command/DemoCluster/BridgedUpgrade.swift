@@ -1,10 +1,10 @@
 import BridgeProgram
 import BridgeStatusAPI
 import ClusterTransport
+import EngineKit
 import Glibc
 import LinuxRuntime
 import StatusAPI
-import StatusQueries
 
 /// The upgrade from kernel cman to a Totem ring, across the bridge.
 extension Demonstration {
@@ -75,7 +75,7 @@ extension Demonstration {
         console.begin("start the bridge")
         joiner = try ChildProcess(
             executable,
-            ["run", "--config", files.path("bridge.yaml"), "--until-input-ends"],
+            DemoRole.bridge(configuration: files.path("bridge.yaml")).arguments,
             input: .pipe,
             output: .null,
             error: .file(files.path("bridge.log"))
@@ -104,7 +104,7 @@ extension Demonstration {
             "node3 has rejoined on the Totem side; the cluster has six nodes again",
             preparing: {
                 try wait("the proxy of node3 has released its address") {
-                    (try? StatusClient.ask(files.path("bridge.sock")))?.totem.proxies.contains { $0.id == 3 } == false
+                    bridgeStatus()?.totem.proxies.contains { $0.id == 3 } == false
                 }
             },
             awaiting: {
@@ -128,15 +128,24 @@ extension Demonstration {
         forgetCluster()
     }
 
+    private func bridgeStatus() -> StatusDocument? {
+        var status = try? StatusCoding.decode(StatusEndpoint.ask(files.path("bridge.sock"), timeout: .seconds(2)))
+        status?.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
+        return status
+    }
+
+    /// Also waits until the bridge knows of each listener, because it forwards nothing to the others.
     private func waitForBridge(_ what: String, natives: [DemoNode.Side: [UInt32]]) throws {
         var last: StatusDocument?
         do {
             try wait(what) {
-                guard let status = try? StatusClient.ask(files.path("bridge.sock")) else { return false }
+                guard let status = bridgeStatus() else { return false }
                 last = status
                 return status.problems.isEmpty && status.legacy.natives.map(\.id) == natives[.legacy]
                     && status.totem.natives.map(\.id) == natives[.totem]
                     && status.legacy.quorum?.votes == 6 && status.totem.quorum?.votes == 6
+                    && status.legacy.listeners.map(\.node).sorted() == natives[.legacy]
+                    && status.totem.listeners.map(\.node).sorted() == natives[.totem]
             }
         } catch {
             if let last { console.quote(StatusText.render(last), .detail) }

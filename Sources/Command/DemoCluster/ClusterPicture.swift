@@ -3,11 +3,11 @@ extension Demonstration {
     private static let sideWidth = 42
 
     /// One line, in which the old side is always on the left.
-    func showSides(old: String, new: String, remark: String) {
+    package func showSides(old: String, new: String, remark: String) {
         console.result([old, new].map { "[ \($0) ]".padded(to: Self.sideWidth) }.joined() + remark)
     }
 
-    func describe(side name: String, members: [String]) -> String {
+    package func describe(side name: String, members: [String]) -> String {
         "\(name): \(members.isEmpty ? "-" : members.joined(separator: " "))"
     }
 

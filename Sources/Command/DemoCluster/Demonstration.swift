@@ -15,30 +15,28 @@ public final class Demonstration {
     let executable: String
     let site: LoopbackSite
     let files: DemoFiles
-    var console: DemoConsole
+    package var console: DemoConsole
     var nodes: [DemoNode] = []
     /// The relay or the bridge.
     var joiner: ChildProcess?
     var traffic = DemoTraffic()
     private let start = MonotonicClock.now()
-    private let showsOnlyBridge: Bool
 
-    /// Prepares a demonstration in the directory `path`, or in a new one. `executable` is the ringbridge command
-    /// itself. With a `ring` it shows only the bridge to that ring; otherwise it shows the bridge to corosync 3, the
-    /// relay and the driver.
-    public init(path: String?, executable: String, ring: DemoRing? = nil, isVerbose: Bool = false) throws {
-        self.executable = executable
+    /// Prepares a demonstration in the directory `path`, or in a new one. This executable must play each `DemoRole`.
+    public init(path: String?, ring: DemoRing = .corosync3, isVerbose: Bool = false) throws {
+        executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         site = try LoopbackSite()
-        files = try DemoFiles(path: path, site: site, ring: ring ?? .corosync3)
+        files = try DemoFiles(path: path, site: site, ring: ring)
         console = DemoConsole(isVerbose: isVerbose)
-        showsOnlyBridge = ring != nil
     }
 
-    /// Returns whether all checks passed.
-    public func run() -> Bool {
+    /// Shows the bridge, and then the further parts. Returns whether all checks passed.
+    public func run(furtherParts: () throws -> Void) -> Bool {
         defer { describeFiles() }
         do {
-            try play()
+            introduce()
+            try upgradeAcrossBridge()
+            try furtherParts()
             console.write("\nPASS  all checks passed, \(elapsed) s")
             return true
         } catch {
@@ -49,7 +47,7 @@ public final class Demonstration {
         }
     }
 
-    func check(_ fault: String?) throws {
+    package func check(_ fault: String?) throws {
         if let fault { throw Failure(description: fault) }
     }
 
@@ -58,7 +56,7 @@ public final class Demonstration {
         return "\(tenths / 10).\(tenths % 10)"
     }
 
-    private func play() throws {
+    private func introduce() {
         console.write(
             """
             Ringbridge upgrades a cluster one node at a time. This demo checks each result, and --verbose shows more.
@@ -66,11 +64,6 @@ public final class Demonstration {
             """
         )
         console.write("\nfiles    \(files.path)", .detail)
-        try upgradeAcrossBridge()
-        guard !showsOnlyBridge else { return }
-        try upgradeThroughRelay()
-        try moveFromCman()
-        try upgradeByPlan()
     }
 
     private func describeFiles() {

@@ -1,13 +1,18 @@
 import Captures
 import FoundationEssentials
-import LinuxRuntime
 
 /// What the decoder finds in the packets of the bridged cluster.
 extension Demonstration {
     func checkCapture() throws {
         console.begin("check the bridge's translation, from the capture alone")
         try mergeCaptures()
-        try checkCrossing()
+        try checkCrossing(in: files.path("demo.pcap"), key: nil, output: "crossing.txt", counts: .detail)
+    }
+
+    /// The emulated nodes share their code with the bridge, and real kernels do not.
+    package func checkKernelCapture(_ capture: String, key: String) throws {
+        console.begin("check a recorded upgrade from live cman kernels to real corosync 3 in the same way")
+        try checkCrossing(in: capture, key: key, output: "crossing-kernels.txt", counts: .summary)
     }
 
     private func mergeCaptures() throws {
@@ -17,13 +22,8 @@ extension Demonstration {
                 "bridge.pcap"
             ]
         try CaptureFile.merge(names.map { files.path($0) }, into: files.path("demo.pcap"))
-        let decoder = try ChildProcess(
-            executable,
-            ["decode", "-T", "ndjson", files.path("demo.pcap")],
-            output: .file(files.path("demo.ndjson"))
-        )
-        try wait("the capture is decoded") { decoder.exitStatus() != nil }
-        try check(decoder.exitStatus() == 0 ? nil : "decode exited with status \(decoder.exitStatus() ?? -1)")
+        let status = try complete(.decoder(capture: files.path("demo.pcap")), output: "demo.ndjson")
+        try check(status == 0 ? nil : "decode exited with status \(status)")
         let text = try String(contentsOfFile: files.path("demo.ndjson"), encoding: .utf8)
         let packets = text.utf8.count { $0 == UInt8(ascii: "\n") }
         let bad = text.split(separator: "\n").count {
@@ -33,16 +33,15 @@ extension Demonstration {
         console.result("\(packets) packets recorded, all of them decoded without a problem")
     }
 
-    private func checkCrossing() throws {
-        let arguments = ["decode", "-z", "crossing", files.path("demo.pcap")]
-        console.result("$ ringbridge \(arguments.joined(separator: " "))")
-        let decoder = try ChildProcess(executable, arguments, output: .file(files.path("crossing.txt")))
-        try wait("the capture is checked") { decoder.exitStatus() != nil }
+    private func checkCrossing(in capture: String, key: String?, output: String, counts: DemoConsole.Level) throws {
+        let role = DemoRole.crossingCheck(capture: capture, key: key)
+        console.result("$ ringbridge \(role.arguments.joined(separator: " "))")
+        let status = try complete(role, output: output)
         // The summary follows the list of changes and an empty line, and ends with the verdict.
-        let text = try String(contentsOfFile: files.path("crossing.txt"), encoding: .utf8)
+        let text = try String(contentsOfFile: files.path(output), encoding: .utf8)
         let summary = text.split(separator: "\n\n").last?.split(separator: "\n") ?? []
-        console.quote(summary.dropLast().joined(separator: "\n"), .detail)
+        console.quote(summary.dropLast().joined(separator: "\n"), counts)
         console.quote(String(summary.last ?? ""))
-        try check(decoder.exitStatus() == 0 ? nil : "the crossing check has not passed; see crossing.txt")
+        try check(status == 0 ? nil : "the crossing check has not passed; see \(output)")
     }
 }
