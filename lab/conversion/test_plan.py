@@ -32,6 +32,16 @@ def node(role: str | None, device: str | None = None) -> dict[str, str]:
     return files | {"/proc/drbd": f" 0: cs:Connected ro:{role or 'Primary/Primary'} ds:UpToDate/UpToDate C r-----\n"}
 
 
+def gfs2_node(configured: str, mounted: str | None, protocol: str | None = "lock_dlm") -> dict[str, str]:
+    """Has /www in its /etc/fstab, beside the clustered group `san`. `mounted` is the kernel's name of the device."""
+    files = node("Primary/Primary", "/dev/drbd0") | {"/etc/fstab": f"{configured} /www gfs2 defaults 0 0\n"}
+    if mounted:
+        files |= {"/proc/mounts": f"{mounted} /www gfs2 rw 0 0\n", "/www/data": ""}
+    if mounted and protocol:
+        files["/sys/fs/gfs2/pair:www/lock_module/proto_name"] = f"{protocol}\n"
+    return files
+
+
 class StorageTests(unittest.TestCase):
     def plan(self, *nodes: dict[str, str]) -> tuple[int, str]:
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -50,6 +60,24 @@ class StorageTests(unittest.TestCase):
             status, text = self.plan(node("Primary/Secondary", device), node("Secondary/Primary"))
             self.assertEqual(status, 1, text)
             self.assertIn("san is on DRBD, but only one node can read it", text)
+
+    def test_gfs2_in_a_clustered_group_moves(self) -> None:
+        for names in (("/dev/san/www", "/dev/dm-3"), ("LABEL=pair:www", "/dev/mapper/san-www")):
+            status, text = self.plan(*[gfs2_node(*names)] * 2)
+            self.assertEqual(status, 0, text)
+
+    def test_gfs2_outside_a_clustered_group_is_refused(self) -> None:
+        for configured, mounted, reason in (
+            ("/dev/sdb1", "/dev/sdb1", "is on /dev/sdb1, outside a clustered volume group"),
+            ("/dev/drbd0", "/dev/drbd0", "outside a clustered volume group"),
+            ("UUID=1-2", "/dev/mapper/mpatha", "outside a clustered volume group"),
+            ("/dev/local/www", "/dev/dm-3", "outside a clustered volume group"),
+            ("UUID=1-2", "/dev/dm-3", "not checked: whether GFS2 at /www is in a clustered volume group"),
+        ):
+            with self.subTest(configured=configured, mounted=mounted):
+                status, text = self.plan(*[gfs2_node(configured, mounted)] * 2)
+                self.assertEqual(status, 1, text)
+                self.assertIn(reason, text)
 
     def test_an_unknown_role_is_refused(self) -> None:
         status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)

@@ -1,20 +1,20 @@
 /// A logical volume, or a whole volume group.
-struct LogicalVolume: Hashable {
+package struct LogicalVolume: Hashable {
     /// Directories of /dev that are not volume groups.
     private static let deviceDirectories: Set<Substring> = ["mapper", "mpath", "cciss", "md", "etherd", "drbd"]
 
-    var group: String
+    package var group: String
     var name: String?
 
     var wholeGroup: LogicalVolume { LogicalVolume(group: group) }
 
     /// Whether `device` is a label, a UUID or a link, which may stand for any volume.
-    static func mayHide(behind device: String) -> Bool { !device.hasPrefix("/") || device.hasPrefix("/dev/disk/") }
+    package static func mayHide(behind device: String) -> Bool { !device.hasPrefix("/") || device.hasPrefix("/dev/disk/") }
 }
 
 extension LogicalVolume {
     /// Nil unless the name of `device` is that of a volume.
-    init?(device: String) {
+    package init?(device: String) {
         let path = device.split(separator: "/")
         guard path.count == 3, path[0] == "dev" else { return nil }
         if !Self.deviceDirectories.contains(path[1]) {

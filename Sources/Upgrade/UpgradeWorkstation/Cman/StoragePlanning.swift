@@ -24,6 +24,9 @@ extension MigrationPlanner {
             }
         }
         hostStorage.isMeasured = true
+        for refusal in SharedFileSystems(surveys: surveys, configured: configuredFileSystems).refusals {
+            planner.fail("storage", refusal.summary, remedy: refusal.remedy)
+        }
         planLocks()
         planReplicas()
         planQuorumDisk()
@@ -68,11 +71,14 @@ extension MigrationPlanner {
         }
     }
 
-    /// The mount points of GFS2 in cluster.conf.
-    private var configuredMounts: [String] {
-        document.services.flatMap(\.resources).filter { $0.storageRole == .mount }.compactMap { $0["mountpoint"] }
-            .map(HostStorage.normal)
+    /// GFS2 in cluster.conf.
+    private var configuredFileSystems: [(directory: String, device: String)] {
+        document.services.flatMap(\.resources).filter { $0.storageRole == .mount }.compactMap { resource in
+            resource["mountpoint"].map { (HostStorage.normal($0), resource["device"] ?? "") }
+        }
     }
+
+    private var configuredMounts: [String] { configuredFileSystems.map(\.directory) }
 
     private func planLocks() {
         let runsDaemon = surveys.values.contains { !$0.locking.daemons.isEmpty }
