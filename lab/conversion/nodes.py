@@ -179,6 +179,9 @@ class _Node:
                 kind = values.get("fstype", "gfs2" if resource.is_gfs2 else "ext3")
                 self.files[f"{directory}/data"] = ""
                 self.files["/proc/mounts"] += f"{values.get('device', 'server:/')} {directory} {kind} rw 0 0\n"
+                if resource.is_gfs2:
+                    # proto_name_show in Linux's fs/gfs2/sys.c.
+                    self.files[f"/sys/fs/gfs2/{Path(directory).name}/lock_module/proto_name"] = "lock_dlm\n"
             case "vm":
                 self._answers["virsh"]["list"] += f" 1     {values['name']}     running\n"
             case "apache" | "mysql" | "postgres-8":

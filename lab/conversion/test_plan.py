@@ -79,6 +79,18 @@ class StorageTests(unittest.TestCase):
                 self.assertEqual(status, 1, text)
                 self.assertIn(reason, text)
 
+    def test_gfs2_must_be_seen_to_use_the_dlm(self) -> None:
+        volume = "/dev/san/www"
+        for mounted, protocol, reason in (
+            (volume, "lock_nolock", "GFS2 pair:www on b does not use lock_dlm"),
+            (volume, None, "/sys/fs/gfs2 is empty"),
+            (None, None, "no node has mounted it"),
+        ):
+            with self.subTest(reason):
+                status, text = self.plan(gfs2_node(volume, None), gfs2_node(volume, mounted, protocol))
+                self.assertEqual(status, 1, text)
+                self.assertIn(reason, text)
+
     def test_an_unknown_role_is_refused(self) -> None:
         status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)
         self.assertEqual(status, 1, text)

@@ -22,7 +22,7 @@ package struct SharedFileSystems {
         }
     }
 
-    package var refusals: [Refusal] { unprotected }
+    package var refusals: [Refusal] { unprotected + unlocked + unmounted }
 
     /// Only the mark of clvmd or lvmlockd on a volume group keeps the other side from mounting.
     private var unprotected: [Refusal] {
@@ -43,6 +43,28 @@ package struct SharedFileSystems {
                     remedy: "move its data to a volume of clvmd, or shut the cluster down for the upgrade"
                 )
             }
+        }
+    }
+
+    /// The superblock can turn the locks off, which no configuration file shows.
+    private var unlocked: [Refusal] {
+        surveys.sorted { $0.key < $1.key }.flatMap { node, survey in
+            if survey.usesDLM.isEmpty, survey.mounted.contains(where: { $0.type == "gfs2" }) {
+                let summary = "not checked: whether GFS2 on \(node) uses the DLM, because /sys/fs/gfs2 is empty"
+                return [Refusal(summary: summary, remedy: "mount sysfs there")]
+            }
+            return survey.usesDLM.filter { !$0.value }.keys.sorted().map { name in
+                Refusal(summary: "GFS2 \(name) on \(node) \(UnlockedGFS2.problem)", remedy: UnlockedGFS2.remedy)
+            }
+        }
+    }
+
+    private var unmounted: [Refusal] {
+        Set(devices.keys).subtracting(surveys.values.flatMap(\.mounted).map(\.directory)).sorted().map { directory in
+            Refusal(
+                summary: "not checked: whether GFS2 at \(directory) uses the DLM, because no node has mounted it",
+                remedy: "mount it on one node, or remove it from cluster.conf and /etc/fstab"
+            )
         }
     }
 }

@@ -4,7 +4,7 @@ import CmanConversion
 package struct StorageSurvey {
     private static let daemons: [NodeLocking.Script] = [.cmirrord, .clvmd]
     /// How many queries come first that must succeed. The others answer with their status.
-    private static let listings = 6
+    private static let listings = 7
     /// The names under which LVM can list a device of DRBD.
     private static let replicaDevices = ["/dev/drbd", "/dev/block/147:"]
     /// `drbdadm role` also fails for a resource that is down, so the kernel must confirm that no primary was missed.
@@ -14,6 +14,12 @@ package struct StorageSurvey {
         roles=$(for r in $all; do echo $r $(drbdadm role $r | head -n 1); done)
         echo "$roles"
         case $roles in *' Primary'*) ;; *) ! grep -q :Primary/ /proc/drbd ;; esac
+        """
+    /// A line for each mounted GFS2: its lock protocol, and its name.
+    private static let lockProtocols = """
+        for d in /sys/fs/gfs2/*; do
+            [ ! -d "$d" ] || echo "$(cat "$d/lock_module/proto_name" || echo unknown) ${d##*/}"
+        done
         """
 
     /// `init` takes their answers.
@@ -28,7 +34,7 @@ package struct StorageSurvey {
         tests += daemons.map { "pidof \($0.rawValue)" }
         tests += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
         return storage.map { ShellCommand($0) } + [ShellCommand(roles, text: "drbdadm role")]
-            + tests.map { ShellCommand($0) }
+            + [ShellCommand(lockProtocols, text: "cat /sys/fs/gfs2/*/lock_module/proto_name")] + tests.map { ShellCommand($0) }
     }
 
     /// The entries of /etc/fstab that are mounted, or would be at boot.
@@ -41,6 +47,8 @@ package struct StorageSurvey {
     package var replicatedGroups: Set<String>
     /// The resources of DRBD whose primary the node is.
     package var primaries: Set<String>
+    /// By the kernel's name of each mounted GFS2.
+    var usesDLM: [String: Bool] = [:]
     package var locking = NodeLocking()
     package var quorumDisk: QuorumDaemon?
     /// The queries that have failed.
@@ -61,6 +69,9 @@ package struct StorageSurvey {
         mirroredGroups = names { $0 == "mirror" }.intersection(clusteredGroups)
         replicatedGroups = names { Self.replicaDevices.contains(where: $0.hasPrefix) }.intersection(clusteredGroups)
         primaries = names { $0.hasPrefix("Primary") }
+        for row in CmanOutput.rows(rest.removeFirst().output) where !row.isEmpty {
+            usesDLM[row.dropFirst().joined(separator: " ")] = row[0] == UnlockedGFS2.sharedProtocol
+        }
         let runsQuorumDisk = succeeds()
         let daemon = QuorumDaemon(isEnabledAtBoot: succeeds())
         quorumDisk = runsQuorumDisk ? daemon : nil

@@ -26,6 +26,15 @@ import Testing
         #expect(ConvertedService.handoverSets(of: conversion.services).map { $0.map(\.group) } == [["a", "b"], ["c"]])
     }
 
+    @Test(arguments: ["clusterfs", "fs"]) func gfs2WithoutLocksIsNeverCloned(element: String) throws {
+        let mount = "<\(element) name='w' device='/dev/sdb' mountpoint='/www' fstype='gfs2' options='noatime,lockproto="
+        #expect(Sample.service(mount + "lock_nolock'/>").refusal().contains("GFS2 at /www does not use lock_dlm"))
+        var sample = Sample.service(mount + "lock_dlm'/>")
+        #expect(try CIBElements(sample.converted()).attributes("id", of: "clone").contains("gfs2-www-clone"))
+        sample.request.storage.mounts = HostStorage.mounts(in: "/dev/sdc /backup gfs2 lockproto=lock_nolock,ro")
+        #expect(sample.refusal().contains("GFS2 at /backup does not use lock_dlm"))
+    }
+
     @Test func whatTheNodesSetUpAtBootMovesWithAllServices() throws {
         var sample = Sample.service(
             "<lvm name='l' vg_name='ha' lv_name='db'/><fs name='f' device='/dev/ha/db' mountpoint='/db'/>"

@@ -38,6 +38,14 @@ struct StorageNotes {
         )
     }
 
+    func unknownLockProtocol() {
+        guard !host.isMeasured else { return }
+        let text =
+            "check that `tunegfs2 -l` shows \(UnlockedGFS2.sharedProtocol) for each GFS2: "
+            + "with lock_nolock, its clone would destroy it"
+        log.note(.task, nil, text, covering: .all)
+    }
+
     func replica(on nodes: [String], line: Int?) {
         log.note(
             .task,

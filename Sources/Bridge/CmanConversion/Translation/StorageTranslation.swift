@@ -236,6 +236,10 @@ struct StorageTranslation {
         {
             log.refuse(line, "\(directory) is the mount point of two devices", remedy: "name its device in one way")
         }
+        if UnlockedGFS2.isChosen(byOptions: agent.parameters["options", default: ""]) {
+            log.refuse(line, "GFS2 at \(directory) \(UnlockedGFS2.problem)", remedy: UnlockedGFS2.remedy)
+        }
+        if mounts.isEmpty { notes.unknownLockProtocol() }
         if device.hasPrefix("/dev/drbd"), replicas.isEmpty, dualPrimaries.isEmpty, !host.isMeasured {
             log.note(.task, line, "nothing promotes \(device): convert again with --dual-primary for its resource")
         }
