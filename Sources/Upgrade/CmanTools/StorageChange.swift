@@ -112,11 +112,14 @@ package enum StorageChange: Codable, Sendable {
 /// Shell commands that exit with 0 if their condition holds, with 7 if it does not, and otherwise cannot tell.
 package enum StorageProbe {
     /// By a description of the condition. sysfs also shows a lazy unmount, and a mount in another namespace.
-    package static let lockUse = [
+    package static let mounts = [
         "has GFS2 mounted": grep(
             "'^[^ ]+ [^ ]+ gfs2? ' /proc/mounts",
-            otherwise: "set -- /sys/fs/gfs2/*; [ -e \"$1\" ] || exit 7"
-        ),
+            otherwise: "[ -d /sys/block ] || exit 1; set -- /sys/fs/gfs2/*; [ -e \"$1\" ] || exit 7"
+        )
+    ]
+    package static let lockUse = mounts.merging(furtherLockUse) { first, _ in first }
+    private static let furtherLockUse = [
         "would mount GFS2 from /etc/fstab": grep("\(Shell.quoted("^" + StorageChange.entry)) \(StorageChange.fstab)"),
         "runs clvmd": "pidof clvmd; s=$?; [ $s = 1 ] && exit 7; exit $s",
     ]

@@ -61,6 +61,20 @@ import UpgradeModel
         #expect(cluster.active(onNew: false) == all && disks.armed == ["n2"] && !disks.isCloneStarted)
     }
 
+    @Test(arguments: [false, true], [nil, DualPrimaryDisks.Start.boot])
+    func aRollbackAsksTheKernelsOfTheNewSide(isMounted: Bool, replicas: DualPrimaryDisks.Start?) throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster, replicas: replicas)
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        if isMounted { disks.lingering = ["n1"] } else { disks.hasProbes = false }
+        let outcome = try cluster.driver { $0.accepted = Check.acceptable }.rollBack(nil)
+        #expect(outcome.text.contains(isMounted ? "still has GFS2 mounted" : "not checked"), "\(outcome.text)")
+        #expect(disks.oldMounts.isEmpty && disks.locks == .lvmlockd)
+        disks.lingering = []
+        disks.hasProbes = true
+        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack && disks.oldMounts.count == 2)
+    }
+
     @Test func gfs2StaysWhileAnOldNodeIsFenced() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster)

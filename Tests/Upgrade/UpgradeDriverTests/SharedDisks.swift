@@ -21,6 +21,8 @@ final class SharedDisks {
     private(set) var armed: Set<String>
     /// The old nodes on which something else keeps the mount busy.
     var busy: Set<String> = []
+    /// The upgraded nodes whose kernel keeps the mount after Pacemaker's stop.
+    var lingering: Set<String> = []
     var hasProbes = true
     /// Nil on a SAN.
     let replicas: DualPrimaryDisks?
@@ -83,6 +85,9 @@ final class SharedDisks {
         case .query(.probeByShell(let probes)) where probes == StorageProbe.lockUse:
             let status: Int32 = !hasProbes ? 127 : oldMounts.union(armed).contains(node.name) ? 0 : 7
             return .probes(probes.mapValues { _ in ProbeResult(monitor: status, validation: nil) })
+        case .query(.probeByShell(let probes)) where probes == StorageProbe.mounts:
+            let status: Int32 = !hasProbes ? 127 : hasNewMounts || lingering.contains(node.name) ? 0 : 7
+            return .probes(probes.mapValues { _ in ProbeResult(monitor: status, validation: nil) })
         case .query(.observe):
             var report = cluster.report(of: node)
             if hasNewMounts { report.instances += cluster.ring.map { .init(Self.clone, on: $0.name) } }
@@ -103,7 +108,7 @@ final class SharedDisks {
             guard !busy.contains(node.name) else { return .failure(Obstacle(.stepFailed, "target is busy")) }
             oldMounts.remove(node.name)
         case .shell(.storage(.resume)):
-            #expect(locks == .clvmd && node.hasCman)
+            #expect(locks == .clvmd && node.hasCman && lingering.isEmpty)
             armed.insert(node.name)
             oldMounts.insert(node.name)
         case .shell(.storage(.setClustered(let isClustered, _))):

@@ -179,8 +179,10 @@ extension GateEvaluation {
             return ask(.serving, about: handover(index).owners).map { $0.lasting(Self.servingTime) }
         case .stoppedByPacemaker(let index):
             let active = handover(index).activeOnNewNodes()
-            return active.isEmpty
-                ? storage.primaries(of: state.storage(of: index).singlePrimaries, on: state.newNodes) : active
+            guard active.isEmpty else { return active }
+            let moved = state.storage(of: index)
+            return (moved.hasLocks ? storage.mountsOnNewNodes() : [])
+                + storage.primaries(of: moved.singlePrimaries, on: state.newNodes)
         case .startedByRgmanager(let index): return handover(index).notStartedByRgmanager()
         }
     }

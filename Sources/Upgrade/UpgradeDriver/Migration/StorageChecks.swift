@@ -18,6 +18,14 @@ struct StorageChecks {
         }
     }
 
+    /// Pacemaker's stop succeeds although a container or a lazy unmount keeps the file system in the kernel.
+    func mountsOnNewNodes() -> [Obstacle] {
+        ask(StorageProbe.mounts, on: state.newNodes.map(\.name)) { condition, holds in
+            let remedy = "end the processes that `grep -l gfs2 /proc/*/mounts` lists, or reboot the node"
+            return holds ? [Obstacle(.resource, "still \(condition): \(remedy)").lasting(HandoverChecks.lag)] : []
+        }
+    }
+
     /// Its /etc/fstab cannot be changed while it is off.
     func fencedOldNodes() -> [Obstacle] {
         state.journal.fencedNodes.subtracting(state.progress.changedSystems).sorted().map { node in
