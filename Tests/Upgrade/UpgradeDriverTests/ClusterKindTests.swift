@@ -149,11 +149,12 @@ import UpgradeModel
         #expect(try cluster.driver(passing: true).apply().outcome == .upgraded)
     }
 
-    @Test func aNewSystemMustHideTheDiskBelowDRBDFromLVM() throws {
+    @Test(arguments: [[], Check.acceptable]) func aNewSystemMustHideTheDiskBelowDRBDFromLVM(accepted: [Check]) throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster, replicas: .boot)
         disks.replicas?.exposesDisk = true
-        #expect(try cluster.driver().apply().text.contains("global_filter") && cluster["n1"].units.isEmpty)
+        let outcome = try cluster.driver { $0.accepted = accepted }.apply()
+        #expect(outcome.text.contains("global_filter") && cluster["n1"].units.isEmpty)
     }
 
     // MARK: The quorum disk

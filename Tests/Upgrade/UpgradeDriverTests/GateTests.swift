@@ -126,7 +126,7 @@ import UpgradeModel
             .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman, .bridgeSpared,
             .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed, .oneVersion,
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
-            .quorumDisk, .quorumServer, .storageReleased, .oldNodesPresent,
+            .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent,
         ]
         #expect(
             Set(Check.allCases).subtracting(covered).subtracting(ofMigration) == [

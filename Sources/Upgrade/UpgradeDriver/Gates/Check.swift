@@ -55,6 +55,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case startedByRgmanager = "started-by-rgmanager"
     case stoppedByPacemaker = "stopped-by-pacemaker"
     case storageReleased = "storage-released"
+    case disksHidden = "disks-hidden"
     case oldNodesPresent = "old-nodes-present"
     case quorumDisk = "quorum-disk"
     case quorumServer = "quorum-server"
@@ -84,7 +85,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .always
         case .monitored, .mounted, .ports: .dependent
         case .validation, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .inactive, .data, .tags,
-            .storageReleased, .fencing, .quorumServer:
+            .storageReleased, .disksHidden, .fencing, .quorumServer:
             .probe
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
@@ -179,6 +180,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .mounted: "Pacemaker has started the storage"
         case .convertedData: "no service has written to converted data"
         case .storageReleased: "no old node uses GFS2 or clvmd, or would after a reboot"
+        case .disksHidden: "LVM cannot use the disk below DRBD"
         case .oldNodesPresent: "no old node is fenced"
         case .quorumDisk: "cman counts the votes of the quorum disk"
         case .quorumServer: "every node reaches the port of corosync-qnetd"

@@ -88,7 +88,7 @@ final class GateEvaluation {
         case .capabilities: try lostCapabilities(of: node)
         case .fencing, .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman,
             .bridgeSpared, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed,
-            .storageReleased, .oldNodesPresent, .quorumDisk, .quorumServer,
+            .storageReleased, .disksHidden, .oldNodesPresent, .quorumDisk, .quorumServer,
             .oneVersion, .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted,
             .convertedData, .lostNode:
             [misplacedCheck]

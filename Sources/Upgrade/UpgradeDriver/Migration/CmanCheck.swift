@@ -66,7 +66,8 @@ enum CmanCheck: Sendable, Equatable {
         case .joinedPacemaker: .joinedPacemaker
         case .joinedCman: .joinedCman
         case .departed: .departed
-        case .validation, .disksHidden: .validation
+        case .validation: .validation
+        case .disksHidden: .disksHidden
         case .takeover: .takeover
         case .stoppedByRgmanager: .stoppedByRgmanager
         case .monitored: .monitored
