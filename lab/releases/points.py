@@ -2,11 +2,15 @@
 
 import json
 import re
+import subprocess
 from dataclasses import asdict, dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any, Self
 
-RELEASED = Path(__file__).resolve().parents[2] / "Tests/Command/CompatibilityTests/Released"
+from lab.harness import REPOSITORY
+
+RELEASED = REPOSITORY / "Tests/Command/CompatibilityTests/Released"
 
 
 @dataclass
@@ -142,6 +146,11 @@ def points_of(case: Path) -> list[Point]:
     return [Point(path) for path in sorted(case.glob("[0-9][0-9]-*"))]
 
 
+@cache
+def _unpacked() -> Path:
+    return Path(subprocess.check_output([REPOSITORY / "scripts/released"], text=True).strip())
+
+
 def all_points(release: str = "*") -> list[Point]:
     """The points of all upgrades of `release`."""
-    return [point for case in sorted(RELEASED.glob(f"{release}/upgrades/*")) for point in points_of(case)]
+    return [point for case in sorted(_unpacked().glob(f"{release}/upgrades/*")) for point in points_of(case)]

@@ -46,10 +46,10 @@ enum Program {
     }
 
     /// Runs the command with `arguments` in `folder` to its end.
-    static func run(_ arguments: [String], in folder: String) throws -> Result {
+    static func run(_ arguments: [String], in folder: String, executable: String = BuiltProgram.path) throws -> Result {
         let files = try TemporaryFolder()
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: BuiltProgram.path)
+        process.executableURL = URL(fileURLWithPath: executable)
         process.arguments = arguments
         process.environment = ProcessInfo.processInfo.environment.merging(["PATH": "\(folder):/usr/bin:/bin"]) { $1 }
         process.currentDirectoryURL = URL(fileURLWithPath: folder)

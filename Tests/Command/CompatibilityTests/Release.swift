@@ -11,12 +11,22 @@ struct Release: Sendable, CustomStringConvertible {
     /// The folder of its files.
     let folder: String
 
+    /// Where the checkout has the archives, and the files that may be edited.
+    static let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Released")
+
     /// Every release whose files are kept.
     static let all: [Release] = {
-        let released = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Released")
-            .path
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: released)) ?? []
-        return names.filter { !$0.contains(".") }.sorted().map { Release(description: $0, folder: "\(released)/\($0)") }
+        do {
+            let script = stored.appending(path: "../../../../scripts/released").standardized.path
+            let result = try Program.run([], in: "/", executable: script)
+            precondition(result.status == 0, "\(script) failed: \(result.errors)")
+            let unpacked = result.output.trimmingCharacters(in: .newlines)
+            let names = try FileManager.default.contentsOfDirectory(atPath: unpacked).filter { !$0.contains(".") }
+            return names.sorted().map { Release(description: $0, folder: "\(unpacked)/\($0)") }
+        } catch {
+            // Without releases, every test would pass.
+            fatalError("the releases cannot be unpacked: \(error)")
+        }
     }()
 
     /// The releases that have the file or directory `name`; the others lack the feature, or did not change it.
