@@ -1,29 +1,44 @@
 # `make demo` and `make test` do all of their own set-up.
 
-# Cross-module optimisation, without run-time checks of exclusive access, which the tests make. Similar functions are
-# not merged, or the codecs of two dialects would become one that calls through pointers. A cached manifest would name
-# the commit of an earlier build (Package.swift).
-RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
-	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
+SHELL := bash
+.SHELLFLAGS := -o pipefail -c
 
-# Line tables are enough for backtraces. Plain `swift build` keeps all debug information.
-DEBUG := -debug-info-format none -Xswiftc -gline-tables-only
+# Without run-time checks of exclusive access, which the tests make. A cached manifest would name the commit of an earlier
+# build (Package.swift).
+RELEASE = --manifest-cache none -c release -Xswiftc -enforce-exclusivity=unchecked $(shell scripts/compiler-options release)
+# For a short first build. Plain `swift build` is better for a debugger, and recompiles less after an edit.
+DEBUG = -debug-info-format none $(shell scripts/compiler-options debug)
+# With those options, the compiler prints this for every module, and has no switch for it.
+QUIET := 2>&1 | sed -u '/^remark: Incremental compilation has been disabled/d'
 
-PARTS := core bridge relay decoder outages upgrade command
+# The suites in whose directories these paths are.
+suites_of = $(sort $(foreach path,$1,$(patsubst %Tests,%,$(filter %Tests,$(word 3,$(subst /, ,$(path)))))))
+comma := ,
+list = $(subst $(comma), ,$1)
 
-# `longSuites` of Package.swift, by the way in which they run. DocumentationTests checks that none is left out.
-ENGINES := ClusterServices|Rehearsal|RingGateway|RingRelay|Sides|Simulation|TotemNode
-# These have no timer, so they can run however slowly.
-COMPUTING := $(ENGINES)|Crossing|Dissection|Fixtures|Fuzz|OutageAnalysis|TotemWire|WiresharkPlugin
-PROGRAMS := Laboratory|Program
-LONG := $(COMPUTING)|$(PROGRAMS)|Compatibility|Interop
+PARTS := core bridge relay simulator decoder outages upgrade command
+ALL_SUITES := $(call suites_of,$(wildcard Tests/*/*Tests))
+# These run programs with real timers.
+TIMED_SUITES := Compatibility Interop Laboratory Program
+# These would add much to the time that plain `make test` compiles, and their parts have other suites.
+COSTLY_SUITES := ClusterServices Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway WiresharkPlugin
+QUICK_SUITES := $(filter-out $(TIMED_SUITES) $(COSTLY_SUITES),$(ALL_SUITES))
+# Those of which plain `make test` leaves anything out (Tests/Core/TestSupport/TestSample.swift).
+LONG_SUITES = $(sort $(TIMED_SUITES) $(COSTLY_SUITES) \
+	$(call suites_of,$(shell grep -rlE --include='*.swift' '\.(slow|sampled|lazilySampled)\b' Tests)))
+# A pattern for the tests of these suites.
+tests_of = ^($(subst $() ,|,$(strip $1)))Tests\.
 
 # `make test-interop` runs these one after the other, and then its other suites: all at once, their daemons starve two cores.
 RINGS := ^InteropTests\.RingInteropTests
 BRIDGES := ^InteropTests\.Bridge
 
-FULL_BUILD := env RINGBRIDGE_OPTIMISED=1 RINGBRIDGE_SUITES=all
-RUN_TESTS := $(FULL_BUILD) swift test --scratch-path .build-test --skip-build
+# A number lets the slow tests try only that part of their seeds, moments and captures, as in CI.
+SAMPLE ?= all
+# Unlike --build-tests, this builds only what the suites import.
+BUILD_SUITES = swift build $(DEBUG) --disable-xctest --product ringbridgePackageTests
+RUN_SUITES := swift test --skip-build --disable-xctest
+RUN_TESTS = env RINGBRIDGE_SAMPLE=$(SAMPLE) $(RUN_SUITES) --scratch-path .build-test
 
 .PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
 	test-patching test-bridged measure-rates lint package test-package test-reproducible bench bench-decode clean
@@ -32,18 +47,21 @@ RUN_TESTS := $(FULL_BUILD) swift test --scratch-path .build-test --skip-build
 .NOTPARALLEL:
 
 help:
-	@echo "make demo   build, and upgrade a small cluster on the loopback interface"
+	@echo "make demo   build the bridge, and upgrade a node of a small cluster on the loopback interface; OPTIONS=--verbose"
+	@echo "make debug  the whole program, built quickly: .build/debug/ringbridge"
 	@echo "make test   build, and run the quick tests of all parts"
 	@echo "make test PART=NAME  build and test one part: $(PARTS)"
-	@echo "make test SUITES=A,B  build and run only these suites, quick or long"
+	@echo "make test SUITES=A,B  build and run only these suites, with their slow tests"
 	@echo "make test TESTS=PATTERN  the matching tests of PART or SUITES, or else of the full test build"
-	@echo "make test-long  the simulator, the fixture library, fuzz seeds, programs, earlier releases and the judges"
+	@echo "make test-long  the simulator, the fixture library, fuzz seeds, programs, earlier releases and the judges; SAMPLE=n"
 	@echo "make test-interop  real corosync in namespaces, and Pacemaker's schedulers (root)"
 	@echo "make test-all  test, test-long and test-interop"
+	@echo "make release-check  everything, in stages that resume (root, many hours); STAGES=..., OPTIONS=--list"
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
 	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
+	@echo "make test-comparison  single faults beside the bridge and on pure Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-migration  ringbridge upgrade from cman and rgmanager to real Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
@@ -65,58 +83,77 @@ build:
 	@scripts/setup build
 	swift build $(RELEASE) $(FLAGS) --product ringbridge
 
-# Not optimised: built in a third of the time, and fast enough for six nodes.
+# Not optimised, which is fast enough for six nodes.
+demo: CAPTURE := captures/bridge/kernel-changes-sides.pcap.gz
 demo:
 	@scripts/setup build
-	swift build $(DEBUG) --product ringbridge
-	.build/debug/ringbridge demo
+	@swift build $(DEBUG) --product ringbridge-demo $(QUIET)
+	@.build/debug/ringbridge-demo $(CAPTURE) $(CAPTURE:.pcap.gz=.key) $(OPTIONS)
+	@echo
+	@echo "To build the whole program quickly, with that command and a demo of the relay and the driver:"
+	@echo "    make debug && .build/debug/ringbridge demo"
 
-# The full test build: a debug build of all suites, with all its checks, whose hot modules are optimised (Package.swift).
-build-tests:
-	@scripts/setup long
-	$(FULL_BUILD) swift build --scratch-path .build-test --build-tests $(DEBUG)
+.PHONY: debug
+debug:
+	@scripts/setup build
+	@swift build $(DEBUG) --product ringbridge $(QUIET)
 
 # TESTS alone can match any suite.
 FULL ?= $(if $(PART)$(SUITES),,$(TESTS))
 
+# The full test build: a debug build, with all its checks, whose hot modules are optimised (Package.swift).
+# CI sets PREPARED once it has that build.
+build-tests:
+ifndef PREPARED
+	@scripts/setup long
+	@RINGBRIDGE_OPTIMISED=1 RINGBRIDGE_SUITES='$(if $(FULL),,$(LONG_SUITES))' $(BUILD_SUITES) --scratch-path .build-test $(QUIET)
+endif
+
 ifneq ($(FULL),)
 test: build-tests
 	$(if $(PART)$(SUITES),$(error FULL=1 builds all parts and suites; choose tests with TESTS=PATTERN))
-	$(RUN_TESTS) $(if $(TESTS),--filter '$(TESTS)',--skip '^($(LONG))Tests\.')
+	$(RUN_TESTS) --filter '$(or $(TESTS),$(call tests_of,$(QUICK_SUITES)))'
 else
+test: OF_PART = $(if $(PART),$(filter-out $(TIMED_SUITES),$(call suites_of,$(shell find Tests -ipath 'Tests/$(PART)/*' -prune))))
+test: CHOSEN = $(or $(call list,$(SUITES)),$(OF_PART),$(QUICK_SUITES))
 test:
 	$(if $(filter-out $(PARTS),$(PART))$(word 2,$(PART)),$(error PART must be one of: $(PARTS)))
+	$(if $(filter-out $(ALL_SUITES),$(CHOSEN)),$(error SUITES must be among: $(ALL_SUITES)))
 	@scripts/setup test
-	RINGBRIDGE_PART=$(PART) RINGBRIDGE_SUITES=$(SUITES) swift test $(DEBUG) $(if $(TESTS),--filter '$(TESTS)')
+	@RINGBRIDGE_SUITES='$(CHOSEN)' $(BUILD_SUITES) $(QUIET)
+	$(if $(SUITES),RINGBRIDGE_SAMPLE=$(SAMPLE) )$(RUN_SUITES) $(if $(TESTS),--filter '$(TESTS)')
 endif
 
 .PHONY: test-untimed test-timed test-programs test-records
 test-long: test-untimed test-timed
 
-# The driver's suite is here for its exhaustive tests, which plain `make test` skips.
+# These have no timer, so they can run however slowly.
+test-untimed: CHOSEN = $(filter-out $(TIMED_SUITES) $(call list,$(EXCEPT)),$(or $(call list,$(SUITES)),$(LONG_SUITES)))
 test-untimed: build-tests
-	$(RUN_TESTS) --filter '^($(COMPUTING)|UpgradeDriver)Tests\.'
+	$(RUN_TESTS) --filter '$(call tests_of,$(CHOSEN))'
 
 test-timed: test-programs test-records
 
 test-programs: build-tests
-	$(RUN_TESTS) --filter '^CompatibilityTests\.'
-	scripts/test-live '^($(PROGRAMS))Tests\.' -- $(RUN_TESTS)
+	$(RUN_TESTS) --filter '$(call tests_of,Compatibility)'
+	scripts/test-live '$(call tests_of,Laboratory Program)' -- $(RUN_TESTS)
 
-# The judges, and the files of earlier releases. They need only one processor, so CI starts its idle work before them.
+# The judges, and the files of earlier releases.
 test-records: build-tests
 	python3 -m unittest discover -s lab/tests -t .
 
 setup-interop:
 	@scripts/setup interop
 
-test-interop: setup-interop build-tests
+.PHONY: test-rings
+test-rings: setup-interop build-tests
 	scripts/test-live '$(RINGS)' -- $(RUN_TESTS)
+
+test-interop: test-rings
 	scripts/test-live '$(BRIDGES)' -- $(RUN_TESTS)
 	scripts/test-live '^InteropTests\.' '$(RINGS)|$(BRIDGES)' -- $(RUN_TESTS)
 
-test-all: setup-interop
-	@$(MAKE) --no-print-directory FULL=1 test test-long test-interop
+test-all: test test-long test-interop
 
 test-faults: setup-interop build-tests
 	python3 -m lab.regressions $(OPTIONS) $(foreach case,$(CASES),'$(case)')
@@ -134,6 +171,10 @@ test-patching: setup-interop build-tests
 
 test-bridged: setup-interop build-tests
 	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+.PHONY: test-comparison
+test-comparison: setup-interop build-tests
+	python3 -m lab.bridged.comparison $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 .PHONY: test-migration
 test-migration: setup-interop build-tests
@@ -158,8 +199,8 @@ test-machines: setup-interop build-tests package
 	python3 -m lab.machines $(SCENARIOS)
 
 .PHONY: release-check
-release-check: test-faults test-upgrade test-patching test-bridged campaign
-	RINGBRIDGE=$(CURDIR)/.build-test/debug/ringbridge scripts/test-guide
+release-check:
+	@python3 -m lab.release_check $(OPTIONS) $(foreach stage,$(STAGES),'$(stage)')
 
 check: export RINGBRIDGE_STRICT = 1
 check: test lint
@@ -175,14 +216,13 @@ sanitize: build-tests
 	scripts/sanitize thread
 
 lint:
-	swift format lint --strict --parallel --recursive Package.swift Sources Tests Benchmarks Fuzzing
+	swift format lint --strict --parallel --recursive Package.swift Plugins Sources Tests Benchmarks Fuzzing
 	scripts/lint
 	scripts/check-imports
 
 .PHONY: check-api
-check-api:
-	@scripts/setup build
-	scripts/check-api ccf11bb
+check-api: build-tests
+	scripts/check-api .build-test/debug
 
 package:
 	@scripts/setup package

@@ -155,6 +155,7 @@ Part.core.tests(
 )
 Part.core.tests("Reporting", ["Reporting"])
 Part.core.tests("StatusAPI", ["LinuxRuntime", "StatusAPI", "TestSupport"])
+Part.core.tests("TestSupport", ["TestSupport"])
 Part.core.tests(
     "TotemNode",
     ["Captures", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
@@ -296,7 +297,10 @@ Part.relay.tests(
 Part.relay.tests("RelayStatusAPI", ["RelayStatusAPI", "RelayTestSupport", "TestSupport", "UpgradeModel"])
 Part.relay.tests(
     "RingGateway",
-    ["ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"],
+    [
+        "ClusterServices", "EngineKit", "RingGateway", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking",
+        "WireFormat",
+    ],
     isHot: true
 )
 Part.relay.tests(
@@ -319,7 +323,7 @@ Part.simulator.tests(
     "Simulation",
     [
         "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire",
-        "EngineKit", "Sides", "Simulation", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "EngineKit", "Sides", "Simulation", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ]
 )
 
@@ -501,7 +505,7 @@ Part.upgrade.tests(
 )
 Part.upgrade.tests(
     "UpgradeDriver",
-    ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeDriver", "UpgradeModel"],
+    ["Applications", "CmanTools", "EngineKit", "Reporting", "TestSupport", "UpgradeDriver", "UpgradeModel"],
     exclude: ["Golden"]
 )
 Part.upgrade.tests(
@@ -593,50 +597,15 @@ Part.command.tests(
     [
         "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoCluster", "KnetNode",
         "Laboratory", "LaboratorySupport", "LinuxRuntime", "NodeProgram", "StatusQueries", "TestSupport", "TotemNode",
-        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge", "ringbridge-demo",
+        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge",
     ]
 )
 
 // MARK: Selection
 
-/// Suites that need the optimiser, real timers or root. Plain `swift test` would run them unoptimised and all at once,
-/// so they exist only on request. The Makefile says which target runs each.
-let longSuites: Set = [
-    "ClusterServices", "Compatibility", "Crossing", "Dissection", "Fixtures", "Fuzz", "Interop", "Laboratory",
-    "OutageAnalysis", "Program", "Rehearsal", "RingGateway", "RingRelay", "Sides", "Simulation", "TotemNode",
-    "TotemWire", "WiresharkPlugin",
-]
-
-// SwiftPM compiles every declared target before it runs any test, so the unwanted ones are removed here.
-switch variable("RINGBRIDGE_SUITES") {
-case "all":
-    break
-case let names?:
-    keep(names.split(separator: ",").map { "\($0)Tests" })
-case nil:
-    let long = longSuites.map { "\($0)Tests" }
-    keep(targets { $0.isTest ? !long.contains($0.name) : $0.path?.hasPrefix("Sources/") == true })
-}
-if let part = variable("RINGBRIDGE_PART") {
-    keep(targets { $0.path?.split(separator: "/")[1].lowercased() == part })
-}
-
-@MainActor func targets(where isWanted: (Target) -> Bool) -> [String] {
-    package.targets.filter(isWanted).map(\.name)
-}
-
-/// Removes the targets that `roots` do not need, and the products that are then incomplete.
-@MainActor func keep(_ roots: [String]) {
-    var needed = Set<String>()
-    var pending = roots
-    while let name = pending.popLast() {
-        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else {
-            continue
-        }
-        for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
-    }
-    package.targets.removeAll { !needed.contains($0.name) }
-    package.products.removeAll { !needed.isSuperset(of: ($0 as? Product.Library)?.targets ?? [$0.name]) }
+// SwiftPM compiles all suites before it runs any test, so the Makefile names those that it wants.
+if let suites = variable("RINGBRIDGE_SUITES")?.split(separator: " ").map({ "\($0)Tests" }) {
+    package.targets.removeAll { $0.isTest && !suites.contains($0.name) }
 }
 
 // MARK: Declaring targets
@@ -646,11 +615,9 @@ func variable(_ name: String) -> String? {
     Context.environment[name].flatMap { $0.isEmpty ? nil : $0 }
 }
 
-/// A hot module is on the packet path. The long suites run those on millions of packets, so their debug build optimises
+/// A hot module is on the packet path. The slow tests run those on millions of packets, so their debug build optimises
 /// them; for other modules that would cost more time than it saves.
 func settings(isHot: Bool = false) -> [SwiftSetting] {
-    // Without the optimiser, one job for a whole module takes half as long as jobs for its files.
-    let wholeModule = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
     var settings: [SwiftSetting] = [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
@@ -659,8 +626,8 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
     // Only on request, so that the new warnings of a later compiler do not stop a user's build.
     if variable("RINGBRIDGE_STRICT") != nil { settings.append(.treatAllWarnings(as: .error)) }
     // Unsafe flags make a package unusable as a dependency, so they depend on a variable that other users do not set.
-    if variable("RINGBRIDGE_OPTIMISED") != nil {
-        settings.append(.unsafeFlags(isHot ? ["-O", "-assert-config", "Debug"] : wholeModule))
+    if isHot, variable("RINGBRIDGE_OPTIMISED") != nil {
+        settings.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
     }
     return settings
 }

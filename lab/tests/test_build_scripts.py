@@ -1,5 +1,6 @@
-"""scripts/setup on systems with each package manager, and scripts/check-imports on trees that break its rule."""
+"""The scripts of the build, on systems, toolchains and trees that differ from this one."""
 
+import os
 import runpy
 import shutil
 import subprocess
@@ -83,3 +84,78 @@ class ImportTests(unittest.TestCase):
         ]:
             with self.subTest(importer=importer, imported=imported):
                 self.assertEqual(len(import_errors(importer, imported)), 1)
+
+
+class CompilerOptionTests(unittest.TestCase):
+    def options(self, kind, unknown):
+        """The real compiler gets a misspelling of each option that matches `unknown`."""
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        compiler = directory / "swiftc"
+        compiler.write_text(f'#!/bin/bash\nexec {shutil.which("swiftc")} "${{@/#{unknown}/-no-such-option}}"\n')
+        compiler.chmod(0o755)
+        environment = os.environ | {"PATH": f"{directory}:{os.environ['PATH']}"}
+        command = [REPOSITORY / "scripts/compiler-options", kind]
+        return subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
+
+    def test_only_a_rejected_option_is_left_out(self):
+        result = self.options("debug", "-sil-verify-none")
+        self.assertNotIn("-sil-verify-none", result.stdout)
+        self.assertIn("-sil-verify-none", result.stderr)
+        self.assertIn("-Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify", result.stdout)
+
+    def test_the_build_goes_on_without_any(self):
+        self.assertEqual(self.options("debug", "-*").stdout.split(), [])
+
+    def test_a_release_keeps_the_verifiers(self):
+        command = subprocess.check_output(["make", "--dry-run", "build"], cwd=REPOSITORY, text=True)
+        self.assertIn("-cross-module-optimization", command)
+        self.assertNotIn("verify", command)
+
+    def test_a_user_of_the_libraries_gets_no_unsafe_flags(self):
+        manifest = subprocess.check_output(["swift", "package", "dump-package"], cwd=REPOSITORY, text=True)
+        self.assertTrue("MemberImportVisibility" in manifest and "unsafeFlags" not in manifest)
+
+
+class EmbeddingTests(unittest.TestCase):
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def embed(self, files):
+        for name, text in files.items():
+            (self.directory / name).write_bytes(text.encode())
+        command = [REPOSITORY / "scripts/embed-files", "files.swift", *files]
+        return subprocess.run(command, cwd=self.directory, capture_output=True, check=False).returncode
+
+    def test_the_program_has_the_same_bytes(self):
+        files = {"a-b.sh": '\n\t"""# \\(x) \\#(x) \n é \\\n  \n\n', "c.js": ' no newline"', "d.css": ""}
+        self.assertEqual(self.embed(files), 0)
+        main = 'print(EmbeddedFiles.a_b_sh, EmbeddedFiles.c_js, EmbeddedFiles.d_css, separator: "|", terminator: "")'
+        (self.directory / "main.swift").write_text(main)
+        subprocess.run(["swiftc", "main.swift", "files.swift", "-o", "main"], cwd=self.directory, check=True)
+        self.assertEqual(subprocess.check_output([self.directory / "main"]).decode(), "|".join(files.values()))
+
+    def test_what_a_literal_would_change_is_refused(self):
+        for text in ("a\r\n", '"""########', "\\########(x)"):
+            self.assertEqual(self.embed({"a.sh": text}), 1, text)
+
+
+class APITests(unittest.TestCase):
+    def test_only_a_change_that_users_can_see_is_a_break(self):
+        script = runpy.run_path(str(REPOSITORY / "scripts/check-api"))
+
+        def api(source):
+            with tempfile.TemporaryDirectory() as directory:
+                command = ["swiftc", "-emit-module", "-enable-testing", "-module-name", "M", "-package-name", "p", "-"]
+                subprocess.run(command, cwd=directory, input=source, text=True, check=True)
+                return script["dump"]({"M"}, [Path(directory)])
+
+        source = "public enum E { case a; public func f(_ x: Int) {}; package func g() {} }"
+        released = api(source)
+        for old, new, is_break in (
+            ("package func g", "public func h", False),
+            ("public func f", "package func f", True),
+            ("Int", "String", True),
+            ("case a", "case a, b", True),
+        ):
+            with self.subTest(new):
+                self.assertEqual(bool(script["breaks"](released, api(source.replace(old, new)))), is_break)

@@ -34,7 +34,8 @@ package struct StorageSurvey {
         tests += daemons.map { "pidof \($0.rawValue)" }
         tests += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
         return storage.map { ShellCommand($0) } + [ShellCommand(roles, text: "drbdadm role")]
-            + [ShellCommand(lockProtocols, text: "cat /sys/fs/gfs2/*/lock_module/proto_name")] + tests.map { ShellCommand($0) }
+            + [ShellCommand(lockProtocols, text: "cat /sys/fs/gfs2/*/lock_module/proto_name")]
+            + tests.map { ShellCommand($0) }
     }
 
     /// The entries of /etc/fstab that are mounted, or would be at boot.

@@ -3,6 +3,7 @@ import ClusterServices
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Administrative commands on one side take effect on the other.
@@ -28,7 +29,7 @@ import Testing
     }
 
     /// Members that have lost contact with a proxy expel it, which must not kill the node that it represents.
-    @Test func aProxyThatWasGivenUpComesBack() {
+    @Test(.slow) func aProxyThatWasGivenUpComesBack() {
         let lab = agreed()
         lab.setLoss(1)
         lab.run(for: .seconds(3))

@@ -1,10 +1,11 @@
 import CmanNode
 import CmanWire
 import EngineKit
+import TestSupport
 import Testing
 
 /// A kernel delivers every copy of a message from a node that it has dropped.
-@Suite struct AtMostOnceTests {
+@Suite(.slow) struct AtMostOnceTests {
     private static let kernels: [UInt32] = [1, 2, 3]
 
     private func numbers(_ lab: Lab, at id: UInt32) -> [UInt32] { lab.received(by: id, from: 4).map(\.number) }

@@ -3,6 +3,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 import WireFormat
 
@@ -10,7 +11,7 @@ import WireFormat
 /// died.
 @Suite struct CutOffTests {
     /// Outages longer and shorter than the dead-node timeout, at every phase of the HELLOs.
-    @Test(arguments: KilledBridgeTests.profiles, 0..<Sweep.parts)
+    @Test(.slow, arguments: KilledBridgeTests.profiles, 0..<Sweep.parts)
     func nativesSurviveACut(profile: CmanConfiguration.Profile, part: Int) {
         for tenths in Sweep.values(20..<320, part) {
             let lab = KilledBridgeTests.joined(profile)
@@ -35,7 +36,7 @@ import WireFormat
     }
 
     /// The ring nodes vanish together, and the native members must soon be able to exchange messages again.
-    @Test(arguments: KilledBridgeTests.profiles, [true, false])
+    @Test(.slow, arguments: KilledBridgeTests.profiles, [true, false])
     func nativesTalkOnWhenTheRingIsGone(profile: CmanConfiguration.Profile, isOrderly: Bool) {
         let lab = KilledBridgeTests.joined(profile)
         for id in [1, 2, 3] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...5000) }

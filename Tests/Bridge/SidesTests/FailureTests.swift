@@ -1,6 +1,7 @@
 import Bridging
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Members that die, leave, are upgraded and rejoin, and a bridge that restarts.
@@ -12,7 +13,7 @@ import Testing
         return lab
     }
 
-    @Test func aNodeMovesAcrossAndBack() {
+    @Test(.slow) func aNodeMovesAcrossAndBack() {
         let lab = agreed()
         lab.leaveLegacy(2)
         #expect(lab.run(atMost: .seconds(10)) { $0.agree(on: [1, 3, 4]) }, "\(lab.description)")
@@ -37,7 +38,7 @@ import Testing
         #expect(lab.addressClashes.isEmpty)
     }
 
-    @Test func everyNodeMovesOneAfterTheOther() {
+    @Test(.slow) func everyNodeMovesOneAfterTheOther() {
         let lab = agreed()
         for id in [1, 2] as [UInt32] {
             lab.leaveLegacy(id)
@@ -57,7 +58,7 @@ import Testing
     }
 
     /// Guarantee 1: a Totem node dies during legacy broadcasts, and no other node loses its membership.
-    @Test(arguments: [1, 2, 3, 4] as [UInt64]) func aTotemNodeCrashesUnderLegacyBroadcasts(seed: UInt64) {
+    @Test(.slow, arguments: [1, 2, 3, 4] as [UInt64]) func aTotemNodeCrashesUnderLegacyBroadcasts(seed: UInt64) {
         let lab = agreed(seed: seed)
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...800) }
         lab.run(for: .milliseconds(50 + 17 * Int64(seed)))
@@ -76,7 +77,7 @@ import Testing
 
     /// The ring re-forms and the legacy side has a transition while all nodes send. No message is lost, duplicated or
     /// reordered.
-    @Test(arguments: [true, false]) func aNodeGoesWhileEverybodyTalks(isOrderly: Bool) {
+    @Test(.slow, arguments: [true, false]) func aNodeGoesWhileEverybodyTalks(isOrderly: Bool) {
         let lab = agreed(nodes: [1, 2, 3, 4, 5])
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...1000) }
         for id in [3, 4] as [UInt32] { lab.sendFromTotem(id, numbers: 1...1000) }
@@ -89,7 +90,7 @@ import Testing
         for id in [1, 2] as [UInt32] { #expect(lab.legacy[id]?.lost == [5]) }
     }
 
-    @Test func aLegacyNodeCrashesUnderTotemBroadcasts() {
+    @Test(.slow) func aLegacyNodeCrashesUnderTotemBroadcasts() {
         let lab = agreed()
         for id in [3, 4] as [UInt32] { lab.sendFromTotem(id, numbers: 1...500) }
         lab.run(for: .milliseconds(50))
@@ -105,6 +106,7 @@ import Testing
 
     /// Proxies are the lowest ids on either side, and three of them on one.
     @Test(
+        .slow,
         arguments: [
             ([1, 5], [2, 3, 4]), ([3, 4], [1, 2]), ([2, 3, 4], [1, 5]), ([4, 5], [1, 2, 3]), ([1], [2, 3, 4]),
             ([1, 2, 3], [4]),
@@ -137,7 +139,7 @@ import Testing
         #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: [1, 2, 3, 4]) }, "\(lab.description)")
     }
 
-    @Test func theBridgeIsStartedAgain() {
+    @Test(.slow) func theBridgeIsStartedAgain() {
         let lab = agreed()
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...800) }
         lab.run(for: .milliseconds(100))
@@ -167,7 +169,7 @@ import Testing
     }
 
     /// When the process resumes, both sides may or may not have dropped the proxies.
-    @Test(arguments: [2, 6, 12, 40] as [Int64]) func theBridgeIsHeldUp(seconds: Int64) {
+    @Test(.slow, arguments: [2, 6, 12, 40] as [Int64]) func theBridgeIsHeldUp(seconds: Int64) {
         let lab = agreed()
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...200) }
         for id in [3, 4] as [UInt32] { lab.sendFromTotem(id, numbers: 1...200) }

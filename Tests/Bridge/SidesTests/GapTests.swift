@@ -2,11 +2,12 @@ import Bridging
 import ClusterServices
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 import TotemWire
 
 /// Clients see a sender leave wherever they miss its messages (docs/upgrade/bridge.md#gaps).
-@Suite struct GapTests {
+@Suite(.slow) struct GapTests {
     /// Kernels 1 to 3 and ring nodes 4 and 5. Nodes 1 and 4 broadcast four times a second.
     private final class Streams {
         let lab: Lab

@@ -24,7 +24,7 @@ import WireFormat
     // MARK: A proxy expels no healthy node
 
     /// Capture 18b: one kernel reaches the bridge 0.7 s longer than the others, and 0.9 s earlier.
-    @Test(arguments: [3500, 5000, 6500, 8000] as [Int64], [(true, true), (true, false), (false, true)])
+    @Test(.slow, arguments: [3500, 5000, 6500, 8000] as [Int64], [(true, true), (true, false), (false, true)])
     func aStaggeredCut(milliseconds: Int64, directions: (toBridge: Bool, fromBridge: Bool)) {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.cutLegacy(true, [1, 2], toBridge: directions.toBridge, fromBridge: directions.fromBridge)
@@ -40,7 +40,7 @@ import WireFormat
         #expect(!lab.hasAccused(Self.natives))
     }
 
-    @Test(arguments: KilledBridgeTests.profiles, [true, false])
+    @Test(.slow, arguments: KilledBridgeTests.profiles, [true, false])
     func oneMemberIsOutOfReach(profile: CmanConfiguration.Profile, toBridge: Bool) {
         let lab = KilledBridgeTests.joined(profile)
         lab.cutLegacy(true, [2], toBridge: toBridge, fromBridge: !toBridge)
@@ -54,7 +54,7 @@ import WireFormat
 
     /// A kernel sends LEAVE to the newest member, which is a proxy. The proxy reads it long after the node has
     /// rejoined.
-    @Test func aLeaveThatWaitedInASocketIsNotPassedOn() {
+    @Test(.slow) func aLeaveThatWaitedInASocketIsNotPassedOn() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.pauseBridge {
             lab.leaveLegacy(2)
@@ -82,7 +82,7 @@ import WireFormat
     }
 
     /// A NODEDOWN that reached only one of the two would cost the other its membership.
-    @Test(arguments: [true, false]) func aDepartureIsNotPassedOnWhileAMemberIsOutOfReach(isKilled: Bool) {
+    @Test(.slow, arguments: [true, false]) func aDepartureIsNotPassedOnWhileAMemberIsOutOfReach(isKilled: Bool) {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.cutLegacy(true, [2], toBridge: false)
         if isKilled { lab.kill(3, fromTotem: 4) } else { lab.leaveLegacy(3) }
@@ -97,7 +97,7 @@ import WireFormat
 
     /// Silence would take more than 21 s to show, and a failure of the bridge in that time can cost a healthy kernel
     /// (`KernelBugTests`).
-    @Test func aRestartedMemberIsDroppedByAKernelWhenItAsksToJoin() {
+    @Test(.slow) func aRestartedMemberIsDroppedByAKernelWhenItAsksToJoin() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(3)
         lab.run(for: .seconds(2))
@@ -108,7 +108,7 @@ import WireFormat
     }
 
     /// Members do not check heartbeats during a transition, so another node must become its master.
-    @Test(arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(
+    @Test(.slow, arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(
         profile: CmanConfiguration.Profile
     ) {
         let lab = KilledBridgeTests.joined(profile)
@@ -133,7 +133,7 @@ import WireFormat
     }
 
     /// A proxy that does not hear one member would get no further than the barrier of its join.
-    @Test func proxiesDoNotJoinWhileAMemberIsOutOfEarshot() {
+    @Test(.slow) func proxiesDoNotJoinWhileAMemberIsOutOfEarshot() {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.cutLegacy(true)
         lab.run(for: .seconds(40))
@@ -145,7 +145,7 @@ import WireFormat
     }
 
     /// HELLOs do not show this direction.
-    @Test(arguments: KilledBridgeTests.profiles) func proxiesDoNotJoinWhileAMemberDoesNotHearThem(
+    @Test(.slow, arguments: KilledBridgeTests.profiles) func proxiesDoNotJoinWhileAMemberDoesNotHearThem(
         profile: CmanConfiguration.Profile
     ) {
         let lab = KilledBridgeTests.divided(profile)
@@ -160,7 +160,7 @@ import WireFormat
     }
 
     /// Silence proves nothing, even before any node has answered.
-    @Test func proxiesDoNotAskToJoinUntilAPingIsAnswered() {
+    @Test(.slow) func proxiesDoNotAskToJoinUntilAPingIsAnswered() {
         let lab = KilledBridgeTests.divided(.kernel)
         lab.cutLegacy(true, Self.natives, toBridge: false)
         lab.startBridge()
@@ -179,7 +179,7 @@ import WireFormat
         return try #require(Self.natives.first { lab.node($0)?.state == .master })
     }
 
-    @Test(arguments: [true, false]) func aLinkFailsWhileAProxyJoins(toBridge: Bool) throws {
+    @Test(.slow, arguments: [true, false]) func aLinkFailsWhileAProxyJoins(toBridge: Bool) throws {
         let lab = KilledBridgeTests.divided(.kernel)
         let master = try beginJoin(lab)
         lab.cutLegacy(
@@ -230,7 +230,7 @@ import WireFormat
     }
 
     /// The new node and the proxies could not finish the barrier of its join.
-    @Test(arguments: [true, false]) func aKernelJoinsThatIsOutOfReach(toBridge: Bool) {
+    @Test(.slow, arguments: [true, false]) func aKernelJoinsThatIsOutOfReach(toBridge: Bool) {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(3)
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 4, 5]) })
@@ -246,7 +246,7 @@ import WireFormat
     }
 
     /// That member may have dropped the proxies, and voted against a view that includes them.
-    @Test func proxiesDoNotVoteUnlessTheyHaveHeardEveryMemberAgree() throws {
+    @Test(.slow) func proxiesDoNotVoteUnlessTheyHaveHeardEveryMemberAgree() throws {
         let lab = KilledBridgeTests.joined(.kernel)
         let start = lab.now
         lab.cutLegacy(true, [2], fromBridge: false)
@@ -280,7 +280,7 @@ import WireFormat
     }
 
     /// The bridge is killed in the second that a kernel's vote on a join takes.
-    @Test(arguments: [100, 500, 900] as [Int64]) func aKillWhileAKernelJoins(milliseconds: Int64) {
+    @Test(.slow, arguments: [100, 500, 900] as [Int64]) func aKillWhileAKernelJoins(milliseconds: Int64) {
         let lab = KilledBridgeTests.joined(.kernel)
         lab.crash(3)
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 4, 5]) })
@@ -338,7 +338,7 @@ import WireFormat
         for id in Self.natives { #expect(lab.received(by: id, from: 4).count == 3 && lab.legacy[id]?.ended == false) }
     }
 
-    @Test(arguments: [CmanConfiguration.Profile.daemon, .kernel]) func aSettingLetsThemThrough(
+    @Test(.slow, arguments: [CmanConfiguration.Profile.daemon, .kernel]) func aSettingLetsThemThrough(
         profile: CmanConfiguration.Profile
     ) {
         let lab = KilledBridgeTests.divided(profile)
@@ -355,7 +355,7 @@ import WireFormat
     // MARK: No node is left hanging
 
     /// Capture 14. With `isHeard` false, its requests do not even reach the bridge.
-    @Test(arguments: [true, false]) func theLastNodeRestartsAtOnce(isHeard: Bool) {
+    @Test(.slow, arguments: [true, false]) func theLastNodeRestartsAtOnce(isHeard: Bool) {
         let lab = Lab(nodes: [1, 2, 3])
         lab.startLegacy(1)
         lab.run(for: .seconds(40))
@@ -374,7 +374,7 @@ import WireFormat
     }
 
     /// As in capture 13: node 1 checks, node 2 removes a node, and their second STARTTRANS messages cross.
-    @Test(arguments: [true, false]) func twoMastersThatGaveWayToEachOtherAreFreed(hasRing: Bool) throws {
+    @Test(.slow, arguments: [true, false]) func twoMastersThatGaveWayToEachOtherAreFreed(hasRing: Bool) throws {
         let lab = KilledBridgeTests.divided(.kernel)
         if !hasRing { for id in [4, 5] as [UInt32] { lab.crash(id) } }
         var start = CmanTransitionStart()
@@ -397,7 +397,7 @@ import WireFormat
     }
 
     /// The kernels' own packets, up to the NOMINATE that was sent by hand.
-    @Test func theRecordedDeadlockGetsANominate() throws {
+    @Test(.slow) func theRecordedDeadlockGetsANominate() throws {
         let lab = Lab(nodes: [1, 2, 3, 4, 5])
         for id in [4, 5] as [UInt32] { lab.startTotem(id) }
         lab.startBridge()
@@ -422,7 +422,7 @@ import WireFormat
 
     /// Capture 16. Each transition of two kernels takes a second, and the later proxies wait longer than the bridge
     /// allows for one.
-    @Test(arguments: [3, 8]) func aCleanStopCostsOneTransitionForEachProxy(count: Int) {
+    @Test(.slow, arguments: [3, 8]) func aCleanStopCostsOneTransitionForEachProxy(count: Int) {
         let lab = Lab(nodes: (1...UInt32(count + 2)).map { $0 })
         lab.startLegacy(1)
         lab.run(for: .seconds(40))

@@ -3,10 +3,11 @@ import CmanNode
 import EngineKit
 import Foundation
 import Sides
+import TestSupport
 import Testing
 
 /// A bridge that is killed at any moment, and started again, costs no native member its cluster.
-@Suite struct KilledBridgeTests {
+@Suite(.slow) struct KilledBridgeTests {
     static let profiles: [CmanConfiguration.Profile] = [.kernel, .daemon, .ringbridge]
 
     /// Three legacy members, two of the ring, and no bridge yet.
@@ -65,7 +66,7 @@ import Testing
     /// Every moment of the first joins, and some of the later ones.
     @Test(arguments: profiles, 0..<Sweep.parts)
     func whileProxiesJoinAndStartedAtOnce(profile: CmanConfiguration.Profile, part: Int) {
-        for datagrams in Array(part * 15..<part * 15 + 15) + Sweep.values(30..<200, part) {
+        for datagrams in (part * 15..<part * 15 + 15).sampled + Sweep.values(30..<200, part) {
             let lab = Self.divided(profile)
             lab.startBridge()
             lab.killBridge(afterSending: datagrams, on: .legacy)
@@ -78,7 +79,7 @@ import Testing
     /// Members then remember the proxies, and a master would wait forever for one reply too many.
     @Test(arguments: profiles, 0..<Sweep.parts)
     func whileProxiesComeBack(profile: CmanConfiguration.Profile, part: Int) {
-        for datagrams in Array(part * 15..<part * 15 + 15) + Sweep.values(30..<200, part) {
+        for datagrams in (part * 15..<part * 15 + 15).sampled + Sweep.values(30..<200, part) {
             let lab = Self.joined(profile)
             lab.stopBridge()
             #expect(lab.run(atMost: .seconds(40)) { $0.bridge?.isStopped ?? true })
@@ -136,14 +137,14 @@ import Testing
     }
 }
 
-/// Which of many similar cases run: every ninth, or all with `SIMULATION_SEEDS`.
+/// Which of many similar cases the sample is taken from: every ninth, or all with `SIMULATION_SEEDS`.
 enum Sweep {
     /// The cases are split among this many concurrent tests.
     static let parts = 2
 
     /// Those of `range` that belong to `part`.
-    static func values(_ range: Range<Int>, _ part: Int) -> StrideTo<Int> {
+    static func values(_ range: Range<Int>, _ part: Int) -> [Int] {
         let step = ProcessInfo.processInfo.environment["SIMULATION_SEEDS"] == nil ? 9 : 1
-        return stride(from: range.lowerBound + part * step, to: range.upperBound, by: step * parts)
+        return stride(from: range.lowerBound + part * step, to: range.upperBound, by: step * parts).sampled
     }
 }

@@ -2,6 +2,7 @@ import Bridging
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 @Suite struct MembershipTests {
@@ -17,7 +18,7 @@ import Testing
 
     /// fenced waits only a few seconds after its start for missing nodes: 6 by default, and 3 in the example of
     /// fenced.8. All upgraded nodes must be members by then, however many there are.
-    @Test(arguments: KilledBridgeTests.profiles) func allProxiesJoinBeforeFencingBegins(
+    @Test(.slow, arguments: KilledBridgeTests.profiles) func allProxiesJoinBeforeFencingBegins(
         profile: CmanConfiguration.Profile
     ) {
         let lab = Lab(nodes: [1, 2, 3, 4, 5, 6])

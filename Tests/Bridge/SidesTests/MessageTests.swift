@@ -3,6 +3,7 @@ import ClusterServices
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Broadcasts and unicasts between native members of both sides.
@@ -30,7 +31,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [true, false]) func everybodyBroadcastsAtOnce(isUDPU: Bool) {
+    @Test(.slow, arguments: [true, false]) func everybodyBroadcastsAtOnce(isUDPU: Bool) {
         let lab = agreed(isUDPU: isUDPU)
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...500) }
         for id in [3, 4] as [UInt32] { lab.sendFromTotem(id, numbers: 1...500) }
@@ -45,7 +46,7 @@ import Testing
         #expect(lab.legacy.values.allSatisfy { $0.lost.isEmpty })
     }
 
-    @Test func unicastsReachTheirTargetOnlyAndAnswersComeBack() {
+    @Test(.slow) func unicastsReachTheirTargetOnlyAndAnswersComeBack() {
         let lab = agreed()
         for source in [1, 2] as [UInt32] {
             lab.sendFromLegacy(source, to: 3, numbers: 1...100)
@@ -67,7 +68,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64]) func lossDelaysButLosesNothing(seed: UInt64) {
+    @Test(.slow, arguments: [1, 2, 3] as [UInt64]) func lossDelaysButLosesNothing(seed: UInt64) {
         let lab = agreed(seed: seed)
         lab.setLoss(0.02)
         for id in [1, 2] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...60) }
@@ -79,7 +80,7 @@ import Testing
         Self.expectComplete(lab, from: [1, 2], at: [3, 4], numbers: 1...60)
     }
 
-    @Test func forgedHeadersAreRefusedAndCounted() {
+    @Test(.slow) func forgedHeadersAreRefusedAndCounted() {
         let lab = agreed()
         func header(source: UInt32, port: UInt8) -> [UInt8] {
             [port, 1, 0, 0, 0, 0, 0, 0, UInt8(source), 0, 0, 0, 0, 0, 0, 0, 9, 9]
@@ -144,7 +145,9 @@ import Testing
 
     /// A member that passes the barrier before it has sent its own COMPLETE must not send application messages first.
     /// The other members would wait for it in silence, and be declared dead.
-    @Test(arguments: 1...10 as ClosedRange<UInt64>) func waitingMessagesDoNotHoldUpTheEndOfATransition(seed: UInt64) {
+    @Test(.slow, arguments: 1...10 as ClosedRange<UInt64>) func waitingMessagesDoNotHoldUpTheEndOfATransition(
+        seed: UInt64
+    ) {
         let lab = Lab(nodes: [1, 2, 3, 4], seed: seed)
         let members: [UInt32] = [1, 2, 3]
         for id in members { lab.startLegacy(id, profile: .ringbridge) }

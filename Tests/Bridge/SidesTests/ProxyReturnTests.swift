@@ -3,6 +3,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Proxies return as soon as the kernels need them, and make way as soon as their nodes return.
@@ -25,7 +26,7 @@ import Testing
         #expect(lab.run(atMost: .seconds(20)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
     }
 
-    @Test(arguments: 0..<5 as Range<Int64>) func theProxiesOfANewBridgeRestoreQuorumAtOnce(phase: Int64) {
+    @Test(.slow, arguments: 0..<5 as Range<Int64>) func theProxiesOfANewBridgeRestoreQuorumAtOnce(phase: Int64) {
         let lab = halves()
         lab.run(for: .seconds(phase))
         lab.killBridge()
@@ -60,7 +61,7 @@ import Testing
     }
 
     /// A rollback without a pause: the proxy is about to leave, or has left and still acknowledges.
-    @Test(arguments: [10, 500] as [Int64]) func aLeavingProxyMakesWayForItsNode(milliseconds: Int64) throws {
+    @Test(.slow, arguments: [10, 500] as [Int64]) func aLeavingProxyMakesWayForItsNode(milliseconds: Int64) throws {
         let lab = halves()
         lab.leaveTotem(3)
         for _ in 0..<5000 where lab.bridge?.status(at: lab.now).sides.totem.natives.count == 2 {
@@ -75,7 +76,7 @@ import Testing
         #expect(lab.addressClashes.isEmpty && lab.alarms.isEmpty, "\(lab.description)")
     }
 
-    @Test(arguments: [(1, .totem), (3, .legacy)] as [(UInt32, SideID)])
+    @Test(.slow, arguments: [(1, .totem), (3, .legacy)] as [(UInt32, SideID)])
     func aBusyProxyMakesWayForItsNode(node: UInt32, side: SideID) {
         let lab = halves()
         lab.sendFromLegacy(1, numbers: 1...500)

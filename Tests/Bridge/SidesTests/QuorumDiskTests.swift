@@ -2,11 +2,12 @@ import Bridging
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Members of a legacy cluster that share a quorum disk. Proxies do not see it, and must not take its votes from the
 /// others.
-@Suite struct QuorumDiskTests {
+@Suite(.slow) struct QuorumDiskTests {
     private static let diskVotes: UInt8 = 4
 
     /// Runs for `seconds`, during which every native legacy member polls its disk.

@@ -2,6 +2,7 @@ import Bridging
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -70,7 +71,7 @@ import VirtualNetworking
         }
     }
 
-    @Test(arguments: [TotemGeneration.corosync3, .corosync2, .corosync1, .openais080], SideID.allCases)
+    @Test(.slow, arguments: [TotemGeneration.corosync3, .corosync2, .corosync1, .openais080], SideID.allCases)
     func aKillAmidAMessageGoesUnnoticed(generation: TotemGeneration, side: SideID) throws {
         let halves = Halves(generation)
         for datagrams in 0..<6 {
@@ -86,7 +87,7 @@ import VirtualNetworking
         try halves.expectStreams()
     }
 
-    @Test func withoutTheStateTheKernelsNotice() {
+    @Test(.slow) func withoutTheStateTheKernelsNotice() {
         let halves = Halves(resumes: false)
         halves.restart {}
         halves.stream(for: .seconds(15))
@@ -129,7 +130,7 @@ import VirtualNetworking
         #expect(lab.legacy[1]?.lost == [4, 2])
     }
 
-    @Test func proxiesThatWereDroppedJoinAgain() throws {
+    @Test(.slow) func proxiesThatWereDroppedJoinAgain() throws {
         let halves = Halves()
         halves.restart { halves.stream(for: .seconds(6)) }
         halves.expectAgreement(on: halves.lab.nodes)
@@ -139,7 +140,7 @@ import VirtualNetworking
         try halves.expectStreams()
     }
 
-    @Test(arguments: [2, 4] as [UInt32]) func aNodeThatDiedMeanwhileLosesItsProxy(node: UInt32) {
+    @Test(.slow, arguments: [2, 4] as [UInt32]) func aNodeThatDiedMeanwhileLosesItsProxy(node: UInt32) {
         let halves = Halves()
         halves.restart { halves.lab.crash(node) }
         halves.expectAgreement(on: halves.lab.nodes.filter { $0 != node })
@@ -162,7 +163,7 @@ import VirtualNetworking
         #expect(halves.lab.bridge?.resumeOutcome == .reconfigured)
     }
 
-    @Test(arguments: SideID.allCases, [1, 20] as [Int64])
+    @Test(.slow, arguments: SideID.allCases, [1, 20] as [Int64])
     func unheardMembersLoseTheirVotesHoweverOftenTheBridgeRestarts(side: SideID, restarts: Int64) {
         let halves = Halves()
         let lab = halves.lab
@@ -174,7 +175,7 @@ import VirtualNetworking
         #expect(side == .totem ? lab.legacyMembers(1) == [1, 2] : lab.totemMembers(3) == [3, 4], "\(lab.description)")
     }
 
-    @Test func damagedBytesAreRefusedOrSurvived() throws {
+    @Test(.slow) func damagedBytesAreRefusedOrSurvived() throws {
         let halves = Halves(resumes: false)
         let state = try #require(halves.lab.bridge?.resumeState)
         let bytes = state.bytes

@@ -1,11 +1,12 @@
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 import TotemNode
 
 /// Ring members accept a proxy's failed list, so a fault of the bridge's link must not put one of them on it.
-@Suite struct RingExpulsionTests {
+@Suite(.slow) struct RingExpulsionTests {
     private func expectNoLoss(_ lab: Lab, _ what: String) {
         #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(what): \(lab.description)")
         #expect(lab.totem[4]?.lost.contains(5) == false && lab.totem[5]?.lost.contains(4) == false, "\(what)")

@@ -3,11 +3,12 @@ import ClusterServices
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 import TotemWire
 
 /// The bridge between a legacy cluster and each ring that it can join to it.
-@Suite struct RingTests {
+@Suite(.slow) struct RingTests {
     static let rings: [TotemGeneration] = [.totem2005, .openais080, .corosync1, .corosync2]
     /// Those with cman above them.
     static let withCman: [TotemGeneration] = [.openais080, .corosync1]

@@ -2,6 +2,7 @@ import ClusterServices
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Kernels 1 and 2, and upgraded nodes 3 and 4. The bridge runs on node 4, which loses node 3.
@@ -19,7 +20,7 @@ import Testing
         return lab
     }
 
-    @Test(arguments: [(unreached: [1, 2], isDeaf: true), ([1, 2], false), ([2], true)])
+    @Test(.slow, arguments: [(unreached: [1, 2], isDeaf: true), ([1, 2], false), ([2], true)])
     func aMinorityGetsNoQuorum(cut: (unreached: [Int], isDeaf: Bool)) {
         let lab = joined()
         lab.cutLegacy(true, cut.unreached.map { UInt32($0) }, toBridge: cut.isDeaf)

@@ -3,12 +3,13 @@ import CmanNode
 import CmanWire
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 import WireFormat
 
 /// Nothing that a proxy sends hangs or crashes a kernel that starts
 /// (docs/internals/bridge-design.md#a-kernel-that-starts).
-@Suite struct StartingKernelTests {
+@Suite(.slow) struct StartingKernelTests {
     /// Each `phase` has the proxies' HELLOs due at another time after the LEAVE.
     @Test(arguments: 0..<10 as Range<Int64>) func theLastNodeLeavesAndJoinsAgain(phase: Int64) {
         let lab = Lab(nodes: [1, 2, 3])

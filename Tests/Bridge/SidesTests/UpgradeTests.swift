@@ -2,10 +2,11 @@ import Bridging
 import CmanNode
 import EngineKit
 import Sides
+import TestSupport
 import Testing
 
 /// Random upgrades under traffic: nodes leave, die, are upgraded and rejoin, one at a time, while all nodes send.
-@Suite struct UpgradeTests {
+@Suite(.slow) struct UpgradeTests {
     /// Background traffic.
     private struct Traffic {
         var random: RandomSource

@@ -9,7 +9,7 @@ import Testing
 @testable import BridgeStatusAPI
 
 /// What a released bridge left on a node of a real cluster, and what it sent to its standby.
-@Suite struct BridgeFileCompatibilityTests {
+@Suite(.slow) struct BridgeFileCompatibilityTests {
     private static let releases = Release.having("bridge")
 
     @Test(arguments: releases) func theFencingRecordIsReadAndWrittenWhole(_ release: Release) throws {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What was typed and what came of it: options, exit statuses, output.
-@Suite(Lanes(2)) struct CommandCompatibilityTests {
+@Suite(.slow, Lanes(2)) struct CommandCompatibilityTests {
     /// A line of `commands.txt`.
     struct Command: Sendable, CustomStringConvertible {
         var release: Release

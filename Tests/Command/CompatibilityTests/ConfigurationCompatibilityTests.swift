@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Configuration files of earlier versions say what they said.
-@Suite struct ConfigurationCompatibilityTests {
+@Suite(.slow) struct ConfigurationCompatibilityTests {
     /// The released values are listed by the names that internal properties had then.
     private static let renamedProperties = ["stateFolder": "stateDirectory", "nodeBeside": "localNodeName"]
 
@@ -35,7 +35,7 @@ import Testing
                 // Neither wording nor the parser's tree is pinned.
                 let pinned = values.filter { !$0.contains("warnings") && !$0.contains("corosyncConf.") }
                 let text = pinned.joined(separator: "\n") + "\n"
-                let path = "\(release.folder)/configuration/\(name).values"
+                let path = "\(Release.stored.path)/\(release)/configuration/\(name).values"
                 try text.write(toFile: path, atomically: true, encoding: .utf8)
                 Issue.record("\(path) was empty, and now has the values of this build")
             }

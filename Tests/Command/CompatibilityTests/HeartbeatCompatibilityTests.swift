@@ -7,7 +7,7 @@ import WireFormat
 
 /// A package upgrade restarts neither the relay nor the guard, so either may later share `relay.beat` with a released
 /// version of the other.
-@Suite struct HeartbeatCompatibilityTests {
+@Suite(.slow) struct HeartbeatCompatibilityTests {
     /// A line of `relay/heartbeats.txt`.
     struct Sample {
         var beat: Instant

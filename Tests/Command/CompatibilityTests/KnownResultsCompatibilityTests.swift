@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Compat
 
 /// The known.yaml that a released `compat` wrote still serves for `--expect`, and a scenario for `fixtures record`.
-@Suite struct KnownResultsCompatibilityTests {
+@Suite(.slow) struct KnownResultsCompatibilityTests {
     private static let scenario = "library/fixtures/corosync-3/3.1.7-udp-recovery/scenario.txt"
 
     @Test(arguments: Release.having("outputs/known.yaml")) func theCellsAreRead(_ release: Release) throws {

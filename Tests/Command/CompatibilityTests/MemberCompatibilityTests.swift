@@ -7,7 +7,7 @@ import Testing
 
 /// `ringbridge node` as a program that drives it knows it: the commands that it takes, and what its events have in
 /// them.
-@Suite(Lanes(2)) struct MemberCompatibilityTests {
+@Suite(.slow, Lanes(2)) struct MemberCompatibilityTests {
     /// `members/*.steps` tells a conversation of two members: who is run, told a line, waited for until it says
     /// something, or to end. What the members of that release said is beside it.
     @Test(arguments: Release.having("members"), ["cman", "corosync"])

@@ -6,7 +6,7 @@ import Testing
 
 /// Given the same status, the monitor offers the routes, metrics, labels and event keys that a released monitor
 /// offered.
-@Suite(Lanes(2), .enabled(if: access(Monitor.curl, X_OK) == 0, "needs curl")) struct MonitorCompatibilityTests {
+@Suite(.slow, Lanes(2), .enabled(if: access(Monitor.curl, X_OK) == 0, "needs curl")) struct MonitorCompatibilityTests {
     private static let cases: [(Release, String)] =
         Release.having("monitor").flatMap { release in ["bridge", "relay", "none"].map { (release, $0) } }
         + Release.having("outputs/gateway-status.json").map { ($0, "gateway") }

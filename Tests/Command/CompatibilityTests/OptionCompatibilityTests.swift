@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Every command and option, hidden ones too, as the program describes them to other programs.
-@Suite struct OptionCompatibilityTests {
+@Suite(.slow) struct OptionCompatibilityTests {
     private struct Description: Decodable {
         var command: Command
     }

@@ -13,7 +13,7 @@ import WireFormat
 @testable import RingRelay
 
 /// Relays of different versions work in one cluster, and `ringbridge status` works with a relay of another version.
-@Suite(Lanes(2)) struct RelayCompatibilityTests {
+@Suite(.slow, Lanes(2)) struct RelayCompatibilityTests {
     /// The released three-node cluster on the loopback interface, with ports of its own. Greetings cover the addresses,
     /// but not the ports.
     private struct Cluster {

@@ -11,7 +11,7 @@ import WireFormat
 @testable import RingRelay
 
 /// What a released relay left on a node of a real cluster, and the fields that 3a82cd2 did not have.
-@Suite struct RelayFileCompatibilityTests {
+@Suite(.slow) struct RelayFileCompatibilityTests {
     private static let releases = Release.having("relay/completion.json")
 
     @Test(arguments: releases) func theCompletionRecordIsReadAndWrittenWhole(_ release: Release) throws {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// State files of earlier versions are taken up whole: a bridge that is replaced by a later one delivers nothing twice.
-@Suite struct StateCompatibilityTests {
+@Suite(.slow) struct StateCompatibilityTests {
     @Test(arguments: Release.having("state")) func everyNumberIsTakenUp(_ release: Release) throws {
         let folder = try TemporaryFolder()
         var expected: [String: [StateFile.Kind: [UInt32: UInt64]]] = [:]

@@ -6,7 +6,7 @@ import Testing
 @testable import BridgeStatusAPI
 
 /// A bridge and the program that asks it may be of different versions, and so may whoever reads the JSON.
-@Suite struct StatusCompatibilityTests {
+@Suite(.slow) struct StatusCompatibilityTests {
     private static let releases = Release.having("outputs/status.json")
 
     @Test(arguments: releases) func nothingOfAnOldStatusIsLost(_ release: Release) throws {

@@ -8,7 +8,7 @@ import Testing
 ///
 /// A target traps when an invariant is broken, which ends the test process. `scripts/fuzz all 60 -runs=0` then saves
 /// the input.
-@Suite struct SeedCorpusTests {
+@Suite(.slow) struct SeedCorpusTests {
     @Test func everyTargetHasSeedsAndSurvivesThem() async throws {
         let corpus = try TemporaryFolder()
         try Corpus(captures: TestSupport.folder, folder: corpus.path).write()

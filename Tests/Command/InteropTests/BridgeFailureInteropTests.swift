@@ -6,7 +6,7 @@ import Testing
 /// A bridge between real corosync daemons and legacy members fails at every step of an upgrade. No node may leave
 /// unless it is stopped, and the bridge must never falsely report `healthy`. For the same faults with the cman daemon
 /// of 2005, see docs/internals/interop.md#the-cman-of-2005.
-@Suite(Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct BridgeFailureInteropTests {
     private static let everybody: Set<UInt32> = [1, 2, 3, 4, 5]
 

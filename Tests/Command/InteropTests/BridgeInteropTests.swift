@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The bridge between real corosync daemons and legacy members, everything in network namespaces of its own.
-@Suite(Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct BridgeInteropTests {
     /// The header of cman on Totem in front of a payload: target port, source port, flags, source, target, all
     /// little-endian (docs/protocol/cman-on-totem.md#header). Written out here so that the test does not share the

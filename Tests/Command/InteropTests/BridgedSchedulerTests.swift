@@ -7,7 +7,7 @@ import Testing
 private let missing = Requirements.missing ?? DebianRoot.missing
 
 /// What the real cibadmin and crm_simulate make of the commands that `ringbridge status` prints for the legacy node1.
-@Suite(Lanes(1), .enabled(if: missing == nil, Comment(rawValue: missing ?? "")))
+@Suite(.slow, Lanes(1), .enabled(if: missing == nil, Comment(rawValue: missing ?? "")))
 struct BridgedSchedulerTests {
     private let node1 = PacemakerExclusion(id: 1, name: "node1")
     private let proxy = #"<node_state id="1" uname="node1" in_ccm="1700000000" crmd="offline" join="down"/>"#

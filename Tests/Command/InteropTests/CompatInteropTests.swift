@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge compat` as a maintainer runs it, with this machine's corosync and our own member.
-@Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct CompatInteropTests {
     @Test func theAdministrativeCasesSendTheirMessages() throws {
         let folder = try TemporaryFolder()

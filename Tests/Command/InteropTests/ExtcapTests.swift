@@ -6,7 +6,7 @@ import Testing
 
 /// `ringbridge` as an extcap program, driven as Wireshark drives it: options alone, packets through a named pipe,
 /// SIGTERM at the end.
-@Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct ExtcapTests {
     private let testbed: Testbed
     private let host: Testbed.Host

@@ -7,7 +7,7 @@ import Testing
 /// The messages of the guard, the relay and `ringbridge status` after the guard has failed the node. The guard
 /// identifies processes only by name and port, so idle processes replace the daemons. It runs with `--no-reset`,
 /// because only the virtual machine tests may reset a host.
-@Suite(.needsLaboratory, Lanes(3)) struct GuardActionTests {
+@Suite(.slow, .needsLaboratory, Lanes(3)) struct GuardActionTests {
     private static let notice = "the guard killed corosync"
     private static let fencing =
         "start nothing and stop nothing on this node; fence it from another node, or power-cycle it"

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge check --network` on hosts that answer, and behind firewalls.
-@Suite(Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct NetworkSurveyTests {
     private struct Report: Decodable {
         struct Check: Decodable {

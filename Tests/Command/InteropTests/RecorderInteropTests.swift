@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge record` with its unit's capabilities, beside real corosync.
-@Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct RecorderInteropTests {
     /// Two nodes over encrypted knet, on a port that is known only from the file. The survivor sends no Totem packet
     /// once it is alone.

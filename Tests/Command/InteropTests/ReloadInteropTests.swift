@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// corosync.conf changes while a ring of real daemons and one of ours runs.
-@Suite(Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct ReloadInteropTests {
     /// A ring to which an administrator adds a node, and then removes it. Nodes 1, 2 and 4 are daemons, and 3 is ours.
     private final class GrowingRing {

@@ -11,7 +11,7 @@ private let missing = Requirements.missing ?? DebianRoot.missing
 }
 
 /// `ringbridge check` with the real crm_simulate of Pacemaker 2.1.5 and 3.0.0.
-@Suite(Lanes(2), .enabled(if: missing == nil, Comment(rawValue: missing ?? "")))
+@Suite(.slow, Lanes(2), .enabled(if: missing == nil, Comment(rawValue: missing ?? "")))
 struct SchedulerInteropTests {
     /// The lines of the report for a cluster of three with `resources`, with single spaces.
     private func check(_ resources: String, schema: String = "pacemaker-3.7") throws -> [String] {

@@ -5,7 +5,7 @@ import Testing
 
 /// The claims of docs/security.md about non-members, other users, and the privileges that programs started by root
 /// retain.
-@Suite(Lanes(3), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(3), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct SecurityInteropTests {
     private let testbed: Testbed
     private let host: Testbed.Host

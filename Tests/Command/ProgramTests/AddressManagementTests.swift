@@ -12,7 +12,7 @@ import Testing
 
 /// The bridge takes and gives back addresses on a real Ethernet link: two hosts, a node on one, the bridge on the
 /// other.
-@Suite(Lanes(2), .needsLaboratory) struct AddressManagementTests {
+@Suite(.slow, Lanes(2), .needsLaboratory) struct AddressManagementTests {
     /// Two hosts on one network, without addresses.
     struct Link {
         let testbed: Testbed

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge analyze` on recorded clusters with fencing (Tests/Captures/outages).
-@Suite struct AnalyzeCommandTests {
+@Suite(.slow) struct AnalyzeCommandTests {
     private struct Report: Decodable {
         struct Step: Decodable {
             let kind: String

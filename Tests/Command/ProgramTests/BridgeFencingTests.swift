@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Fencing and the service checks, with a bridge and four members as processes over loopback.
-@Suite(Lanes(2)) struct BridgeFencingTests {
+@Suite(.slow, Lanes(2)) struct BridgeFencingTests {
     private let site: BridgedSite
     private var config: String { "\(site.folder.path)/bridge.yaml" }
     private var calls: String { (try? String(contentsOfFile: "\(site.folder.path)/hook.log", encoding: .utf8)) ?? "" }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The bridge between legacy members and each ring that it can join to them, as processes over loopback.
-@Suite(Lanes(2)) struct BridgedPairTests {
+@Suite(.slow, Lanes(2)) struct BridgedPairTests {
     static let pairs = [
         BridgedSite.Pair(
             dialect: "corosync-2",

@@ -5,9 +5,8 @@ import TestSupport
 import Testing
 import TotemWire
 
-
 /// Processes with cman above their ring, configured by a cluster.conf as the daemons of their time.
-@Suite(Lanes(2)) struct CmanOnTotemProcessTests {
+@Suite(.slow, Lanes(2)) struct CmanOnTotemProcessTests {
     private func writeClusterConf(
         _ generation: TotemGeneration,
         _ site: LoopbackSite,

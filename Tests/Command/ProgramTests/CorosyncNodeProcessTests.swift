@@ -5,9 +5,8 @@ import NodeProgram
 import TestSupport
 import Testing
 
-
 /// Three processes that form a Totem ring over UDP.
-@Suite(Lanes(2)) struct CorosyncNodeProcessTests {
+@Suite(.slow, Lanes(2)) struct CorosyncNodeProcessTests {
     static func configuration(_ id: Int, _ site: LoopbackSite, transport: String) -> String {
         """
         protocol: corosync

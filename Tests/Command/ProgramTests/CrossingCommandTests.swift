@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge decode -z crossing`, as a script uses it.
-@Suite struct CrossingCommandTests {
+@Suite(.slow) struct CrossingCommandTests {
     private static let encrypted = TestSupport.path(of: "bridge/kernel-changes-sides.pcap")
 
     private func crossing(_ arguments: String...) throws -> (status: Int32, output: String, errors: String) {

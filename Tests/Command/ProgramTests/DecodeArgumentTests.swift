@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge decode` with the arguments that people know from tshark and tcpdump.
-@Suite struct DecodeArgumentTests {
+@Suite(.slow) struct DecodeArgumentTests {
     static let folder = "\(TestSupport.folder)/../Tests/Captures"
 
     /// Runs the program in the folder of small captures and returns its exit status, output and errors.

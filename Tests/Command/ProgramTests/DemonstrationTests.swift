@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// The whole of it: seven processes, real sockets, an upgrade.
-@Suite(Lanes(2)) struct DemonstrationTests {
+@Suite(.slow, Lanes(2)) struct DemonstrationTests {
     private static let timeout: TimeInterval = 150
     private static let twoScreens = 90
     private static let columns = 120

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Captures of healthy rings over knet's main branch.
-@Suite struct KnetMainBranchTests {
+@Suite(.slow) struct KnetMainBranchTests {
     private func run(_ command: String, _ name: String) throws -> (status: Int32, output: String, errors: String) {
         try DecodeArgumentTests.run([command, "--key", "\(name).key", "\(name).pcap.gz"])
     }

@@ -5,9 +5,8 @@ import NodeProgram
 import TestSupport
 import Testing
 
-
 /// Processes that form rings over several links of knet, on the loopback interface.
-@Suite(Lanes(2)) struct KnetMemberProcessTests {
+@Suite(.slow, Lanes(2)) struct KnetMemberProcessTests {
     @Test(arguments: KnetLinkMode.allCases) func threeMembersTalkOverTwoLinks(_ mode: KnetLinkMode) throws {
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()

@@ -4,9 +4,8 @@ import NodeProgram
 import TestSupport
 import Testing
 
-
 /// Three processes that speak the legacy protocol to each other over UDP.
-@Suite(Lanes(1)) struct LegacyNodeProcessTests {
+@Suite(.slow, Lanes(1)) struct LegacyNodeProcessTests {
     static let timers =
         "{ joinWait: 700, newCluster: 700, join: 5 s, hello: 500, deadNode: 3 s, transition: 5 s, duplicateJoin: 1 s, generationGrace: 1 s }"
 

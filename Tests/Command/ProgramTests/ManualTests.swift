@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge manual`: pages and completions have all that the commands declare, and those who read them take them.
-@Suite struct ManualTests {
+@Suite(.slow) struct ManualTests {
     private struct Description: Decodable {
         struct Command: Decodable {
             struct Argument: Decodable {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `ringbridge convert` and `ringbridge check` as an operator runs them.
-@Suite struct PreparationCommandTests {
+@Suite(.slow) struct PreparationCommandTests {
     let folder: TemporaryFolder
 
     init() throws {

@@ -10,9 +10,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-
 /// Processes of every dialect that form rings over UDP, encrypted too, and over two networks of which one fails.
-@Suite(Lanes(2)) struct TotemMemberProcessTests {
+@Suite(.slow, Lanes(2)) struct TotemMemberProcessTests {
     struct Ring: Sendable, CustomTestStringConvertible {
         var dialect: TotemGeneration
         var transport: String

@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 
@@ -143,7 +144,7 @@ import TotemNode
         #expect(killers(3) == [])
     }
 
-    @Test func anotherRingEndsTheSynchronisation() {
+    @Test(.slow) func anotherRingEndsTheSynchronisation() {
         for seed in 0..<8 as Range<UInt64> {
             let network = ClusterNetwork(nodes: [1, 2, 3, 4], seed: seed)
             network.start(1, 2)

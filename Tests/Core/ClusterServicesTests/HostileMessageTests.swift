@@ -40,7 +40,7 @@ import WireFormat
         stack.tokenSent()
     }
 
-    @Test(arguments: 0..<4 as Range<UInt64>) func changedBytesDoNoHarm(_ seed: UInt64) throws {
+    @Test(.slow, arguments: 0..<4 as Range<UInt64>) func changedBytesDoNoHarm(_ seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var stack = ServiceStack(configuration: ProcessorConfiguration(nodeID: 1, nodes: [1, 2, 3]))
         var effects = ProcessorEffects()
@@ -147,7 +147,7 @@ import WireFormat
         #expect(stack.isSynchronised)
     }
 
-    @Test func processesOfANodeAreBounded() throws {
+    @Test(.slow) func processesOfANodeAreBounded() throws {
         var stack = ServiceStack(configuration: ProcessorConfiguration(nodeID: 1, nodes: [1, 2]))
         var effects = ProcessorEffects()
         let name = try #require(CPGName("g".utf8))

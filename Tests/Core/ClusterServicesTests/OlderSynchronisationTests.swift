@@ -90,7 +90,7 @@ import WireFormat
         )
         + [Role(capture: "needle2.4-udpu-confver", node: 2, first: [1, 2], configurationVersion: 3)]
 
-    @Test(arguments: corosync2) func corosync2SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
+    @Test(.slow, arguments: corosync2) func corosync2SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
 
     // MARK: Corosync 1
 
@@ -109,7 +109,7 @@ import WireFormat
             first: [1, 2, 3]
         )
 
-    @Test(arguments: corosync1) func corosync1SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
+    @Test(.slow, arguments: corosync1) func corosync1SaysTheSame(_ role: Role) throws { try compare(role, atLeast: 6) }
 
     @Test(arguments: [1, 2, 3] as [UInt32]) func corosync1WithoutCompatibilitySaysTheSame(_ node: UInt32) throws {
         try compare(Role(capture: "flatiron1.4-udp-compatnone-form", node: node, compatibility: .none), atLeast: 6)

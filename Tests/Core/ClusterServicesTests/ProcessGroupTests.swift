@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -140,7 +141,8 @@ import WireFormat
         for id in 1...3 as ClosedRange<UInt32> { #expect(network[id]?.processes(in: "g") == expected) }
     }
 
-    @Test(arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20, 5_000_000]) func largeMessagesArriveWhole(
+    @Test(.slow, arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20, 5_000_000])
+    func largeMessagesArriveWhole(
         _ count: Int
     ) {
         let network = cluster(seed: 36)
@@ -157,7 +159,7 @@ import WireFormat
         }
     }
 
-    @Test func messagesAcrossAChangeOfTheRingArriveOnceAndInOrder() {
+    @Test(.slow) func messagesAcrossAChangeOfTheRingArriveOnceAndInOrder() {
         for seed in 40..<44 as Range<UInt64> {
             let network = cluster(seed: seed)
             network.join("g", 1)
@@ -178,7 +180,7 @@ import WireFormat
         }
     }
 
-    @Test func largeMessagesSurviveTheEndOfASynchronisationUnderLoss() {
+    @Test(.slow) func largeMessagesSurviveTheEndOfASynchronisationUnderLoss() {
         // A late packet delivers the last barrier together with the messages that follow it.
         for seed in 60..<64 as Range<UInt64> {
             let network = cluster(seed: seed)

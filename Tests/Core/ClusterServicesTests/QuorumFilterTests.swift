@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -136,13 +137,13 @@ import WireFormat
         #expect(clients.allSatisfy { $0.lines.last == "together" })
     }
 
-    @Test(arguments: 1...5 as ClosedRange<UInt64>) func onlyTheMajorityGetsMessages(_ seed: UInt64) {
+    @Test(.slow, arguments: 1...5 as ClosedRange<UInt64>) func onlyTheMajorityGetsMessages(_ seed: UInt64) {
         partition(Corosync3.self, seed: seed)
         partition(Corosync1.self, seed: seed)
     }
 
     /// Two of five nodes continue, because they are a majority of the three that remained.
-    @Test(arguments: 1...5 as ClosedRange<UInt64>) func ykdFollowsTheLastPrimaryRing(_ seed: UInt64) {
+    @Test(.slow, arguments: 1...5 as ClosedRange<UInt64>) func ykdFollowsTheLastPrimaryRing(_ seed: UInt64) {
         let network = DialectNetwork<OpenAIS080>(nodes: [1, 2, 3, 4, 5], seed: seed) { $0.usesYKD = true }
         network.start(1, 2, 3, 4, 5)
         #expect(network.run(.seconds(60)) { $0.isCluster(1, 2, 3, 4, 5) })

@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -38,7 +39,7 @@ import WireFormat
         #expect(network.refusals == [])
     }
 
-    @Test func aNodeThatIsAddedJoins() {
+    @Test(.slow) func aNodeThatIsAddedJoins() {
         addANode(OpenAIS080.self)
         addANode(Corosync1.self)
         addANode(Corosync2.self)

@@ -74,7 +74,7 @@ extension RecordedNode {
 
 /// Our services report the same members, reasons and messages, in the same order, as the captured daemons reported to
 /// their clients.
-@Suite struct RecordedClients {
+@Suite(.slow) struct RecordedClients {
     @Test(arguments: [
         "3.1.7-udpu-cpg", "3.1.7-udp-cpg", "3.1.7-udpu-large", "3.1.7-udpu-stop", "3.1.7-udp-stop", "3.1.7-udpu-kill",
         "3.1.7-udp-kill",

@@ -93,7 +93,7 @@ import TotemWire
             )
         }
 
-    @Test(arguments: everyone) func whatTheDaemonSaysIsTheSame(_ role: Role) throws {
+    @Test(.slow, arguments: everyone) func whatTheDaemonSaysIsTheSame(_ role: Role) throws {
         let player = try role.play()
         let sent = player.sent.filter { $0.group == .cman }.map(\.withoutGarbage)
         let recorded = player.recorded.filter { $0.group == .cman }.map(\.withoutGarbage)

@@ -50,7 +50,7 @@ import TotemNode
         )
         + [Role(capture: "3.1.7-udpu-confver", node: 2, first: [1, 2], configurationVersion: 3)]
 
-    @Test(arguments: changes) func whatFollowsAChangeOfTheRingIsTheSame(_ role: Role) throws {
+    @Test(.slow, arguments: changes) func whatFollowsAChangeOfTheRingIsTheSame(_ role: Role) throws {
         let player = try role.play()
         #expect(player.recorded.count >= 9)
         #expect(player.sent.map(\.withoutGarbage) == player.recorded.map(\.withoutGarbage))

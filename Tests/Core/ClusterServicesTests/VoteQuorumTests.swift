@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 
@@ -160,6 +161,7 @@ import TotemNode
     }
 
     @Test(
+        .slow,
         arguments: [
             (.lowest, [1, 2]), (.highest, [3, 4]), (.nodes([3, 1]), [3, 4]), (.nodes([7, 2]), [1, 2]),
         ] as [(VoteQuorumOptions.TieBreaker, [UInt32])]

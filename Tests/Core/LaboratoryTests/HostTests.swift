@@ -4,7 +4,7 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-@Suite(Lanes(3), .needsLaboratory)
+@Suite(.slow, Lanes(3), .needsLaboratory)
 struct HostTests {
     private let bench: Bench
 

@@ -5,7 +5,7 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-@Suite(Lanes(3), .needsLaboratory)
+@Suite(.slow, Lanes(3), .needsLaboratory)
 struct LineProtocolTests {
     private struct Reply: Decodable {
         var error, disk: String?

@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -6,7 +7,7 @@ import WireFormat
 
 /// Feeds a member of a working ring random mutations of its peers' packets. It must not crash, and the ring must work
 /// again once the flood ends.
-@Test(arguments: 1...8)
+@Test(.slow, arguments: 1...8)
 func changedPacketsNeitherStopAProcessorNorBreakItsRingForGood(seed: UInt64) {
     let network = RingNetwork(nodes: [1, 2, 3], seed: seed)
     network.start(1, 2, 3)

@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -23,7 +24,7 @@ import TotemWire
         try checkActive(RecordedRedundantRing<Corosync1>("flatiron1.4-udpu-rrpactive-\(name)", .active), node)
     }
 
-    @Test(arguments: ["ring", "cutring0", "form"], nodes)
+    @Test(.slow, arguments: ["ring", "cutring0", "form"], nodes)
     func activeOfCorosync2(name: String, node: UInt32) throws {
         try checkActive(RecordedRedundantRing<Corosync2>("needle2.4-udpu-rrpactive-\(name)", .active), node)
     }

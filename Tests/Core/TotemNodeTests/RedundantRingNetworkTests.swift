@@ -1,10 +1,11 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
 
 /// Complete rings over two networks, one of which fails without any effect on the processors.
-@Suite struct RedundantRingNetworkTests {
+@Suite(.slow) struct RedundantRingNetworkTests {
     /// Messages flow, network 1 fails for `lost`, messages continue to flow, and the network is repaired.
     private func survives<Dialect: TotemDialect>(
         _: Dialect.Type,

@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
@@ -35,7 +36,7 @@ func processorsFormOneRing(count: Int) {
     #expect(network.refusals == [])
 }
 
-@Test(arguments: [1, 2, 3, 5, 8])
+@Test(.slow, arguments: [1, 2, 3, 5, 8])
 func everyoneDeliversTheSameOrder(count: Int) {
     let network = network(count)
     expect(network.run(.seconds(5)) { $0.isRing(ids(count)) })
@@ -54,7 +55,7 @@ func everyoneDeliversTheSameOrder(count: Int) {
     }
 }
 
-@Test(arguments: 1...10)
+@Test(.slow, arguments: 1...10)
 func lossIsRepaired(seed: UInt64) {
     let network = network(3, seed: seed)
     expect(network.run(.seconds(10)) { $0.isRing(ids(3)) })
@@ -132,7 +133,7 @@ func roundsOfTheTokenAreMeasured(count: Int) throws {
     #expect(ids(3).allSatisfy { network.messages(of: $0).contains(.message(from: 2, text: "after")) })
 }
 
-@Test(arguments: 1...10)
+@Test(.slow, arguments: 1...10)
 func ringsThatWerePartedMerge(seed: UInt64) {
     let network = network(5, seed: seed)
     expect(network.run(.seconds(5)) { $0.isRing(ids(5)) })
@@ -148,7 +149,7 @@ func ringsThatWerePartedMerge(seed: UInt64) {
     expectExtendedVirtualSynchrony(network, ids(5), seed)
 }
 
-@Test func largeMessagesAreSplitAndPutTogether() {
+@Test(.slow) func largeMessagesAreSplitAndPutTogether() {
     let network = network(3)
     expect(network.run(.seconds(5)) { $0.isRing(ids(3)) })
     let lengths = Array(1385...1405) + [1, 2795, 2796, 5000, 100_000, 0, 3]

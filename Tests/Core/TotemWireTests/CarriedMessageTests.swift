@@ -23,7 +23,7 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
         #expect(counts == [.totem2005: 8, .openais080: 38, .corosync1: 49, .corosync2: 41, .corosync3: 23])
     }
 
-    @Test(arguments: TotemRecording.all)
+    @Test(.slow, arguments: TotemRecording.all)
     func everyMessageIsKnownAndKeepsItsBytes(_ capture: TotemRecording) throws {
         let messages = try capture.messages()
         for message in messages {
@@ -43,7 +43,7 @@ func written(_ message: ServiceMessage, _ payload: [UInt8], _ byteOrder: ByteOrd
     }
 
     /// The captures' README has the message counts by service and function, from another program.
-    @Test func countsAreThoseOfThePage() throws {
+    @Test(.slow) func countsAreThoseOfThePage() throws {
         let page = try TestSupport.text(of: "openais/README.md")
         var compared = 0
         for capture in TotemRecording.all {

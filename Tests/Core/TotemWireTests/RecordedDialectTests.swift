@@ -115,7 +115,7 @@ private func roundTrip<Dialect: TotemDialect>(_ capture: PlainCapture, _ dialect
         #expect(counts == [.openais080: 34, .corosync1: 39, .corosync2: 33])
     }
 
-    @Test(arguments: PlainCapture.all)
+    @Test(.slow, arguments: PlainCapture.all)
     private func everyPacketIsWrittenAsItWasReadAndCountedAsRecorded(_ capture: PlainCapture) throws {
         let kinds: [TotemMessageKind: Int]
         switch capture.generation {

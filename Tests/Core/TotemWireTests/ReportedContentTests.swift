@@ -82,7 +82,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
     }
 
     /// Every program received what the captures hold, in the order of the ring.
-    @Test func programsReceivedTheData() throws {
+    @Test(.slow) func programsReceivedTheData() throws {
         var compared = 0
         for capture in cmanCaptures {
             let report = try Report(of: capture)
@@ -156,7 +156,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
         }
     }
 
-    @Test func nodesLeaveAndAreKilledAsTheToolsSaid() throws {
+    @Test(.slow) func nodesLeaveAndAreKilledAsTheToolsSaid() throws {
         let leaves: [String: [[UInt32]]] = [
             "cman2-02a34df25-leave": [[2, 0]], "cman2-02a34df25-leave-remove": [[2, 3]],
             "cman3-da8bc8bc-leave": [[2, 0]],
@@ -204,7 +204,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
     }
 
     /// Cluster name and id, versions, votes; and each node's time of joining is when the tool was started.
-    @Test func transitionsTellWhatTheClusterIs() throws {
+    @Test(.slow) func transitionsTellWhatTheClusterIs() throws {
         var joins = 0
         for capture in cmanCaptures {
             let report = try Report(of: capture)
@@ -302,7 +302,7 @@ private let cmanCaptures = TotemRecording.all.filter { $0.name.hasPrefix("openai
     }
 
     /// Programs of openais: closed process groups and extended virtual synchrony.
-    @Test func openaisProgramsReceivedTheMessages() throws {
+    @Test(.slow) func openaisProgramsReceivedTheMessages() throws {
         var compared = 0
         for capture in TotemRecording.all where capture.name.contains("/wt-") {
             let report = try Report(of: capture)

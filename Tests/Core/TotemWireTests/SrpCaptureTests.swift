@@ -11,7 +11,7 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
     #expect(captures.count >= 23)
 }
 
-@Test(arguments: captures)
+@Test(.slow, arguments: captures)
 func everyRecordedPacketIsWrittenAsItWasRead(name: String) throws {
     var kinds: [TotemMessageKind: Int] = [:]
     for datagram in try TestSupport.datagrams(of: name) where datagram.destination.port == 5405 {
@@ -46,7 +46,7 @@ private func checkPayload(of packet: TotemPacket<Corosync3>, in bytes: UnsafeRaw
     #expect(try header.bytes(payload: message[header.message.range]) == Array(message), "frame \(frame)")
 }
 
-@Test(arguments: captures)
+@Test(.slow, arguments: captures)
 func truncationsOfRecordedPacketsAreErrorsOrShorterMcasts(name: String) throws {
     for datagram in try TestSupport.datagrams(of: name)
     where datagram.destination.port == 5405 && datagram.frame % 37 == 0 {

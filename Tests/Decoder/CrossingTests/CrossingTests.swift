@@ -128,7 +128,7 @@ import WireFormat
     }
 
     /// A capture can begin and end anywhere, and lack any packets. None of that is the bridge's fault.
-    @Test(arguments: ["changes-sides", "node-dies", "cut", "takeover"])
+    @Test(.slow, arguments: ["changes-sides", "node-dies", "cut", "takeover"])
     func anIncompleteCaptureBlamesNobody(_ name: String) throws {
         let whole = try Recording(fixture: name)
         for seed in 0..<40 as Range<UInt64> {
@@ -143,7 +143,7 @@ import WireFormat
         }
     }
 
-    @Test func damagedPacketsAndTimesDoNotCrashIt() throws {
+    @Test(.slow) func damagedPacketsAndTimesDoNotCrashIt() throws {
         let whole = try Recording(fixture: "node-dies")
         for seed in 0..<20 as Range<UInt64> {
             var random = RandomSource(seed: seed)

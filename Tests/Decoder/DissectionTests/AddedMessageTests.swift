@@ -1,4 +1,5 @@
 import Dissection
+import TestSupport
 import Testing
 import TotemWire
 import WireFormat
@@ -72,7 +73,7 @@ enum MessagesWithLinkReport: ServiceMessageTable {
         return (source, frame, new)
     }
 
-    @Test func itIsDecodedAndNamed() throws {
+    @Test(.slow) func itIsDecodedAndNamed() throws {
         var (source, frame, _) = try Self.recording()
         let decoded = source.decoded()[frame - 1]
         #expect(decoded.carries.map(\.message) == ["cfg.link-report"])

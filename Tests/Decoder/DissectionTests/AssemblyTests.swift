@@ -28,7 +28,7 @@ import TotemWire
         frames.flatMap(\.carries).reduce(into: [:]) { $0[Identity($1), default: 0] += 1 }
     }
 
-    @Test(arguments: names)
+    @Test(.slow, arguments: names)
     func packetsThatOvertakeEachOther(name: String) throws {
         let source = try FrameSource(name)
         let expected = Self.identities(source.decoded())
@@ -44,7 +44,7 @@ import TotemWire
         }
     }
 
-    @Test(arguments: names)
+    @Test(.slow, arguments: names)
     func packetsThatComeTwice(name: String) throws {
         let source = try FrameSource(name)
         let expected = Self.identities(source.decoded())
@@ -67,7 +67,7 @@ import TotemWire
     }
 
     /// Missing packets cause missing messages, but never invented ones.
-    @Test(arguments: names)
+    @Test(.slow, arguments: names)
     func lostPackets(name: String) throws {
         let source = try FrameSource(name)
         let expected = Self.identities(source.decoded())
@@ -84,7 +84,7 @@ import TotemWire
         }
     }
 
-    @Test(arguments: names)
+    @Test(.slow, arguments: names)
     func lateStart(name: String) throws {
         let source = try FrameSource(name)
         let expected = Self.identities(source.decoded())

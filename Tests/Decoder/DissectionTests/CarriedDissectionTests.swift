@@ -8,7 +8,7 @@ import TotemWire
 @Suite struct CarriedDissection {
     /// Every message in every capture is known and has no trailing bytes. The decoder finds the same messages as an
     /// independent reader, each once.
-    @Test(arguments: TotemCapture.all)
+    @Test(.slow, arguments: TotemCapture.all)
     func nothingIsUnknownOrMissing(_ capture: TotemCapture) throws {
         var found: [String: Int] = [:]
         var odd: [String] = []

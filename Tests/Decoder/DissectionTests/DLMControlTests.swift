@@ -1,5 +1,6 @@
 import CmanWire
 import Dissection
+import TestSupport
 import Testing
 import WireFormat
 
@@ -36,7 +37,7 @@ import WireFormat
     }
 
     /// A mutated or truncated message is either rejected or round-trips, and its packet can be rendered.
-    @Test(arguments: 0..<30 as Range<UInt64>) func damagedMessages(_ seed: UInt64) throws {
+    @Test(.slow, arguments: 0..<30 as Range<UInt64>) func damagedMessages(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)
         var source = try FrameSource(path: Self.path)
         var readable = 0

@@ -1,6 +1,7 @@
 import Captures
 import CmanWire
 import Dissection
+import TestSupport
 import Testing
 import WireFormat
 
@@ -193,7 +194,7 @@ import WireFormat
     }
 
     /// The output can be rendered after any mutation of a conversation, and any loss or reordering of its segments.
-    @Test func hostileStreams() throws {
+    @Test(.slow) func hostileStreams() throws {
         var generator = SplitMix(state: 0x21064)
         let stream = (1...20).flatMap { Self.request($0) + Self.reply($0) }
         var frames = stride(from: 0, to: stream.count, by: 61).map { start in

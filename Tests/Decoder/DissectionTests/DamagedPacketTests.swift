@@ -6,7 +6,7 @@ import WireFormat
 
 /// Truncated and mutated packets of every capture: the readable part is shown along with the problem, and nothing
 /// crashes.
-@Suite struct DamagedPacketTests {
+@Suite(.slow) struct DamagedPacketTests {
     static let families = ["cman/", "openais/", "corosync/3", "corosync/flatiron", "corosync/needle"]
     /// The number of frames to damage in each capture.
     private static let framesPerCapture = 12

@@ -15,7 +15,7 @@ import Testing
         #expect(String(decoding: text.bytes, as: UTF8.self) == file)
     }
 
-    @Test(arguments: FieldCatalogueTests.captures)
+    @Test(.slow, arguments: FieldCatalogueTests.captures)
     func everyLineIsValid(name: String) throws {
         let schema = try JSONSchema(contentsOfFile: Self.path)
         var seen: Set<String> = []

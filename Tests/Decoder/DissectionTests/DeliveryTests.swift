@@ -78,7 +78,7 @@ struct ClientLog {
 }
 
 /// The CPG messages in the packets against what libcpg's clients on the nodes received.
-@Suite struct DeliveryTests {
+@Suite(.slow) struct DeliveryTests {
     /// The messages that a client must have received according to the packets. It may not have read those that arrived
     /// just before it exited.
     static func expected(

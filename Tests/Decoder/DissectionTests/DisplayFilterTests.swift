@@ -1,4 +1,5 @@
 import Dissection
+import TestSupport
 import Testing
 
 /// Display filters, compared with tshark 4.0.17 or, for fields that it lacks, with the raw bytes.
@@ -49,7 +50,7 @@ import Testing
 
     /// Checked against the raw bytes: cman's header has the port at 0 and the flags at 8, and the command follows its
     /// 20 bytes.
-    @Test func fieldsOfCman() throws {
+    @Test(.slow) func fieldsOfCman() throws {
         let source = try FrameSource("cman/02-join3-k.pcap")
         /// The numbers of the frames whose UDP payload satisfies `fits`.
         func numbers(_ fits: (ArraySlice<UInt8>) -> Bool) -> [Int] {
@@ -85,7 +86,7 @@ import Testing
         #expect(try Self.frames("cman.addresses.ip == 10.77.1.3 and cman.starttrans", of: source) == [28])
     }
 
-    @Test func carriedMessages() throws {
+    @Test(.slow) func carriedMessages() throws {
         let source = try FrameSource("corosync/3.1.7-udpu-cpg.pcap")
         var joins: [Int] = []
         source.dissect { dissection in
@@ -130,7 +131,7 @@ import Testing
         ("", "ends too early", ""),
     ]
 
-    @Test func mistakesAreToldWithTheirPlace() {
+    @Test(.slow) func mistakesAreToldWithTheirPlace() {
         for mistake in Self.mistakes {
             do {
                 _ = try DisplayFilter(mistake.text, catalogue: Self.catalogue)

@@ -8,7 +8,7 @@ import WireFormat
 
 /// Decrypted payloads and knet's payloads round-trip. The TotemSecurity tests cover the envelope itself, and the
 /// TotemWire tests unencrypted packets.
-@Suite struct EnvelopeRoundTripTests {
+@Suite(.slow) struct EnvelopeRoundTripTests {
     private static func isRewritten<D: TotemDialect>(_ bytes: UnsafeRawBufferPointer, _: D.Type) throws -> Bool {
         let packet = try TotemPacket<D>(reading: bytes)
         guard try packet.bytes(of: bytes).elementsEqual(bytes) else { return false }

@@ -1,4 +1,5 @@
 import Dissection
+import TestSupport
 import Testing
 
 /// Compares the field catalogue with the fields in real packets.
@@ -31,7 +32,7 @@ import Testing
     ]
 
     /// Everything in any capture is in the catalogue: fields with their types, structures, protocols and messages.
-    @Test(arguments: captures)
+    @Test(.slow, arguments: captures)
     func theListHasWhatPacketsHave(name: String) throws {
         // One of every message is enough: a layout does not change from packet to packet.
         var seen: Set<String> = []

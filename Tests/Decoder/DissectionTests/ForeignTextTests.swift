@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import TestSupport
 import Testing
 
 /// Text from packets and files stays text in every format.
@@ -20,7 +21,7 @@ import Testing
         return renderers().map { RendererTests.text($0, source) }
     }
 
-    @Test(arguments: [0x85, 0x9B, 0x61C, 0x200E, 0x2028, 0x2029, 0x202E, 0x2066, 0xFEFF, 0xE0041] as [UInt32])
+    @Test(.slow, arguments: [0x85, 0x9B, 0x61C, 0x200E, 0x2028, 0x2029, 0x202E, 0x2066, 0xFEFF, 0xE0041] as [UInt32])
     func controlsAreEscaped(_ value: UInt32) throws {
         let scalar = try #require(Unicode.Scalar(value))
         let escape = "\\x" + String(Array(String(scalar).utf8)[0], radix: 16)

@@ -5,7 +5,7 @@ import Testing
 import WireFormat
 
 /// No packet may crash the decoder, and every result must be renderable.
-@Suite struct HostileInputTests {
+@Suite(.slow) struct HostileInputTests {
     static let samples = [
         "cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/08-barrier-k.pcap", "cman/12b-ipv6.pcap",
         "corosync/3.1.7-udp-form.pcap", "corosync/3.1.7-udp-recovery.pcap", "corosync/3.1.7-udpu6-kill.pcap",

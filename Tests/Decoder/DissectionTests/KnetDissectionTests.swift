@@ -21,7 +21,7 @@ import WireFormat
     }
 
     /// Every packet comes a second time over a second network, 10.77.3.0.
-    @Test func copiesOverASecondLinkCarryNothing() throws {
+    @Test(.slow) func copiesOverASecondLinkCarryNothing() throws {
         let single = try FrameSource(Self.capture)
         var double = single
         double.frames = single.frames.flatMap { frame -> [FrameSource.Frame] in
@@ -49,7 +49,7 @@ import WireFormat
         #expect(copies > 2_500 && untold < 20)
     }
 
-    @Test(arguments: [KnetCompression.zlib, .zstd])
+    @Test(.slow, arguments: [KnetCompression.zlib, .zstd])
     func compressedMessagesAreInflated(_ compression: KnetCompression) throws {
         let plain = try FrameSource(Self.capture)
         var compressed = plain

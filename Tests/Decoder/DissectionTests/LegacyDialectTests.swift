@@ -1,6 +1,7 @@
 import Captures
 import CmanWire
 import Dissection
+import TestSupport
 import Testing
 import WireFormat
 
@@ -169,7 +170,7 @@ import WireFormat
     }
 
     /// Mutated, truncated or reordered conversations of every dialect can be rendered, and memory stays bounded.
-    @Test(arguments: [1, 2, 3, 4])
+    @Test(.slow, arguments: [1, 2, 3, 4])
     func hostileConversations(_ seed: UInt64) throws {
         var generator = SplitMix(state: seed)
         let all = [

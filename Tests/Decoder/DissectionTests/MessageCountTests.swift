@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The decoder's message counts, compared with the tables in the captures' READMEs, which another program produced.
-@Suite struct MessageCountTests {
+@Suite(.slow) struct MessageCountTests {
     /// Message names that differ between the READMEs and the decoder.
     static let names = [
         "BARRIER-WAIT": "barrier", "BARRIER-COMPLETE": "barrier", "USERDATA": "data", "SHORT": "unknown",

@@ -38,7 +38,7 @@ import WireFormat
         return objects
     }
 
-    @Test(arguments: Supported.all)
+    @Test(.slow, arguments: Supported.all)
     func packetsKeepTheContract(name: String) throws {
         let source = try FrameSource(name)
         // One of every message and about every length.
@@ -97,7 +97,7 @@ import WireFormat
         #expect(fragment["length"] == .null)
     }
 
-    @Test func aTotemPacket() throws {
+    @Test(.slow) func aTotemPacket() throws {
         let objects = try Self.objects(of: FrameSource("corosync/3.1.7-udpu-cpg.pcap"))
         let token = objects[0]
         #expect(token["ring"] == .string("1.13"))

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Dissection
@@ -10,7 +11,7 @@ import Testing
         return String(decoding: text.bytes, as: UTF8.self)
     }
 
-    @Test(arguments: [1, 1000, 1001, 1_000_000, 4_294_967, 1_000_000_000, 1_001_001_001_001_001] as [UInt64])
+    @Test(.slow, arguments: [1, 1000, 1001, 1_000_000, 4_294_967, 1_000_000_000, 1_001_001_001_001_001] as [UInt64])
     func anyDigitsInAnyPlace(factor: UInt64) {
         let numbers = (1..<10_000).flatMap { [$0 * factor - 1, $0 * factor] }
         #expect(numbers.filter { number in text { $0.append(number) } != "\(number)" }.isEmpty)

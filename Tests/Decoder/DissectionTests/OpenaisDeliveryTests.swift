@@ -90,11 +90,14 @@ private func sum31(_ bytes: some Sequence<UInt8>) -> UInt32 {
     /// Node ids that were made from addresses: 10.77.4.N as a little-endian word.
     private static func nodeID(_ node: Int) -> UInt32 { UInt32(node) << 24 | 0x04_4D0A }
 
-    @Test(arguments: [
-        ("openais/wt-f5586a7-cpg-small.pcap", 27), ("openais/wt-f5586a7-cpg-large.pcap", 39),
-        ("openais/wt-f5586a7-loss10.pcap", 927),
-        ("openais/wt-f5586a7-secauth-cpg.pcap", 477), ("openais/mixed-wt-corosync14.pcap", 4),
-    ]) func processGroups(_ name: String, _ count: Int) throws {
+    @Test(
+        .slow,
+        arguments: [
+            ("openais/wt-f5586a7-cpg-small.pcap", 27), ("openais/wt-f5586a7-cpg-large.pcap", 39),
+            ("openais/wt-f5586a7-loss10.pcap", 927),
+            ("openais/wt-f5586a7-secauth-cpg.pcap", 477), ("openais/mixed-wt-corosync14.pcap", 4),
+        ]
+    ) func processGroups(_ name: String, _ count: Int) throws {
         let (messages, clients, hasGaps) = try Self.decode(name)
         var compared = 0
         for client in clients where !client.processGroup.isEmpty {

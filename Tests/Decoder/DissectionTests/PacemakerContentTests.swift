@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 import WireFormat
 
@@ -31,7 +32,7 @@ import WireFormat
         return String(decoding: text.bytes, as: UTF8.self)
     }
 
-    @Test func fourFencesFailAndTheFifthSucceeds() throws {
+    @Test(.slow) func fourFencesFailAndTheFifthSucceeds() throws {
         let filter = #"pacemaker.operation == "st_notify" && pacemaker.item.result == "#
         let failed = try notes("fence-fails", filter + "failed")
         #expect(failed.count == 4 && failed.values.allSatisfy { $0.contains("result=failed rc=-") })
@@ -107,7 +108,7 @@ import WireFormat
     @Test(arguments: ["", "<a></b>", "<a/><a/>", "</a>", "<a b=c/>", "<!DOCTYPE a><a/>"])
     func malformedXMLIsRefused(xml: String) { #expect(throws: XMLTags.Failure.self) { try summary(xml) } }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<20 as Range<UInt64>)
     func randomDocumentsKeepTheirPairs(seed: UInt64) throws {
         var random = SplitMix(state: seed)
         var xml = ""

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import TestSupport
 import Testing
 
 /// corosync-qdevice and corosync-qnetd 3.0.3, as recorded, and as a capture can mangle them.
@@ -47,7 +48,7 @@ import Testing
     }
 
     /// corosync-qnetd-tool reported ACK for node 1 and NACK for node 2 after the partition.
-    @Test func votesInASplit() throws {
+    @Test(.slow) func votesInASplit() throws {
         let source = try Self.recorded("qdevice.pcap")
         source.dissect {
             #expect($0.problems.isEmpty && $0.notes.isEmpty && FieldCatalogueTests.catalogue.gaps(in: $0).isEmpty)
@@ -75,7 +76,7 @@ import Testing
         #expect(denied == ["10.77.2.2"])
     }
 
-    @Test(arguments: ["qdevice.pcap", "qdevice-tls.pcap", "relay.pcap", "pacemaker-bzip2.pcap"])
+    @Test(.slow, arguments: ["qdevice.pcap", "qdevice-tls.pcap", "relay.pcap", "pacemaker-bzip2.pcap"])
     func newProtocolsFitTheSchema(name: String) throws {
         let schema = try JSONSchema(contentsOfFile: SmallCaptures.path("../../docs/schema/decode-1.json"))
         var source = try Self.recorded(name)
@@ -169,7 +170,7 @@ import Testing
         #expect(Self.messages(conversation.source) == messages)
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<20 as Range<UInt64>)
     func changedBytes(seed: UInt64) throws {
         var random = SplitMix(state: seed)
         var source = try Self.recorded(seed.isMultiple(of: 4) ? "qdevice-tls.pcap" : "qdevice.pcap")

@@ -7,7 +7,7 @@ import WireFormat
 
 /// Protocol detection.
 @Suite struct RecognitionTests {
-    @Test(arguments: Supported.all)
+    @Test(.slow, arguments: Supported.all)
     func nothingOfTheCapturesIsUnknownOrWrong(name: String) throws {
         for frame in try FrameSource(name).decoded() {
             if name == "cman/13d-stranger-commands.pcap", frame.message == "unknown" {
@@ -26,7 +26,7 @@ import WireFormat
 
     /// The conversation is recognised whichever packet the capture starts with, except for application messages on a
     /// non-standard port.
-    @Test(arguments: ["cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6-k.pcap"])
+    @Test(.slow, arguments: ["cman/02-join3.pcap", "cman/07-userdata.pcap", "cman/12b-ipv6-k.pcap"])
     func aRecordingMayStartAnywhere(name: String) throws {
         let whole = try FrameSource(name)
         let all = whole.decoded()

@@ -120,7 +120,7 @@ import WireFormat
         #expect(Self.tree(source, frame: 15).contains("level: 0 (not set)"))
     }
 
-    @Test(arguments: names) func everythingIsReadAndListed(_ name: String) throws {
+    @Test(.slow, arguments: names) func everythingIsReadAndListed(_ name: String) throws {
         var seen: Set<String> = []
         try Self.source(name).dissect { packet in
             #expect(packet.problems.isEmpty, "frame \(packet.frame): \(packet.problems.strings)")
@@ -134,7 +134,7 @@ import WireFormat
 
     /// A grant, or a reply that grants, has the mode that its receiver asked for, and a bast has one that conflicts
     /// with the lock's.
-    @Test(arguments: ["dlm/guard-fence-recovery.pcap", "dlm/join-5.10-6.12.pcap", "dlm/join-sctp.pcap"])
+    @Test(.slow, arguments: ["dlm/guard-fence-recovery.pcap", "dlm/join-5.10-6.12.pcap", "dlm/join-sctp.pcap"])
     func modesAreThoseOfTheConversation(_ name: String) throws {
         let modes = ["NL", "CR", "CW", "PR", "PW", "EX"]
         var asked: [String: Int64] = [:]
@@ -163,7 +163,7 @@ import WireFormat
         #expect(grants > 30 && basts > 30)
     }
 
-    @Test func resultsAndNamesAreSpelledOut() throws {
+    @Test(.slow) func resultsAndNamesAreSpelledOut() throws {
         var lines: [String] = []
         try Self.records("dlm/guard-fence-recovery.pcap") { line, _, _ in lines.append(line) }
         #expect(lines.contains { $0.hasSuffix("mode EX result -115 (EINPROGRESS)") })
@@ -181,7 +181,7 @@ import WireFormat
     }
 
     /// The packets match what the daemons logged when node 3 was fenced.
-    @Test func fencingIsAsLogged() throws {
+    @Test(.slow) func fencingIsAsLogged() throws {
         let journal = try TestSupport.text(of: "dlm/guard-fence-recovery.journal.gz")
         let logged = try #require(journal.firstMatch(of: /fence status (\d+) receive (\d+) from (\d+) walltime (\d+)/))
         let source = try Self.source("dlm/guard-fence-recovery.pcap")
@@ -197,7 +197,9 @@ import WireFormat
         )
     }
 
-    @Test(arguments: [locks, "dlm/join-sctp.pcap", "dlm/last-node-6.12.pcap"]) func linesFitTheSchema(_ name: String)
+    @Test(.slow, arguments: [locks, "dlm/join-sctp.pcap", "dlm/last-node-6.12.pcap"]) func linesFitTheSchema(
+        _ name: String
+    )
         throws
     {
         let schema = try JSONSchema(contentsOfFile: "\(TestSupport.folder)/../docs/schema/decode-1.json")

@@ -86,7 +86,7 @@ import WireFormat
 
     /// If two hosts' clocks differ, many packets lie between the two copies of one. Also covers senders that use a
     /// constant identification.
-    @Test(arguments: [0, 7] as [UInt8])
+    @Test(.slow, arguments: [0, 7] as [UInt8])
     func exactlyTheLastDatagramsAreKnown(identification: UInt8) throws {
         let reader = try PacketReader(path: SmallCaptures.path("token-twice.pcap"))
         var frame = try withExtendedLifetime(reader) { Array(try #require(try reader.next()).bytes) }
@@ -144,11 +144,14 @@ import WireFormat
     }
 
     /// In a capture that is merged with itself, every duplicate is recognised, and each carried message appears once.
-    @Test(arguments: [
-        "corosync/3.1.7-udpu-idle.pcap", "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-knet-cpg.pcap",
-        "corosync/3.1.7-udpu6-form.pcap",
-        "cman/02-join3-k.pcap", "openais/wt-f5586a7-secauth-cpg.pcap",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "corosync/3.1.7-udpu-idle.pcap", "corosync/3.1.7-udpu-cpg.pcap", "corosync/3.1.7-knet-cpg.pcap",
+            "corosync/3.1.7-udpu6-form.pcap",
+            "cman/02-join3-k.pcap", "openais/wt-f5586a7-secauth-cpg.pcap",
+        ]
+    )
     func mergedWithItself(_ name: String) throws {
         let path = TestSupport.path(of: name)
         func carried(_ files: [String]) throws -> (carried: Int, datagrams: Int, twice: Int, again: Int, joined: Int) {

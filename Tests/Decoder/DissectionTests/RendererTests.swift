@@ -2,6 +2,7 @@ import Captures
 import Dissection
 import Foundation
 import FoundationXML
+import TestSupport
 import Testing
 
 /// Checks every output format against another view of the same packets.
@@ -90,7 +91,7 @@ import Testing
     }
 
     /// The dump of every packet has the bytes of its frame.
-    @Test(arguments: captures)
+    @Test(.slow, arguments: captures)
     func bytesComeBack(name: String) throws {
         var source = try FrameSource(name)
         source.frames.removeLast(max(0, source.frames.count - 300))
@@ -137,7 +138,7 @@ import Testing
     }
 
     /// PDML is well-formed, and the bytes that it gives for a field are those at the field's place.
-    @Test(arguments: captures)
+    @Test(.slow, arguments: captures)
     func pdmlSaysWhereFieldsAre(name: String) throws {
         var source = try FrameSource(name)
         source.frames.removeLast(max(0, source.frames.count - 200))
@@ -153,7 +154,7 @@ import Testing
     }
 
     /// A name with XML's special characters is preserved, and characters that XML forbids do no harm.
-    @Test func pdmlOfHostileText() throws {
+    @Test(.slow) func pdmlOfHostileText() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         let place = source.frames[8].bytes.count - 6
         for name in [Array("<&>\"'".utf8), [0xEF, 0xBF, 0xBF, 0x41, 0x42], [0xFF, 0x01, 0x02, 0x1B, 0x80]] as [[UInt8]]
@@ -168,7 +169,7 @@ import Testing
     }
 
     /// Two lines a packet, layers with unique keys, and the same values as ndjson where both have them.
-    @Test(arguments: captures)
+    @Test(.slow, arguments: captures)
     func elasticDocuments(name: String) throws {
         var source = try FrameSource(name)
         source.frames.removeLast(max(0, source.frames.count - 200))

@@ -34,7 +34,7 @@ import WireFormat
         }
     }
 
-    @Test(arguments: Supported.corosync)
+    @Test(.slow, arguments: Supported.corosync)
     func totem(name: String) throws {
         var groupPackets = 0
         for datagram in try TestSupport.datagrams(of: name) {
@@ -63,7 +63,7 @@ import WireFormat
         #expect(groupPackets > 0 || name.contains("-idle"))
     }
 
-    @Test(arguments: Supported.corosync)
+    @Test(.slow, arguments: Supported.corosync)
     func groupsAndServices(name: String) throws {
         try FrameSource(name).dissect { dissection in
             for carried in dissection.carries {

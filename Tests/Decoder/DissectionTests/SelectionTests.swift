@@ -1,9 +1,10 @@
 import Dissection
+import TestSupport
 import Testing
 import WireFormat
 
 /// A selection yields the same values as the full field list, whatever else is selected.
-@Suite struct SelectionTests {
+@Suite(.slow) struct SelectionTests {
     static let catalogue = FieldCatalogue()
 
     /// A capture of every generation, transport and envelope.

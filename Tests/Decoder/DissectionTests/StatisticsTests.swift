@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import TestSupport
 import Testing
 
 /// Counts against tshark's and against the packets one by one.
@@ -60,7 +61,7 @@ import Testing
     }
 
     /// More conversations than a table holds: the rest is counted together, and nothing is lost.
-    @Test func tablesAreBounded() throws {
+    @Test(.slow) func tablesAreBounded() throws {
         var source = try FrameSource("cman/02-join3-k.pcap")
         let frame = source.frames[0]
         source.frames = (0..<20_000).map { number in

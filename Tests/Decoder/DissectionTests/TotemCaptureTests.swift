@@ -21,7 +21,7 @@ import WireFormat
         #expect(dialects == [.totem2005, .openais080, .corosync1, .corosync2, .corosync3])
     }
 
-    @Test(arguments: TotemCapture.all)
+    @Test(.slow, arguments: TotemCapture.all)
     func everyPacketIsWhatTheRecordingSays(_ capture: TotemCapture) throws {
         var counts: [String: Int] = [:]
         var carried: [String: Int] = [:]
@@ -82,7 +82,7 @@ import WireFormat
     }
 
     /// Without the key, nothing is decoded or invented, and each packet lists its possible dialects.
-    @Test(arguments: TotemCapture.all.filter { $0.isProtected && !$0.name.contains("none-sha256") })
+    @Test(.slow, arguments: TotemCapture.all.filter { $0.isProtected && !$0.name.contains("none-sha256") })
     func withoutTheKey(_ capture: TotemCapture) throws {
         var encrypted = 0
         var failure: String?

@@ -71,7 +71,7 @@ import WireFormat
     }
 
     /// A big-endian sender yields the same output.
-    @Test func bigEndianSenders() throws {
+    @Test(.slow) func bigEndianSenders() throws {
         try Self.checkBigEndian("openais/wt-f5586a7-stop.pcap", OpenAIS080.self, [.openais080, .corosync1])
         try Self.checkBigEndian("corosync/flatiron1.4-udpu-stop.pcap", Corosync1.self, [.corosync1])
         try Self.checkBigEndian("corosync/needle2.4-udpu-stop.pcap", Corosync2.self, [.corosync2], envelope: 4)

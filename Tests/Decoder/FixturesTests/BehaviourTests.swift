@@ -1,6 +1,7 @@
 import EngineKit
 import Fixtures
 import Foundation
+import TestSupport
 import Testing
 
 /// Fixtures that hold for any recording of a scenario, and fixtures that check nothing.
@@ -15,7 +16,7 @@ import Testing
         return fixture
     }
 
-    @Test func aDraftHoldsForAnotherRecordingOfTheScenarioOnly() throws {
+    @Test(.slow) func aDraftHoldsForAnotherRecordingOfTheScenarioOnly() throws {
         let copy = try LibraryUnderTest.Copy(of: Self.kill)
         let original = try copy.catalogue.fixture(Self.kill)
         var proposal = try FixtureProposal(
@@ -42,11 +43,14 @@ import Testing
         #expect(try against("corosync-3/3.1.7-udp-form") == ["behaviour"])
     }
 
-    @Test(arguments: [
-        "rings: [{members: [1, 3]}]", "rings: [{members: [1, 2]}, {members: [1, 2, 3]}, {members: [1, 2]}]",
-        "absent_rings: [{members: [1, 2]}]",
-        "leaves: [3]", "messages: [cfg.killnode]", "absent_messages: [token]",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "rings: [{members: [1, 3]}]", "rings: [{members: [1, 2]}, {members: [1, 2, 3]}, {members: [1, 2]}]",
+            "absent_rings: [{members: [1, 2]}]",
+            "leaves: [3]", "messages: [cfg.killnode]", "absent_messages: [token]",
+        ]
+    )
     func eachExpectationCanFail(_ line: String) throws {
         let copy = try LibraryUnderTest.Copy(of: Self.kill)
         #expect(failures(try replace(expectations: "source: test\nbehaviour:\n  \(line)\n", in: copy)) == ["behaviour"])

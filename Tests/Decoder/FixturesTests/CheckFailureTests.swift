@@ -1,5 +1,6 @@
 import Fixtures
 import Foundation
+import TestSupport
 import Testing
 
 /// A check that cannot fail proves nothing, so each must detect and name a single wrong value.
@@ -44,7 +45,7 @@ import Testing
         Change(kill, "process: 10493", "process: 10494", "deliveries"),
     ]
 
-    @Test(arguments: changes)
+    @Test(.slow, arguments: changes)
     func aWrongExpectation(_ change: Change) throws {
         let copy = try LibraryUnderTest.Copy(of: change.fixture)
         try copy.replace(change.old, with: change.new, in: "fixtures/\(change.fixture)/expected.yaml")

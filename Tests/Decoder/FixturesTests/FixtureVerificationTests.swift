@@ -1,6 +1,7 @@
 import DaemonReplay
 import Fixtures
 import Foundation
+import TestSupport
 import Testing
 
 /// Runs all checks on every fixture of the library. The replay check uses the results that `ReplayTests` compares.
@@ -16,7 +17,7 @@ import Testing
         #expect(try LibraryUnderTest.catalogue.requirements() != nil)
     }
 
-    @Test(arguments: LibraryUnderTest.names)
+    @Test(.slow, arguments: LibraryUnderTest.names)
     func holds(_ name: String) throws {
         let result = Self.verifier.verify(try LibraryUnderTest.catalogue.fixture(name))
         #expect(result.failures.isEmpty, "\(result.line)")
@@ -24,7 +25,7 @@ import Testing
     }
 
     /// The expectations must match the daemons' reports, so that they cannot be edited freely.
-    @Test(arguments: LibraryUnderTest.names)
+    @Test(.slow, arguments: LibraryUnderTest.names.sampled)
     func expectsWhatTheDaemonsReported(_ name: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
         let expected = try fixture.expectations()

@@ -1,11 +1,12 @@
 import Fixtures
 import Foundation
 import FoundationXML
+import TestSupport
 import Testing
 
 /// The library's files.
 @Suite struct FormatTests {
-    @Test(arguments: LibraryUnderTest.names)
+    @Test(.slow, arguments: LibraryUnderTest.names)
     func filesAreAsTheLibraryWritesThem(_ name: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
         let settings = try String(contentsOfFile: "\(fixture.directory)/fixture.yaml", encoding: .utf8)

@@ -62,7 +62,7 @@ import Testing
         return replay.run(life, until: frame, races: reordering ? races(name, node: node) : [])
     }
 
-    @Test func sendsWhatTheKernelsSent() throws {
+    @Test(.slow) func sendsWhatTheKernelsSent() throws {
         var table = try ReplayTable(dialect: Self.table)
         let isRenewing = ProcessInfo.processInfo.environment["RINGBRIDGE_RENEW_REPLAYS"] == "1"
         for name in Self.names {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Recordings whose layouts are right, and whose meaning may not be (Tests/Captures/README.md).
-@Suite struct MeaningTests {
+@Suite(.slow) struct MeaningTests {
     private func verify(_ name: String, with capture: String) throws -> FixtureResult {
         let path = "\(TestSupport.folder)/../Tests/Captures/\(capture).pcap.gz"
         return FixtureVerifier().verify(try LibraryUnderTest.catalogue.fixture(name).with(captures: [path], keys: []))

@@ -2,11 +2,12 @@ import DaemonReplay
 import Fixtures
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Runs our engines in place of all captured daemons. The results are in Tests/Decoder/DaemonReplay/Results, and
 /// docs/internals/replay.md explains how to read and update them.
-@Suite struct ReplayTests {
+@Suite(.slow) struct ReplayTests {
     private static let variable = "RINGBRIDGE_RENEW_REPLAYS"
     private static let command = "\(variable)=1 make test TESTS=ReplayTests"
     private static let isRenewing = ProcessInfo.processInfo.environment[variable] == "1"
@@ -39,7 +40,7 @@ import Testing
     }
 
     /// Each recording is played once, and nothing may get worse.
-    @Test(arguments: names) func sendsWhatTheDaemonsSent(_ name: String) throws {
+    @Test(arguments: names.sampled) func sendsWhatTheDaemonsSent(_ name: String) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
         let dialect = fixture.settings.dialect
         let recording = String(name.dropFirst(dialect.count + 1))

@@ -1,4 +1,5 @@
 import Fixtures
+import TestSupport
 import Testing
 
 /// docs/protocol/requirements.md, and the fixtures' references to it.
@@ -18,7 +19,7 @@ import Testing
         #expect(catalogue["CMAN-5.1-3"]?.evidence == [])
     }
 
-    @Test(arguments: LibraryUnderTest.names)
+    @Test(.slow, arguments: LibraryUnderTest.names)
     func fixturesNameWhatThereIs(_ name: String) throws {
         let catalogue = try #require(try LibraryUnderTest.catalogue.requirements())
         let named = try LibraryUnderTest.catalogue.fixture(name).settings.requirements

@@ -44,20 +44,27 @@ import WireFormat
         return failure(try verify(name, [path]))
     }
 
-    @Test(arguments: [
-        kernel, totem, "cman-5/02-join3-k", "cman-kernel/05-service-groups", "corosync-3/3.1.7-knet-aes256-sha256-form",
-        "corosync-2/needle2.4-udpu-stop", "corosync-1/flatiron1.4-udp-form", "corosync-1/cman3-da8bc8bc-leave",
-        "openais-0.80/cman2-02a34df25-join3", "totem-2005/cman0-06267550e-join3",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            kernel, totem, "cman-5/02-join3-k", "cman-kernel/05-service-groups",
+            "corosync-3/3.1.7-knet-aes256-sha256-form",
+            "corosync-2/needle2.4-udpu-stop", "corosync-1/flatiron1.4-udp-form", "corosync-1/cman3-da8bc8bc-leave",
+            "openais-0.80/cman2-02a34df25-join3", "totem-2005/cman0-06267550e-join3",
+        ]
+    )
     func everyMessageOfAReleasedBuildIsCompared(name: String) throws {
         let result = try verify(name, against: name)
         #expect(result.failures.isEmpty && result.skips.isEmpty, "\(result.line)")
     }
 
-    @Test(arguments: [
-        (totem, "corosync-3/3.1.7-udp-form"), ("corosync-2/needle2.4-udp-stop", "corosync-2/needle2.4-udpu-stop"),
-        ("cman-5/02-join3-k", "cman-5/03-leave-k"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            (totem, "corosync-3/3.1.7-udp-form"), ("corosync-2/needle2.4-udp-stop", "corosync-2/needle2.4-udpu-stop"),
+            ("cman-5/02-join3-k", "cman-5/03-leave-k"),
+        ]
+    )
     func anotherRecordingOfTheBuildPasses(name: String, other: String) throws {
         #expect(try verify(name, against: other).failures == [])
     }
@@ -93,7 +100,7 @@ import WireFormat
         #expect(failure(result).contains("the data header after it is 4 bytes longer"))
     }
 
-    @Test func anotherVersionOfKnetIsNamed() throws {
+    @Test(.slow) func anotherVersionOfKnetIsNamed() throws {
         let expected = "knet's version is 2 from the new build, but 1 from the stored build [offset 0"
         #expect(try failure("corosync-3/3.1.7-knet-form", changing: "ping") { $0[0] = 2 }.hasPrefix(expected))
 
@@ -114,7 +121,7 @@ import WireFormat
         #expect(text.hasPrefix("token from the new build: aru") && text.contains("from the stored build"))
     }
 
-    @Test func implausibleValuesInsideKnetAreNamed() throws {
+    @Test(.slow) func implausibleValuesInsideKnetAreNamed() throws {
         let knet = "corosync-3/3.1.7-knet-form"
         let totem = 14
         let target = try failure(knet, changing: "token") { $0[totem + 9] = 0 }
@@ -125,7 +132,7 @@ import WireFormat
         #expect(version.hasPrefix("Totem's version is 4 from the new build, but 3"))
     }
 
-    @Test func changesOfKernelCmanFail() throws {
+    @Test(.slow) func changesOfKernelCmanFail() throws {
         let command = 20
         let votes = try failure(Self.kernel, changing: "joinreq") { $0[command + 1] = 9 }
         #expect(votes.hasPrefix("cman.joinreq: votes is 9 from the new build, but 1 from the stored build"))
@@ -135,7 +142,7 @@ import WireFormat
         #expect(renumbered.hasPrefix("cman.endtrans has an unknown cmd"))
     }
 
-    @Test func whatCannotBeComparedDoesNotPass() throws {
+    @Test(.slow) func whatCannotBeComparedDoesNotPass() throws {
         #expect(try failure(Self.totem, changing: "token") { $0[0] = 0x55 }.contains("fit no known dialect"))
         #expect(try failure(verify(Self.totem, [Self.small + "/knet-ctr.pcap.gz"])).contains("--key"))
         #expect(try failure(verify(Self.totem, against: "corosync-3/3.1.7-knet-form")).contains("knet, no crypto"))

@@ -2,6 +2,7 @@ import Captures
 import Dissection
 import Fixtures
 import Foundation
+import TestSupport
 import Testing
 import WireFormat
 
@@ -9,7 +10,7 @@ import WireFormat
 ///
 /// tshark decodes only the single ring protocol: no process groups, and nothing of corosync 2 or later
 /// (docs/protocol/wireshark.md). Fields are matched by offset, so that neither program's names affect the comparison.
-@Suite(.enabled(if: Tshark.path != nil, "tshark is not installed"))
+@Suite(.slow, .enabled(if: Tshark.path != nil, "tshark is not installed"))
 struct WiresharkAgreementTests {
     /// Our name of each of tshark's fields.
     private static let names = [
@@ -66,7 +67,7 @@ struct WiresharkAgreementTests {
     /// Packets of each capture that are compared: a run of tshark stays at a second or two.
     private static let limit = 1200
 
-    @Test(arguments: subjects)
+    @Test(arguments: subjects.sampled)
     func agree(_ subject: Subject) throws {
         let fixture = try LibraryUnderTest.catalogue.fixture(subject.fixture)
         let capture = fixture.path(of: try #require(fixture.settings.captures.first))

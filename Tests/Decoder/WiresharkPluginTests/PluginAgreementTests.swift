@@ -14,24 +14,30 @@ import WiresharkPlugin
 /// - offsets in reassembled datagrams, which tshark counts from the start of the UDP header and we from its end.
 @Suite(.enabled(if: TsharkWithPlugin.isInstalled, "tshark is not installed"))
 struct PluginAgreementTests {
-    @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "constructed/cman"))
+    @Test(
+        .slow,
+        arguments: TestSupport.captureNames(prefix: "cman/").sampled
+            + TestSupport.captureNames(prefix: "constructed/cman")
+    )
     func cman(_ capture: String) throws { try agree(on: capture) }
 
     /// The kernel's captures with messages that its userland port does not send.
-    @Test(arguments: ["02-messages", "05-service-groups", "06-fence-domain"])
+    @Test(.slow, arguments: ["02-messages", "05-service-groups", "06-fence-domain"].sampled)
     func kernel(_ capture: String) throws { try agree(on: "kernel/\(capture).pcap") }
 
     /// The recordings of dlm_controld are encrypted: these are its messages in plain packets.
-    @Test func dlmControld() throws { try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/dlm-controld.pcap") }
+    @Test(.slow) func dlmControld() throws {
+        try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/dlm-controld.pcap")
+    }
 
-    @Test(arguments: TestSupport.captureNames(prefix: "openais/"))
+    @Test(.slow, arguments: TestSupport.captureNames(prefix: "openais/").sampled)
     func openais(_ capture: String) throws { try agree(on: capture) }
 
-    @Test(arguments: TestSupport.captureNames(prefix: "corosync/"))
+    @Test(.slow, arguments: TestSupport.captureNames(prefix: "corosync/").sampled)
     func corosync(_ capture: String) throws { try agree(on: capture) }
 
     /// Programs that no recording has.
-    @Test func redHatPrograms() throws {
+    @Test(.slow) func redHatPrograms() throws {
         try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/rhel5-programs.pcap")
     }
 
@@ -87,7 +93,7 @@ struct PluginAgreementTests {
 /// The plugin itself.
 @Suite struct PluginTextTests {
     /// Only JOIN_REP sets the last id, and no reply sets the level.
-    @Test func unsetFieldsFollowTheMessage() {
+    @Test(.slow) func unsetFieldsFollowTheMessage() {
         let lines = TsharkWithPlugin.text.split(separator: "\n")
         for name in ["global_lastid", "global_sgid"] {
             let steps = lines.filter { $0.contains("(\"\(name)\"") }
@@ -96,7 +102,7 @@ struct PluginAgreementTests {
     }
 
     /// Users compare their installed plugin with the output of a new version.
-    @Test func sameEveryTime() {
+    @Test(.slow) func sameEveryTime() {
         #expect(WiresharkPlugin.lua() == TsharkWithPlugin.text)
     }
 }

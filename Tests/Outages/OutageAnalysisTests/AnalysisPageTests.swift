@@ -114,7 +114,7 @@ import Testing
     }
 
     /// A long capture does not make the page larger.
-    @Test func sizeIsBounded() throws {
+    @Test(.slow) func sizeIsBounded() throws {
         let page = try Self.page(of: "corosync/3.1.7-udp-pause.pcap", rounds: 80, period: 20_000_000_000)
         #expect(page.utf8.count < 1_500_000, "\(page.utf8.count)")
         let diagram = try #require(try Self.data(of: page)["diagram"] as? [String: Any])

@@ -32,27 +32,30 @@ import TotemSecurity
         report.findings.filter { $0.severity != "notice" }.map { "\($0.candidates[0]) \($0.nodes)" }
     }
 
-    @Test(arguments: [
-        ("Tests/Captures/bridge/upgrade.pcap.gz", []),
-        ("Tests/Captures/bridge/node-dies.pcap.gz", ["host-down [2]"]),
-        ("Tests/Captures/bridge/cut.pcapng.gz", ["bridge-lost-side []"]),
-        ("Tests/Captures/bridge/killed.pcap.gz", ["bridge-died []"]),
-        ("Tests/Captures/bridge/refused.pcap.gz", ["messages-lost []"]),
-        ("Tests/Captures/bridge/drops.pcap.gz", ["bridge-mistranslated []"]),
-        ("Tests/Captures/bridge/cold-start.pcap.gz", ["bridge-died []"]),
-        ("Tests/Captures/bridge/knet-handover.pcap.gz", []),
-        ("Tests/Captures/bridge/rollback.pcap.gz", []),
-        ("Tests/Captures/bridge/slow-rollback.pcap.gz", []),
-        ("Tests/Captures/bridge/own-first.pcapng.gz", []),
-        ("Tests/Captures/bridge/own-second.pcapng.gz", []),
-        ("Tests/Captures/bridge/own-takeover.pcapng.gz", ["bridge-died []"]),
-        ("Tests/Captures/bridge/standby-takeover.pcap.gz", ["host-down [2]", "bridge-died []"]),
-        ("Tests/Captures/bridge/knet-takeover.pcap.gz", ["host-down [4]", "bridge-died []"]),
-        ("Tests/Captures/bridge/standby-cold-start.pcap.gz", []),
-        ("captures/bridge/first-node.pcap.gz", []),
-        ("captures/bridge/changes-sides.pcap.gz", []),
-        ("captures/bridge/node-dies.pcap.gz", ["host-down [1]"]),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("Tests/Captures/bridge/upgrade.pcap.gz", []),
+            ("Tests/Captures/bridge/node-dies.pcap.gz", ["host-down [2]"]),
+            ("Tests/Captures/bridge/cut.pcapng.gz", ["bridge-lost-side []"]),
+            ("Tests/Captures/bridge/killed.pcap.gz", ["bridge-died []"]),
+            ("Tests/Captures/bridge/refused.pcap.gz", ["messages-lost []"]),
+            ("Tests/Captures/bridge/drops.pcap.gz", ["bridge-mistranslated []"]),
+            ("Tests/Captures/bridge/cold-start.pcap.gz", ["bridge-died []"]),
+            ("Tests/Captures/bridge/knet-handover.pcap.gz", []),
+            ("Tests/Captures/bridge/rollback.pcap.gz", []),
+            ("Tests/Captures/bridge/slow-rollback.pcap.gz", []),
+            ("Tests/Captures/bridge/own-first.pcapng.gz", []),
+            ("Tests/Captures/bridge/own-second.pcapng.gz", []),
+            ("Tests/Captures/bridge/own-takeover.pcapng.gz", ["bridge-died []"]),
+            ("Tests/Captures/bridge/standby-takeover.pcap.gz", ["host-down [2]", "bridge-died []"]),
+            ("Tests/Captures/bridge/knet-takeover.pcap.gz", ["host-down [4]", "bridge-died []"]),
+            ("Tests/Captures/bridge/standby-cold-start.pcap.gz", []),
+            ("captures/bridge/first-node.pcap.gz", []),
+            ("captures/bridge/changes-sides.pcap.gz", []),
+            ("captures/bridge/node-dies.pcap.gz", ["host-down [1]"]),
+        ]
+    )
     func itBlamesOnlyWhatFailed(_ path: String, _ expected: [String]) throws {
         #expect(alarms(try analysis(path).reportWithSymptoms()) == expected)
     }
@@ -63,7 +66,7 @@ import TotemSecurity
         #expect(report.end.nodes.map(\.state) == ["running", "running", "running"])
     }
 
-    @Test func nodesThatTheBridgeNoLongerHearsAreNotDown() throws {
+    @Test(.slow) func nodesThatTheBridgeNoLongerHearsAreNotDown() throws {
         let cut = try analysis("Tests/Captures/bridge/cut.pcapng.gz").report()
         #expect(cut.findings[0].summary == "the bridge lost the legacy side")
         #expect(cut.end.nodes.map(\.state) == ["unknown", "unknown", "running"])
@@ -73,21 +76,21 @@ import TotemSecurity
     }
 
     /// In the first cold start, one node is alone in its ring. In the second, two are, and messages are lost.
-    @Test func aBridgeThatDiesWithoutProxiesIsMissedWhenTheRingStarts() throws {
+    @Test(.slow) func aBridgeThatDiesWithoutProxiesIsMissedWhenTheRingStarts() throws {
         let finding = try analysis("Tests/Captures/bridge/cold-start.pcap.gz").report().findings[0]
         #expect(finding.summary == "both sides were running, but the bridge was silent")
         #expect(finding.severity == "warning")
         #expect(finding.count == 2)
     }
 
-    @Test func aBridgeThatStaysAwayIsCritical() throws {
+    @Test(.slow) func aBridgeThatStaysAwayIsCritical() throws {
         let report = try analysis("Tests/Captures/bridge/cold-start.pcap.gz") { $0.frame < 1100 ? 1 : 0 }.report()
         #expect(report.findings[0].summary == "both sides were running, but the bridge was silent")
         #expect(report.findings[0].severity == "critical")
     }
 
     /// Two handovers are followed by a kill, after which the bridge starts again on the same host.
-    @Test func aHandoverIsANoticeAndAKillIsNot() throws {
+    @Test(.slow) func aHandoverIsANoticeAndAKillIsNot() throws {
         let path = "Tests/Captures/bridge/handovers.pcap.gz"
         let whole = try analysis(path).report()
         #expect(alarms(whole) == ["bridge-died []"])
@@ -119,7 +122,7 @@ import TotemSecurity
         #expect(alarms(report) == ["bridge-died []"])
     }
 
-    @Test(arguments: [["legacy-cut"], ["legacy-cut-host", "legacy-cut"]])
+    @Test(.slow, arguments: [["legacy-cut"], ["legacy-cut-host", "legacy-cut"]])
     func proxiesThatLeaveTheRingBlameTheLegacySide(names: [String]) throws {
         let report = try analysis(merging: names.map { "Tests/Captures/bridge/\($0).pcap.gz" }).report()
         let warnings = report.findings.filter { $0.severity != "notice" }

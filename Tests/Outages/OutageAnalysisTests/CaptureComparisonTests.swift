@@ -5,7 +5,7 @@ import Testing
 @testable import OutageAnalysis
 
 /// Outages that were captured on both sides of the fault, without encryption.
-@Suite struct CaptureComparisonTests {
+@Suite(.slow) struct CaptureComparisonTests {
     @Test(
         arguments: [
             ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]),

@@ -47,11 +47,14 @@ import WireFormat
         RebuiltOutageTests.alarms(try analysis(name).report())
     }
 
-    @Test(arguments: [
-        "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings",
-        "messages-like-pings",
-        "hold-cancels", "quick-restart",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings",
+            "messages-like-pings",
+            "hold-cancels", "quick-restart",
+        ]
+    )
     func healthyClustersRaiseNoAlarm(_ name: String) throws { #expect(try Self.alarms(name).map(\.summary) == []) }
 
     @Test(
@@ -90,6 +93,7 @@ import WireFormat
     }
 
     @Test(
+        .slow,
         arguments: [
             ("restarted-with-another-key", "key", [2]), ("recorder-drops", "one-way", [2]),
             ("clone-joins-once", "duplicate-node-id", [3]),
@@ -118,6 +122,7 @@ import WireFormat
 
     /// No critical finding may leave the true cause out, or blame another node.
     @Test(
+        .slow,
         arguments: [
             ("mute-recorder", "one-way", [1]), ("cut-off-with-device", "node-isolated", [2]),
             ("lone-recorder", "node-isolated", [1]),
@@ -181,6 +186,7 @@ import WireFormat
     }
 
     @Test(
+        .slow,
         arguments: [
             ("pings-cross", "config-mismatch", "10.84.0.13"), ("silent-recorder", "node-paused", "10.84.0.102"),
             ("brief-one-way", "packet-loss", "10.84.0.12"), ("endless-gathering", "pair-blocked", "10.84.0.101"),
@@ -283,12 +289,15 @@ import WireFormat
         #expect(try Self.alarms("token-skips-a-node").map(\.nodes) == [[2]])
     }
 
-    @Test(arguments: [
-        ("generated/restart-alone-first", "nobody-listens"), ("generated/long-token-timeout", "unstable-ring"),
-        ("generated/resumed-and-accusing", "token-held"), ("generated/reboot-of-two", "host-unreachable"),
-        ("frozen-node", "node-joined"),
-        ("closed-firewall", "link-down"), ("one-node/two-clusters", "separate-rings"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("generated/restart-alone-first", "nobody-listens"), ("generated/long-token-timeout", "unstable-ring"),
+            ("generated/resumed-and-accusing", "token-held"), ("generated/reboot-of-two", "host-unreachable"),
+            ("frozen-node", "node-joined"),
+            ("closed-firewall", "link-down"), ("one-node/two-clusters", "separate-rings"),
+        ]
+    )
     func programsStillFindSymptomsByKind(_ name: String, _ kind: String) throws {
         let analysis = try RebuiltOutageTests.analysis(name)
         let (incidents, all) = (analysis.report().findings, analysis.reportWithSymptoms().findings)

@@ -10,7 +10,7 @@ import Testing
         $0.hasPrefix("cman-5/")
     }
 
-    @Test(arguments: names) func membersAreThoseOfTheNodes(_ name: String) throws {
+    @Test(.slow, arguments: names) func membersAreThoseOfTheNodes(_ name: String) throws {
         let (report, fixture) = try RecordedOutageTests.analysis(name)
         let start = report.recording.first?.time ?? 0
         for expected in try fixture.expectations().views where expected.members.count > 1 {

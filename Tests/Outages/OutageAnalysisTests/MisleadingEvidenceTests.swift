@@ -42,7 +42,7 @@ import WireFormat
         Seen(sign, [.node(node)], from: Moment(time: second * Span.second), until: Moment(time: 60 * Span.second), "")
     }
 
-    @Test(arguments: [("old-feature-set", "version-lockout"), ("pair", "pair-blocked")])
+    @Test(.slow, arguments: [("old-feature-set", "version-lockout"), ("pair", "pair-blocked")])
     func aCaptureAddsNoMismatchThatTheLogsRuleOut(_ name: String, _ cause: String) throws {
         #expect(try alarms(name, from: .both).map(\.cause) == [cause])
     }
@@ -159,10 +159,13 @@ import WireFormat
         #expect(Set(RebuiltOutageTests.alarms(analysis.report()).map(\.cause)) == ["unknown"])
     }
 
-    @Test(arguments: [
-        ("mtu-unknown-id", "mtu"), ("pause-then-fenced", "node-paused"), ("reboot", "host-down"),
-        ("short-token-corosync2", "config-mismatch"), ("dead-ring", "link-down"), ("unlisted-node", "unknown"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("mtu-unknown-id", "mtu"), ("pause-then-fenced", "node-paused"), ("reboot", "host-down"),
+            ("short-token-corosync2", "config-mismatch"), ("dead-ring", "link-down"), ("unlisted-node", "unknown"),
+        ]
+    )
     func everyAlarmLeavesTheTrueCauseOpen(_ name: String, _ cause: String) throws {
         let alarms = try alarms(name, from: .logs)
         #expect(!alarms.isEmpty && alarms.allSatisfy { $0.candidates.contains(cause) }, "\(alarms.map(\.summary))")
@@ -185,7 +188,10 @@ import WireFormat
         #expect(try alarms("key", from: .logs).map(\.setting) == ["key"])
     }
 
-    @Test(arguments: [("dead-link-then-crash", "daemon-died"), ("pacemaker-crash-then-power-loss", "pacemaker-died")])
+    @Test(
+        .slow,
+        arguments: [("dead-link-then-crash", "daemon-died"), ("pacemaker-crash-then-power-loss", "pacemaker-died")]
+    )
     func anInexactClockDoesNotMakeTheResetItsOwnCause(_ name: String, _ cause: String) throws {
         let fenced = try alarms(name, from: .logs).first { $0.outcome?.contains("was fenced") == true }
         #expect(fenced?.cause == cause)

@@ -19,17 +19,20 @@ import Testing
         RebuiltOutageTests.alarms(try ChainTests.analysis(lines).report())
     }
 
-    @Test(arguments: [
-        ("written/corosync-will-not-start.log", "config-rejected", "authkey: No such file"),
-        ("written/older-node-refused.log", "version-lockout", "birch"),
-        ("written/agent-missing.log", "agent-missing", "mail is down, because birch"),
-        ("written/rhel4-node-lost.log", "undecided", "birch was fenced; web started on alder"),
-        ("written/rhel6-fencing-fails.log", "undecided", "qdiskd evicted node 2 (birch)"),
-        ("written/rhel6-service-failed.log", "stop-failed", "webdata"),
-        ("written/new-node-id.log", "fence-requested", "node 2 (birch) was fenced"),
-        ("old-schema.tar.xz", "version-lockout", "validate-with"),
-        ("forgotten-ban.tar.xz", "unknown", "writer is down"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("written/corosync-will-not-start.log", "config-rejected", "authkey: No such file"),
+            ("written/older-node-refused.log", "version-lockout", "birch"),
+            ("written/agent-missing.log", "agent-missing", "mail is down, because birch"),
+            ("written/rhel4-node-lost.log", "undecided", "birch was fenced; web started on alder"),
+            ("written/rhel6-fencing-fails.log", "undecided", "qdiskd evicted node 2 (birch)"),
+            ("written/rhel6-service-failed.log", "stop-failed", "webdata"),
+            ("written/new-node-id.log", "fence-requested", "node 2 (birch) was fenced"),
+            ("old-schema.tar.xz", "version-lockout", "validate-with"),
+            ("forgotten-ban.tar.xz", "unknown", "writer is down"),
+        ]
+    )
     func whatStaysDownIsReportedWithAndWithoutRules(_ name: String, _ cause: String, _ text: String) throws {
         var analysis = try Self.logs(name)
         let alarms = RebuiltOutageTests.alarms(analysis.report())
@@ -40,22 +43,29 @@ import Testing
         #expect(bare.end.verdict == .bad && Set(RebuiltOutageTests.alarms(bare).map(\.cause)) == ["unknown"])
     }
 
-    @Test(arguments: [
-        ("written/uplink-lost.log", ["attribute-changed"]),
-        ("written/repaired-failure-blamed.log", ["undecided", "resource-failed"]),
-        ("newer-cib.tar.xz", ["election-loop"]), ("started-at-boot.tar.xz", ["active-twice"]), ("upgrade.tar.xz", []),
-        ("disabled.tar.xz", []),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("written/uplink-lost.log", ["attribute-changed"]),
+            ("written/repaired-failure-blamed.log", ["undecided", "resource-failed"]),
+            ("newer-cib.tar.xz", ["election-loop"]), ("started-at-boot.tar.xz", ["active-twice"]),
+            ("upgrade.tar.xz", []),
+            ("disabled.tar.xz", []),
+        ]
+    )
     func logsNameTheCause(_ name: String, _ causes: [String]) throws {
         let report = try Self.logs(name).report()
         #expect(RebuiltOutageTests.alarms(report).map(\.cause) == causes)
         #expect(report.end.verdict == (causes.isEmpty ? .good : .bad))
     }
 
-    @Test(arguments: [
-        ("locked-out", ["version-lockout"]), ("election-loop", ["election-loop"]),
-        ("resource-down", ["resource-failed"]), ("mixed-join", []),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("locked-out", ["version-lockout"]), ("election-loop", ["election-loop"]),
+            ("resource-down", ["resource-failed"]), ("mixed-join", []),
+        ]
+    )
     func packetsNameTheCause(_ name: String, _ causes: [String]) throws {
         let source = try PacketReader(path: "\(Self.folder)/pacemaker-\(name).pcap.gz")
         let alarms = RebuiltOutageTests.alarms(try RebuiltOutageTests.analysis(of: source, keys: []).report())

@@ -1,4 +1,5 @@
 import ClusterLogs
+import TestSupport
 import Testing
 
 @testable import OutageAnalysis
@@ -35,7 +36,7 @@ import Testing
         #expect(episodes.map(\.candidates) == [[.plannedLeave], [.daemonDied]])
     }
 
-    @Test func thousandsOfRepeatsAreOneFinding() throws {
+    @Test(.slow) func thousandsOfRepeatsAreOneFinding() throws {
         var analysis = CaptureAnalysis(inputs: [])
         analysis.log.events = (1...3000).map { round in
             let time = Int64(round) * 100 * Span.second

@@ -35,6 +35,7 @@ import WireFormat
     }
 
     @Test(
+        .slow,
         arguments: [
             ("frozen-node", "node-paused", [2]), ("closed-firewall", "firewall-reject", [3]), ("mtu-hole", "mtu", [3]),
             ("one-way-link", "one-way", [3]), ("one-way-link-udpu", "one-way", [3]),
@@ -54,16 +55,19 @@ import WireFormat
         #expect(alarms.first?.frames.isEmpty == false)
     }
 
-    @Test(arguments: [
-        ("slow-link", "slow-link"), ("reboot-loop", "host-down"), ("begun-late", "host-down"),
-        ("wrong-key", "config-mismatch"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("slow-link", "slow-link"), ("reboot-loop", "host-down"), ("begun-late", "host-down"),
+            ("wrong-key", "config-mismatch"),
+        ]
+    )
     func withoutTheKeyTheAddressIsNamed(_ name: String, _ cause: String) throws {
         let first = try #require(try Self.analysis("one-node/\(name)", hasKey: false).report().findings.first)
         #expect(first.candidates.contains(cause) && first.addresses == ["10.88.0.3"], "\(first.summary)")
     }
 
-    @Test(arguments: ["redundant-rings", "planned-restart", "idle"], [true, false])
+    @Test(.slow, arguments: ["redundant-rings", "planned-restart", "idle"], [true, false])
     func healthyClustersRaiseNoAlarm(_ name: String, hasKey: Bool) throws {
         #expect(Self.alarms(try Self.analysis("one-node/\(name)", hasKey: hasKey).report()).map(\.summary) == [])
     }

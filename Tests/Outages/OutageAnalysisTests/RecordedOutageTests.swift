@@ -29,12 +29,15 @@ import Testing
     }
 
     /// Every multi-node ring that a daemon installed is found with its members, and no other ring is.
-    @Test(arguments: [
-        "3.1.7-knet-form", "3.1.7-knet-partition", "3.1.7-knet-stop", "3.1.7-udp-form", "3.1.7-udp-kill",
-        "3.1.7-udp-partition",
-        "3.1.7-udp-pause", "3.1.7-udp-recovery", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udpu-pause",
-        "3.1.7-udpu6-kill",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "3.1.7-knet-form", "3.1.7-knet-partition", "3.1.7-knet-stop", "3.1.7-udp-form", "3.1.7-udp-kill",
+            "3.1.7-udp-partition",
+            "3.1.7-udp-pause", "3.1.7-udp-recovery", "3.1.7-udp-stop", "3.1.7-udpu-kill", "3.1.7-udpu-pause",
+            "3.1.7-udpu6-kill",
+        ]
+    )
     func ringsAreThoseOfTheDaemons(_ name: String) throws {
         let (report, fixture) = try Self.report("corosync-3/\(name)")
         let expected = try fixture.expectations()
@@ -50,13 +53,16 @@ import Testing
     }
 
     /// The first finding names what was done to the cluster.
-    @Test(arguments: [
-        ("3.1.7-udp-pause", "node-paused", "node 2"), ("3.1.7-udpu-pause", "node-paused", "node 2"),
-        ("3.1.7-udp-kill", "node-restarted", "node 3"), ("3.1.7-udpu6-kill", "daemon-ended", "node 3"),
-        ("3.1.7-udp-partition", "node-cut-off", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
-        ("3.1.7-udp-recovery", "large-packets-lost", "large packets"),
-        ("3.1.7-udp-loss", "token-lost", "loses packets"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("3.1.7-udp-pause", "node-paused", "node 2"), ("3.1.7-udpu-pause", "node-paused", "node 2"),
+            ("3.1.7-udp-kill", "node-restarted", "node 3"), ("3.1.7-udpu6-kill", "daemon-ended", "node 3"),
+            ("3.1.7-udp-partition", "node-cut-off", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
+            ("3.1.7-udp-recovery", "large-packets-lost", "large packets"),
+            ("3.1.7-udp-loss", "token-lost", "loses packets"),
+        ]
+    )
     func theFirstFindingNamesTheCause(_ name: String, _ kind: String, _ subject: String) throws {
         let first = try #require(try Self.report("corosync-3/\(name)").report.findings.first)
         #expect(first.kind == kind && first.summary.contains(subject), "\(first.summary)")

@@ -1,11 +1,12 @@
 import ClusterLogs
+import TestSupport
 import Testing
 
 @testable import OutageAnalysis
 
 /// For each rule, an input on which it fires, and a similar one on which it must not. A new rule does not compile
 /// without them.
-@Suite struct RuleConditionTests {
+@Suite(.slow) struct RuleConditionTests {
     private typealias Line = LoggedOutageTests.Line
 
     @Test(arguments: Rule.Name.allCases.map { "\($0)" }) func aRuleFiresOnlyIfItsConditionHolds(_ name: String) throws {

@@ -43,7 +43,7 @@ import Testing
     }
 
     /// However narrow or wide a terminal is, and whatever it can show, no line is broken.
-    @Test(arguments: [1, 40, 61, 80, 133, 300]) func linesFit(_ width: Int) throws {
+    @Test(.slow, arguments: [1, 40, 61, 80, 133, 300]) func linesFit(_ width: Int) throws {
         for recording in ["corosync/3.1.7-udpu-cpg.pcap", "cman/10-partition-3-2-k.pcap"] {
             let lines = try Self.diagram(of: recording, width: width, .ascii)
             #expect(lines.count > 400)

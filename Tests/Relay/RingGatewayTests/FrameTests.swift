@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import TestSupport
 import Testing
 import VirtualNetworking
 
@@ -74,7 +75,7 @@ import VirtualNetworking
         }
     }
 
-    @Test func damagedStreamsAreRefusedOrReadExactly() {
+    @Test(.slow) func damagedStreamsAreRefusedOrReadExactly() {
         for seed in UInt64(0)..<5000 {
             var (random, reader, read, channel) = (RandomSource(seed: seed), FrameReader(), [GatewayFrame](), channel())
             var stream = bytes([hello(2)] + (0..<6).map { _ in frame(&random) })

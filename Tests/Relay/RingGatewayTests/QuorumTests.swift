@@ -1,12 +1,13 @@
 import ClusterServices
 import EngineKit
 import RingGateway
+import TestSupport
 import Testing
 import TotemNode
 import TotemWire
 import VirtualNetworking
 
-@Suite struct GatewayQuorumTests {
+@Suite(.slow) struct GatewayQuorumTests {
     /// Node 2 is cut off and quorate. Node 1 restarts before the gateway has missed it, and must wait for node 2.
     @Test(arguments: UInt64(1)...4) func aRestartedNodeIsNotReleasedFromWaitForAll(seed: UInt64) {
         let sites = SimulatedSites(.link, seed: seed)

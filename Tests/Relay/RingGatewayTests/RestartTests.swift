@@ -1,9 +1,10 @@
 import EngineKit
 import RingGateway
+import TestSupport
 import Testing
 import VirtualNetworking
 
-@Suite struct GatewayRestartTests {
+@Suite(.slow) struct GatewayRestartTests {
     /// Restarts the gateway of ring 0 while ring 1 sends. Returns how many of those messages each application missed.
     private func missed(seed: UInt64, isClean: Bool) -> [Int] {
         let sites = SimulatedSites(.link, seed: seed)

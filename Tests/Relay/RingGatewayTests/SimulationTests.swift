@@ -1,6 +1,7 @@
 import EngineKit
 import Foundation
 import RingGateway
+import TestSupport
 import Testing
 import TotemWire
 import VirtualNetworking
@@ -10,10 +11,11 @@ import VirtualNetworking
         ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) }
     }
 
-    @Test(arguments: SimulatedSites.Family.allCases) func promisesHold(_ family: SimulatedSites.Family) {
+    @Test(.slow, arguments: SimulatedSites.Family.allCases) func promisesHold(_ family: SimulatedSites.Family) {
         let (first, count) = (Self.number("SIMULATION_FIRST_SEED") ?? 1, Self.number("SIMULATION_SEEDS") ?? 40)
         var (crossings, reasons, rivals) = (0, Set<GapReason>(), 0)
-        for seed in first..<first + count {
+        let seeds = (first..<first + count).sampled
+        for seed in seeds {
             let sites = SimulatedSites(family, seed: seed)
             let violations = sites.run()
             #expect(violations.isEmpty, "seed \(seed) of \(family), \(sites.generations): \(violations.prefix(3))")
@@ -24,7 +26,7 @@ import VirtualNetworking
             }
         }
         // The seeds must have exercised what the family is for.
-        guard count >= 40 else { return }
+        guard seeds.count >= 40 else { return }
         #expect(crossings > 100 * count)
         switch family {
         case .link: #expect(reasons == [.start])
@@ -34,13 +36,16 @@ import VirtualNetworking
         }
     }
 
-    @Test(arguments: [(SimulatedSites.Family.everything, 58), (.rival, 366)] as [(SimulatedSites.Family, UInt64)])
+    @Test(
+        .slow,
+        arguments: [(SimulatedSites.Family.everything, 58), (.rival, 366)] as [(SimulatedSites.Family, UInt64)]
+    )
     func seedsThatOnceFailedPass(family: SimulatedSites.Family, seed: UInt64) {
         #expect(SimulatedSites(family, seed: seed).run() == [])
     }
 
     /// A sender may have come and gone while the gateway was away, and CPG then reports nothing.
-    @Test(arguments: UInt64(1)...8) func aMergeIsAnnouncedWithoutAnyChangeOfTheGroups(seed: UInt64) {
+    @Test(.slow, arguments: UInt64(1)...8) func aMergeIsAnnouncedWithoutAnyChangeOfTheGroups(seed: UInt64) {
         let sites = SimulatedSites(.link, seed: seed)
         for host in sites.hosts where host.node <= 4 { host.start() }
         sites.pass(.seconds(6))
@@ -54,7 +59,7 @@ import VirtualNetworking
         #expect(sites.daemons.compactMap(\.application).map { $0.lastAnnouncement > healed } == [true, true, true])
     }
 
-    @Test(arguments: UInt64(1)...8) func oneOfTwoGatewaysThatStartTogetherStays(seed: UInt64) {
+    @Test(.slow, arguments: UInt64(1)...8) func oneOfTwoGatewaysThatStartTogetherStays(seed: UInt64) {
         let sites = SimulatedSites(.rival, seed: seed)
         for host in sites.hosts { host.start() }
         sites.pass(.seconds(8), sending: true)

@@ -1,11 +1,12 @@
 import EngineKit
+import TestSupport
 import Testing
 import VirtualNetworking
 
 @testable import RingRelay
 
 /// The end of the upgrade is a commit.
-@Suite struct BypassTests {
+@Suite(.slow) struct BypassTests {
     private static let routes = [RelayPath.relayPort, .direct(link: 0), .direct(link: 1)].flatMap { path in
         [(1, 2), (2, 1), (2, 3), (3, 2), (1, 3), (3, 1)].map { BlockedPath(from: $0, to: $1, path: path) }
     }

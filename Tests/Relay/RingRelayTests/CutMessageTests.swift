@@ -1,4 +1,5 @@
 import RingRelay
+import TestSupport
 import Testing
 import TotemWire
 import WireFormat
@@ -59,7 +60,7 @@ import WireFormat
     }
 
     /// Splits each message at every offset, translates both packets, and translates each back as a retransmission.
-    @Test func everyCutGoesOverAndComesBack() throws {
+    @Test(.slow) func everyCutGoesOverAndComesBack() throws {
         for message in try Self.messages() {
             for cut in 1..<message.count {
                 var both = BothWays(nodes: Self.nodes)
@@ -125,7 +126,7 @@ import WireFormat
     }
 
     /// The first bytes of any message with one group are those of a message of group `sync`.
-    @Test func ordinaryMessagesAreLeftAloneWhereverTheyAreCut() throws {
+    @Test(.slow) func ordinaryMessagesAreLeftAloneWhereverTheyAreCut() throws {
         let message = try GroupHeader(group: Array("a".utf8)).bytes() + Array(repeating: 7, count: 40)
         for cut in 1..<message.count {
             var both = BothWays(nodes: Self.nodes)

@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemWire
 import WireFormat
@@ -40,7 +41,7 @@ import WireFormat
         #expect(try passesJoin(&relays, from: 3, to: 1))
     }
 
-    @Test func aClosedOldPortMutesTheNodeTowardsUpgradedOnesToo() throws {
+    @Test(.slow) func aClosedOldPortMutesTheNodeTowardsUpgradedOnesToo() throws {
         var relays = upgraded([2, 3])
         try relays.hearOld(3, from: 1)
         relays.run(for: .seconds(6))
@@ -50,7 +51,7 @@ import WireFormat
         #expect(try !passesJoin(&relays, from: 3, to: 2))
     }
 
-    @Test func mutedRelaysFindEachOtherWithoutTheirOwnPort() throws {
+    @Test(.slow) func mutedRelaysFindEachOtherWithoutTheirOwnPort() throws {
         var relays = Relays()
         relays.blocked = [BlockedPath(from: 2, to: 3, path: .relayPort), BlockedPath(from: 3, to: 2, path: .relayPort)]
         for node: UInt32 in [2, 3] {

@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemWire
 import VirtualNetworking
@@ -8,7 +9,9 @@ import WireFormat
 
 /// When relays trust each other's greetings, and that a sender without the key cannot deceive them.
 @Suite struct GreetingTests {
-    @Test(arguments: [0, 1, 60] as [Int64]) func replayedGreetingsDoNotReviveANodeThatWasRolledBack(_ seconds: Int64)
+    @Test(.slow, arguments: [0, 1, 60] as [Int64]) func replayedGreetingsDoNotReviveANodeThatWasRolledBack(
+        _ seconds: Int64
+    )
         throws
     {
         var relays = Relays()
@@ -23,7 +26,7 @@ import WireFormat
         #expect(relays.engines[3]?.standings[2] == .old)
     }
 
-    @Test func aRestartedRelayBelievesNoRecording() {
+    @Test(.slow) func aRestartedRelayBelievesNoRecording() {
         var relays = Relays()
         relays.upgrade(3, 2, 1)
         let recording = relays.sent
@@ -33,7 +36,7 @@ import WireFormat
         #expect(relays.engines[3]?.standings == [1: .silent, 2: .silent] && relays.phases == [.open])
     }
 
-    @Test func aReplayDrawsOneAnswerAfterTheCommit() throws {
+    @Test(.slow) func aReplayDrawsOneAnswerAfterTheCommit() throws {
         var relays = Relays()
         relays.upgrade(3, 2, 1)
         let recording = try #require(relays.sent.first { $0.route == BlockedPath(from: 2, to: 3, path: .relayPort) })
@@ -43,7 +46,7 @@ import WireFormat
         #expect(relays.sent.map(\.route) == [BlockedPath(from: 3, to: 2, path: .relayPort)])
     }
 
-    @Test func aGreetingProvesOnlyThePathThatItWasSentOn() {
+    @Test(.slow) func aGreetingProvesOnlyThePathThatItWasSentOn() {
         var relays = Relays()
         let route = BlockedPath(from: 2, to: 3, path: .direct(link: 0))
         relays.blocked = [route]
@@ -57,7 +60,7 @@ import WireFormat
         #expect(relays.phases == [.open, .open, .open])
     }
 
-    @Test func anOldPacketIsNotBelievedAgainstALivingRelay() throws {
+    @Test(.slow) func anOldPacketIsNotBelievedAgainstALivingRelay() throws {
         var relays = Relays()
         relays.upgrade(3, 2)
         try relays.hearOld(3, from: 2)
@@ -71,7 +74,7 @@ import WireFormat
         #expect(relays.engines[3]?.standings == [1: .silent, 2: .silent])
     }
 
-    @Test func theRingUsesTheOldPortUnlessItIsClosedAndNoNodeIsOld() throws {
+    @Test(.slow) func theRingUsesTheOldPortUnlessItIsClosedAndNoNodeIsOld() throws {
         var relays = Relays()
         relays.upgrade(3, 2)
         #expect(try relays.destination(from: 3, to: 2) == .relay(2, .oldPort))
@@ -85,7 +88,7 @@ import WireFormat
         #expect(try relays.destination(from: 3, to: 2) == .relay(2, .oldPort))
     }
 
-    @Test func relaysFindEachOtherAlthoughTheirPortIsClosed() throws {
+    @Test(.slow) func relaysFindEachOtherAlthoughTheirPortIsClosed() throws {
         var relays = Relays()
         relays.blocked = [BlockedPath(from: 3, to: 2, path: .relayPort), BlockedPath(from: 2, to: 3, path: .relayPort)]
         relays.upgrade(3, 2)
@@ -95,7 +98,7 @@ import WireFormat
         #expect(Set(relays.findings(3)?.blocked ?? []) == relays.blocked)
     }
 
-    @Test func nothingGoesToTheDaemonPortsOfANodeThatMayBeOld() throws {
+    @Test(.slow) func nothingGoesToTheDaemonPortsOfANodeThatMayBeOld() throws {
         var relays = Relays()
         relays.upgrade(3)
         try relays.hearOld(3, from: 2)
@@ -103,7 +106,7 @@ import WireFormat
         #expect(!relays.sent.isEmpty && relays.sent.allSatisfy { $0.route.path == .relayPort })
     }
 
-    @Test func overUDPUAProbeIsAHoldCancelOfNoRing() throws {
+    @Test(.slow) func overUDPUAProbeIsAHoldCancelOfNoRing() throws {
         var relays = Relays()
         relays.isOverKnet = false
         relays.upgrade(3, 2)

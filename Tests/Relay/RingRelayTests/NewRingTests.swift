@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import TotemWire
 import WireFormat
@@ -6,7 +7,7 @@ import WireFormat
 @testable import RingRelay
 
 /// Nodes 2 and 3 have formed a ring without node 1, which must not disturb it while it synchronises.
-@Suite struct NewRingTests {
+@Suite(.slow) struct NewRingTests {
     private static let ring = RingID(representative: 3, sequence: 8)
     private var relays = Relays()
 

@@ -11,7 +11,7 @@ import WireFormat
     private static let old = TotemRecording.all.filter { $0.generation == .corosync2 && !$0.name.contains("-rrp") }
     private static let new = TotemRecording.all.filter { $0.generation == .corosync3 }
 
-    @Test(arguments: old)
+    @Test(.slow, arguments: old)
     func packetsOfCorosync2KeepTheirFields(_ recording: TotemRecording) throws {
         var both = BothWays(nodes: try nodes(of: recording))
         var count = 0
@@ -29,7 +29,7 @@ import WireFormat
         #expect(count > 10)
     }
 
-    @Test(arguments: new)
+    @Test(.slow, arguments: new)
     func packetsOfCorosync3KeepTheirFields(_ recording: TotemRecording) throws {
         var both = BothWays(nodes: try nodes(of: recording))
         var count = 0
@@ -48,7 +48,7 @@ import WireFormat
         #expect(count > 10)
     }
 
-    @Test(arguments: old)
+    @Test(.slow, arguments: old)
     func messagesAreTheSameInBothForms(_ recording: TotemRecording) throws {
         var both = BothWays(nodes: try nodes(of: recording))
         let original = try recording.messages()

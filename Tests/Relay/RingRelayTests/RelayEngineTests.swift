@@ -1,4 +1,5 @@
 import EngineKit
+import TestSupport
 import Testing
 import WireFormat
 
@@ -8,7 +9,7 @@ import WireFormat
 @Suite struct RelayEngineTests {
     private static let nodes = Relays.nodes
 
-    @Test func anOldNodeIsSeldomGreetedAndItsRelayIsAnsweredAtOnce() throws {
+    @Test(.slow) func anOldNodeIsSeldomGreetedAndItsRelayIsAnsweredAtOnce() throws {
         var relays = Relays()
         relays.start(1)
         try relays.hearOld(1, from: 3)
@@ -20,7 +21,7 @@ import WireFormat
         #expect(relays.engines[1]?.standings[3] == .upgraded && relays.engines[3]?.standings[1] == .upgraded)
     }
 
-    @Test func aRelayThatPacketsWakeNeedsNoTimerToGreetOrToMissAnother() {
+    @Test(.slow) func aRelayThatPacketsWakeNeedsNoTimerToGreetOrToMissAnother() {
         var relays = Relays()
         relays.start(1)
         relays.start(2)
@@ -36,7 +37,7 @@ import WireFormat
         #expect(relays.engines[1]?.standings[2] == .silent)
     }
 
-    @Test func aRelayThatStoodStillConcludesNothingAhead() {
+    @Test(.slow) func aRelayThatStoodStillConcludesNothingAhead() {
         var relays = Relays()
         relays.start(1)
         relays.start(2)
@@ -46,7 +47,7 @@ import WireFormat
         #expect(relays.engines[1]?.standings[2] == .upgraded)
     }
 
-    @Test func aRelayThatFallsSilentIsNotHeldForUpgraded() {
+    @Test(.slow) func aRelayThatFallsSilentIsNotHeldForUpgraded() {
         var relays = Relays()
         relays.start(1)
         relays.start(2)
@@ -56,7 +57,7 @@ import WireFormat
         #expect(relays.engines[1]?.standings[2] == .silent)
     }
 
-    @Test func aRelayWithOtherNodesIsReportedOnceAndNotListenedTo() {
+    @Test(.slow) func aRelayWithOtherNodesIsReportedOnceAndNotListenedTo() {
         var relays = Relays()
         relays.start(1)
         relays.start(2, nodes: Array(Self.nodes.dropLast()))

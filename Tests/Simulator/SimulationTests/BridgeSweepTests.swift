@@ -1,10 +1,11 @@
 import Foundation
 import Simulation
+import TestSupport
 import Testing
 
 /// Runs seeds of the bridge without stopping at a failure. Counts the failures, and the healthy kernels that are lost
 /// (docs/internals/simulation.md#kernels-beside-a-failing-bridge).
-@Suite struct BridgeSweepTests {
+@Suite(.slow) struct BridgeSweepTests {
     private func report(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 
     @Test(arguments: BridgedFamilies.all)

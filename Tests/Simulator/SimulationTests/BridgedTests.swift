@@ -1,9 +1,10 @@
 import EngineKit
 import Sides
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct BridgedTests {
+@Suite(.slow) struct BridgedTests {
     @Test(arguments: BridgedFamilies.all)
     func theBridgeKeepsItsPromises(scenario: BridgedScenario) {
         check(scenario.checkingHealth, count: 3)

@@ -1,6 +1,7 @@
 import CmanNode
 import CmanWire
 import EngineKit
+import TestSupport
 import Testing
 import VirtualNetworking
 
@@ -23,7 +24,7 @@ import VirtualNetworking
         return script
     }
 
-    @Test func aLossThatTheControlRunDoesNotRepeatIsNotExcused() throws {
+    @Test(.slow) func aLossThatTheControlRunDoesNotRepeatIsNotExcused() throws {
         let scenario = try scenario()
         let cluster = scenario.play(seed: 1, script: rejoin(), tap: nil)
         cluster.run(for: .seconds(20))
@@ -34,7 +35,7 @@ import VirtualNetworking
     }
 
     /// The bridge is cut off while a proxy joins, and one kernel dies. That costs another only if it was the master.
-    @Test func aLossAfterAnInterruptedJoinIsExcused() throws {
+    @Test(.slow) func aLossAfterAnInterruptedJoinIsExcused() throws {
         let scenario = try scenario()
         let cluster = scenario.play(seed: 1, script: rejoin(host: 4), tap: nil)
         cluster.run(for: .seconds(20))
@@ -52,14 +53,14 @@ import VirtualNetworking
     }
 
     /// A kernel rejoins while the bridge is stopped.
-    @Test func aLossThatTheControlRunRepeatsIsExcused() throws {
+    @Test(.slow) func aLossThatTheControlRunRepeatsIsExcused() throws {
         let scenario = try scenario()
         let result = scenario.run(seed: 7, script: scenario.script(seed: 300125), tap: nil)
         #expect(result.violations.isEmpty && result.kernelLoss == .withoutBridge)
     }
 
     /// A late copy makes one kernel acknowledge an old message. Its sender then waits for a proxy that is cut off.
-    @Test func aLossAfterAStaleAcknowledgementIsExcused() throws {
+    @Test(.slow) func aLossAfterAStaleAcknowledgementIsExcused() throws {
         let scenario = try scenario()
         let begin = Instant.zero + .seconds(100)
         var script = Script<BridgedCommand>()

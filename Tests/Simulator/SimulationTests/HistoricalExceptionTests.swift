@@ -1,5 +1,6 @@
 import CmanNode
 import EngineKit
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -17,7 +18,7 @@ import Testing
         .disputedElection: ("historical-crashes", 407),
     ]
 
-    @Test(arguments: HistoricalException.allCases.filter { $0 != .countedJoiner })
+    @Test(.slow, arguments: HistoricalException.allCases.filter { $0 != .countedJoiner })
     func clustersOfOriginalsShowIt(exception: HistoricalException) throws {
         let (family, seed) = try #require(Self.seeds[exception])
         let scenario = try #require(LegacyFamilies.historicalOnly.first { $0.name == family })
@@ -49,7 +50,9 @@ import Testing
     /// A member of a RHEL 5 ring returns with its old state, and the others disallow healthy members along with it, as
     /// real daemons do (`RecordedCmanTests`). In these seeds they were proxies. The same scripts do it to native
     /// members, with no bridge at all.
-    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(seed: UInt64)
+    @Test(.slow, arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(
+        seed: UInt64
+    )
         throws
     {
         var scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-openais-0.80-everything" })
@@ -63,7 +66,7 @@ import Testing
     }
 
     /// Nothing is excused where nothing goes wrong, nor where there is no original.
-    @Test(arguments: LegacyFamilies.all + LegacyFamilies.mixed.prefix(1)) func nothingElseIsExcused(
+    @Test(.slow, arguments: LegacyFamilies.all + LegacyFamilies.mixed.prefix(1)) func nothingElseIsExcused(
         scenario: LegacyScenario
     ) {
         guard scenario.hosts.upperBound <= 8 else { return }

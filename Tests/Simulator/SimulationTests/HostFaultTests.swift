@@ -1,9 +1,10 @@
 import BridgeStandby
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct HostFaultTests {
+@Suite(.slow) struct HostFaultTests {
     @Test(arguments: [1...1, 2...3]) func faultsCostOnlyTheNodesThatTheyHit(faults: ClosedRange<Int>) {
         let scenario = HostFaultScenario(faults: faults)
         let seeds = SeedRange.seeds(of: scenario.name, count: 8)

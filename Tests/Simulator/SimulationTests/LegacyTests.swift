@@ -1,8 +1,9 @@
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct LegacyTests {
+@Suite(.slow) struct LegacyTests {
     @Test(arguments: LegacyFamilies.all)
     func programsGetWhatTheyMayRelyOn(scenario: LegacyScenario) {
         // Every node receives every packet, so the cost grows with the square of the cluster size.

@@ -1,9 +1,10 @@
 import CmanNode
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct LegacyTransitionTests {
+@Suite(.slow) struct LegacyTransitionTests {
     /// A transition among 32 members has no delay beyond what the protocol requires. The originals stall for a second.
     @Test(arguments: LegacyTransition.Kind.allCases) func aTransitionTakesWhatTheProtocolNeeds(
         _ kind: LegacyTransition.Kind

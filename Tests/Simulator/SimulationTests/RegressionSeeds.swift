@@ -1,9 +1,10 @@
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 
 /// Seeds that once exposed a bug, with its description. They always run.
-@Suite struct RegressionSeeds {
+@Suite(.slow) struct RegressionSeeds {
     private func check(_ family: String, _ seeds: [UInt64]) throws {
         let scenario = try #require(Families.all.first { $0.name == family })
         for seed in seeds {

@@ -1,7 +1,8 @@
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct RelayedTests {
+@Suite(.slow) struct RelayedTests {
     /// Old and upgraded nodes are one ring, whatever happens to them.
     @Test(arguments: RelayedFamilies.all)
     func extendedVirtualSynchronyHolds(scenario: RelayedScenario) {

@@ -1,9 +1,10 @@
 import EngineKit
 import Simulation
+import TestSupport
 import Testing
 import TotemWire
 
-@Suite struct RingTests {
+@Suite(.slow) struct RingTests {
     @Test(arguments: RingFamilies.all)
     func extendedVirtualSynchronyHolds(scenario: RingScenario) {
         // A ring of many takes as long as twenty small ones.

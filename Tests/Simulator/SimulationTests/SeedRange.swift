@@ -1,5 +1,6 @@
 import Foundation
 import Simulation
+import TestSupport
 import Testing
 
 /// How many seeds of each family a test runs. `SIMULATION_SEEDS` raises the number, `SIMULATION_SEED` picks a single
@@ -12,8 +13,8 @@ enum SeedRange {
         if let wanted = environment("SIMULATION_SCENARIO"), wanted != scenario { return [] }
         if let seed = environment("SIMULATION_SEED").flatMap({ UInt64($0) }) { return [seed] }
         let first = environment("SIMULATION_FIRST_SEED").flatMap { UInt64($0) } ?? 1
-        let wanted = environment("SIMULATION_SEEDS").flatMap { Int($0) } ?? count
-        return (0..<wanted).map { first + UInt64($0) }
+        let offsets = environment("SIMULATION_SEEDS").flatMap { Int($0) }.map { Array(0..<$0) } ?? (0..<count).sampled
+        return offsets.map { first + UInt64($0) }
     }
 }
 

@@ -1,7 +1,8 @@
 import Simulation
+import TestSupport
 import Testing
 
-@Suite struct StandbyTests {
+@Suite(.slow) struct StandbyTests {
     @Test func twoBridgesNeverCountTheSameVotes() {
         let scenario = StandbyScenario()
         var events: [Substring: Int] = [:]

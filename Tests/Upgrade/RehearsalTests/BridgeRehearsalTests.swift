@@ -8,7 +8,7 @@ import UpgradeModel
 @testable import Rehearsal
 
 /// Rehearses an upgrade from cman, with the files of `ringbridge bridge`.
-@Suite struct BridgeRehearsalTests {
+@Suite(.slow) struct BridgeRehearsalTests {
     private func rehearsal(votesOfFirst: Int = 1, nodes: [Int] = [1, 2, 3], cman: String = "<cman/>") throws
         -> UpgradeRehearsal
     {

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Rehearsal
 
 /// The page of `rehearse --html`.
-@Suite struct RehearsalPageTests {
+@Suite(.slow) struct RehearsalPageTests {
     @Test func namesStayTextAndNothingIsLoaded() throws {
         var file = RingFile()
         file.nodes[0] = file.nodes[0].replacing("node1", with: "<img_src=x>")

@@ -1,5 +1,6 @@
 import Configuration
 import Reporting
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -11,7 +12,7 @@ import UpgradeModel
         report.findings.filter { $0.finding.severity == .critical }
     }
 
-    @Test func aSoundClusterHolds() throws {
+    @Test(.slow) func aSoundClusterHolds() throws {
         let report = try RingFile().report()
         #expect(report.hasPassed, "\(report.text)")
         #expect(report.plan.steps.map(\.node) == [2, 1, 0])
@@ -28,7 +29,7 @@ import UpgradeModel
         #expect(!report.outcomes.contains { $0.isRollback && $0.step == 2 })
     }
 
-    @Test func theSameSeedIsTheSameNight() throws {
+    @Test(.slow) func theSameSeedIsTheSameNight() throws {
         let pair = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1")
         // Only the directory differs.
         let reports = try (0..<2).map { _ in try pair.report(seeds: [7]).outcomes }
@@ -36,7 +37,7 @@ import UpgradeModel
     }
 
     /// One node has more votes than all others together, so they lose quorum when it is upgraded.
-    @Test func votesThatLoseQuorumAtAStep() throws {
+    @Test(.slow) func votesThatLoseQuorumAtAStep() throws {
         let file = RingFile(nodes: RingFile.nodes(4, votesOfFirst: 4))
         let report = try file.report(seeds: [])
         let finding = try #require(Self.critical(report).first)
@@ -46,7 +47,7 @@ import UpgradeModel
     }
 
     /// `two_node` was left in place when a third node was added.
-    @Test func twoNodeInAClusterOfThree() throws {
+    @Test(.slow) func twoNodeInAClusterOfThree() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
         let finding = try #require(Self.critical(report).first)
         #expect(
@@ -56,13 +57,13 @@ import UpgradeModel
     }
 
     /// Two nodes without `two_node`: none can go on alone.
-    @Test func twoNodesWithoutTwoNode() throws {
+    @Test(.slow) func twoNodesWithoutTwoNode() throws {
         let report = try RingFile(nodes: RingFile.nodes(2)).report(seeds: [])
         let finding = try #require(Self.critical(report).first)
         #expect(finding.step == 1 && finding.node == "node2" && finding.finding.sentence.contains("two_node: 1"))
     }
 
-    @Test func aPairThatFencesEachOther() throws {
+    @Test(.slow) func aPairThatFencesEachOther() throws {
         let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1")
             .report()
         #expect(report.hasPassed, "\(report.text)")
@@ -74,7 +75,7 @@ import UpgradeModel
     }
 
     /// A timeout that suits only a quiet network.
-    @Test func aTokenTimeoutTooShortForTheNetwork() throws {
+    @Test(.slow) func aTokenTimeoutTooShortForTheNetwork() throws {
         let file = RingFile(
             totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0"
         )
@@ -98,14 +99,14 @@ import UpgradeModel
     }
 
     /// `expected_votes` is left over from a larger cluster.
-    @Test func expectedVotesOfNodesThatAreGone() throws {
+    @Test(.slow) func expectedVotesOfNodesThatAreGone() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\nexpected_votes: 5").report(seeds: [])
         let finding = try #require(Self.critical(report).first)
         #expect(finding.step == 1 && finding.cause.contains("5 votes are expected and the cluster has only 3"))
     }
 
     /// The run does not simulate a quorum device, so the verdict must come from the plan.
-    @Test(arguments: [("3", true), ("7", false)]) func aStepWithoutQuorumIsCriticalWithADevice(
+    @Test(.slow, arguments: [("3", true), ("7", false)]) func aStepWithoutQuorumIsCriticalWithADevice(
         _ expected: String,
         _ holds: Bool
     ) throws {
@@ -119,7 +120,7 @@ import UpgradeModel
     }
 
     /// Host names are not resolved.
-    @Test func hostNamesNeedNoResolver() throws {
+    @Test(.slow) func hostNamesNeedNoResolver() throws {
         let nodes = (1...3).map { "ring0_addr: rh7-\($0).invalid\nnodeid: \($0)\nname: rh7-\($0)" }
         let report = try RingFile(nodes: nodes).report(seeds: [])
         #expect(report.hasPassed && report.plan.nodes[0].oldAddress == "rh7-1.invalid", "\(report.text)")

@@ -1,4 +1,5 @@
 import Applications
+import TestSupport
 import Testing
 
 @testable import UpgradeDriver
@@ -63,7 +64,7 @@ import Testing
         }
     }
 
-    @Test(.exhaustive, arguments: [Situation.rollbackWithoutHook, .rollbackOfFailedUpdate])
+    @Test(.slow, arguments: [Situation.rollbackWithoutHook, .rollbackOfFailedUpdate])
     func aCancelledRollbackSurvivesAKilledDriver(_ situation: Situation) throws {
         for moment in 1...20 {
             let admin = try situation.reach().0

@@ -1,4 +1,5 @@
 import CmanTools
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -16,10 +17,9 @@ import UpgradeModel
 
     // MARK: GFS2
 
-    /// The driver dies at every fifth step. All steps take a minute.
-    @Test(.exhaustive, arguments: [false, true], [nil] + DualPrimaryDisks.Start.allCases)
+    @Test(.slow, arguments: [false, true], [nil] + DualPrimaryDisks.Start.allCases)
     func gfs2IsNeverOnBothSides(rollsBack: Bool, replicas: DualPrimaryDisks.Start?) throws {
-        for life in stride(from: 0, to: Int.max, by: 5) {
+        for life in (0...).lazilySampled {
             let cluster = TwoSidedCluster(.cutover, size: 2)
             let disks = SharedDisks(cluster, replicas: replicas)
             cluster.life = life

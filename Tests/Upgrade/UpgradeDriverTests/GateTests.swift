@@ -1,4 +1,5 @@
 import Applications
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -69,7 +70,7 @@ import UpgradeModel
         admin.cluster.listener = { if $0.event != .waiting, $0.event != .outage { note($0) } }
     }
 
-    @Test(.exhaustive, arguments: Course.allCases, [Fault.fails, .timesOut, .goesMissing])
+    @Test(.slow, arguments: Course.allCases, [Fault.fails, .timesOut, .goesMissing])
     func aGateStaysClosedWhenOneCheck(_ course: Course, _ fault: Fault) throws {
         var previous: DriverEvent?
         for (moment, gate) in try course.openings() {

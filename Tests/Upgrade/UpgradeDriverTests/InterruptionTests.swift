@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 import UpgradeDriver
 
 /// Every moment of an upgrade, with each thing that can happen then.
-@Suite(.exhaustive) struct InterruptionTests {
+@Suite(.slow) struct InterruptionTests {
     private static let shapes: [(UpgradePlan.Method, UInt32)] = [
         (.relay, 2), (.relay, 3), (.rolling, 2), (.rolling, 3),
     ]
@@ -55,7 +56,7 @@ import UpgradeDriver
     {
         let leaving: Set<Check> = [.clusterHealthy, .filesUnchanged, .quorumMargin, .storage, .takeover, .application]
         let trial: Set<Check> = [.consent, .scheduler, .agents, .servicesSurvive, .applicationInStandby]
-        for moment in (1...).sampled {
+        for moment in (1...).lazilySampled {
             var admin = Administrator(method, size: 2)
             let cluster = admin.cluster
             cluster.hooks = Set(Hook.allCases)

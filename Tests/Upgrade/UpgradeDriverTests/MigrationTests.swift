@@ -1,4 +1,5 @@
 import CmanTools
+import TestSupport
 import Testing
 
 @testable import UpgradeDriver
@@ -37,9 +38,9 @@ import Testing
     }
 
     /// The driver dies before each entry and each change in turn, and the old nodes then reboot.
-    @Test(.exhaustive, arguments: shapes, [false, true])
+    @Test(.slow, arguments: shapes, [false, true])
     func survivesAKillAnywhere(_ shape: (UpgradePlan.Method, Int), rollsBack: Bool) throws {
-        for life in lives(shape.0).sampled {
+        for life in lives(shape.0).lazilySampled {
             let cluster = TwoSidedCluster(shape.0, size: shape.1)
             cluster.life = life
             for _ in 0..<2 { _ = try? cluster.driver().apply() }
@@ -55,10 +56,10 @@ import Testing
         }
     }
 
-    @Test(.exhaustive, arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int)
+    @Test(.slow, arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int)
         throws
     {
-        for life in lives(method).sampled {
+        for life in lives(method).lazilySampled {
             let cluster = try afterFirstNode(method, size: size)
             _ = try cluster.driver().apply()
             cluster.life = life

@@ -1,5 +1,6 @@
 import CmanTools
 import Foundation
+import TestSupport
 import Testing
 
 @testable import UpgradeDriver
@@ -93,7 +94,7 @@ import Testing
     }
 
     /// The driver is killed at each moment in turn. The dry run then has to foresee the rest.
-    @Test(arguments: UpgradePlan.Method.allCases.filter { !$0.leavesCman }) func aRunDoesWhatItsDryRunSays(
+    @Test(.slow, arguments: UpgradePlan.Method.allCases.filter { !$0.leavesCman }) func aRunDoesWhatItsDryRunSays(
         _ method: UpgradePlan.Method
     ) throws {
         for moment in 1... {

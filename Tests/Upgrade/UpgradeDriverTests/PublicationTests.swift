@@ -1,4 +1,5 @@
 import CmanTools
+import TestSupport
 import Testing
 
 @testable import UpgradeDriver
@@ -57,7 +58,7 @@ import Testing
     }
 
     /// The driver dies at each moment of each publication, and then one old node reboots.
-    @Test(.exhaustive, arguments: shapes)
+    @Test(.slow, arguments: shapes)
     func theNextApplyRepairsAnyInterruption(_ method: UpgradePlan.Method, _ generation: CmanGeneration, size: Int)
         throws
     {

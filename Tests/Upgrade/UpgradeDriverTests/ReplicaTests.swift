@@ -1,5 +1,6 @@
 import Applications
 import Reporting
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -10,7 +11,9 @@ import UpgradeModel
 @Suite struct ReplicaTests {
     private static let kinds: [ApplicationKind] = [.pgsqlms, .drbd, .pgsql, .sapHANA, .db2]
 
-    @Test(arguments: kinds, [2, 3] as [UInt32]) func thePrimaryMovesOnce(_ kind: ApplicationKind, size: UInt32) throws {
+    @Test(.slow, arguments: kinds, [2, 3] as [UInt32]) func thePrimaryMovesOnce(_ kind: ApplicationKind, size: UInt32)
+        throws
+    {
         for method in [UpgradePlan.Method.rolling, .relay] {
             let admin = Administrator(method, size: size, replicating: kind)
             // Longer than the timeout of a gate.
@@ -33,7 +36,7 @@ import UpgradeModel
         #expect(try admin.apply().withoutRedundancy.map { $0.seconds > 1300 && $0.end != nil } == [true])
     }
 
-    @Test(arguments: kinds, ["node2", "node1", "node3"]) func aBrokenReplicaStopsTheRun(
+    @Test(.slow, arguments: kinds, ["node2", "node1", "node3"]) func aBrokenReplicaStopsTheRun(
         _ kind: ApplicationKind,
         node: String
     )
@@ -149,9 +152,9 @@ import UpgradeModel
         admin.expectRestored(isUpgraded: true)
     }
 
-    @Test(.exhaustive, arguments: [ApplicationKind.pgsqlms, .sapHANA], [false, true])
+    @Test(.slow, arguments: [ApplicationKind.pgsqlms, .sapHANA], [false, true])
     func noBanOutlivesAKilledDriver(_ kind: ApplicationKind, rollsBack: Bool) throws {
-        for moment in (1...).sampled {
+        for moment in (1...).lazilySampled {
             var admin = Administrator(.rolling, size: 2, replicating: kind)
             admin.plan.system = nil
             try admin.planFailback()

@@ -1,4 +1,5 @@
 import Applications
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -32,7 +33,7 @@ import UpgradeModel
         #expect(cluster.settings.keys.allSatisfy { $0.constraintID == nil }, comment)
     }
 
-    @Test(arguments: cases, [2, 3] as [UInt32])
+    @Test(.slow, arguments: cases, [2, 3] as [UInt32])
     func theLastGoodNodeGetsTheServiceBack(_ harm: (ApplicationKind?, ModelUpdate.Defect), size: UInt32) throws {
         for rollsBack in [false, true] {
             let admin = administrator(harm.0, harm.1, size: size)
@@ -49,7 +50,7 @@ import UpgradeModel
         }
     }
 
-    @Test(.exhaustive, arguments: cases) func aKilledRetreatResumes(
+    @Test(.slow, arguments: cases) func aKilledRetreatResumes(
         _ kind: ApplicationKind?,
         _ defect: ModelUpdate.Defect
     ) throws {

@@ -9,7 +9,9 @@ package struct LogicalVolume: Hashable {
     var wholeGroup: LogicalVolume { LogicalVolume(group: group) }
 
     /// Whether `device` is a label, a UUID or a link, which may stand for any volume.
-    package static func mayHide(behind device: String) -> Bool { !device.hasPrefix("/") || device.hasPrefix("/dev/disk/") }
+    package static func mayHide(behind device: String) -> Bool {
+        !device.hasPrefix("/") || device.hasPrefix("/dev/disk/")
+    }
 }
 
 extension LogicalVolume {

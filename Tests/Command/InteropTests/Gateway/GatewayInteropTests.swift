@@ -3,7 +3,7 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-@Suite(Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+@Suite(.slow, Lanes(2), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct GatewayInteropTests {
     private typealias Clients = [[(client: CPGClient, process: TestProcess)]]
 

@@ -350,9 +350,9 @@ enum RingProcedure: String, Sendable, CaseIterable {
 }
 
 extension RingScenario {
-    /// The scenarios of CI: every step, with real daemons and ours, with ours as the lowest id and as another, over
+    /// Every step, with real daemons and ours, with ours as the lowest id and as another, over
     /// every transport.
-    static let inCI: [RingScenario] = [
+    static let usual: [RingScenario] = [
         //           procedure      nodes    network
         RingScenario(.everything, "rcc", .udpu),
         RingScenario(.everything, "ccr", .udp),
