@@ -1,0 +1,1 @@
+"""The gate of a release, which runs all that CI only samples."""
