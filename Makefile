@@ -140,7 +140,7 @@ test-programs: build-tests
 
 # The judges, and the files of earlier releases.
 test-records: build-tests
-	python3 -m unittest discover -s lab/tests -t .
+	RINGBRIDGE_SAMPLE=$(SAMPLE) python3 -m unittest discover -s lab/tests -t .
 
 setup-interop:
 	@scripts/setup interop

@@ -18,6 +18,13 @@ from lab.releases.workstation import build_stand_in, workstation
 PROGRAM = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
 LANES = 32
 """A driver mostly sleeps, for half a second at each gate."""
+SAMPLE_PARTS = 11
+"""As in Tests/Core/TestSupport/TestSample.swift."""
+
+
+def sampled(cases):
+    sample = os.environ.get("RINGBRIDGE_SAMPLE") or "all"
+    return cases if sample == "all" else cases[int(sample) % SAMPLE_PARTS :: SAMPLE_PARTS]
 
 
 def point(name):
@@ -35,8 +42,8 @@ class ReleasedUpgrades(unittest.TestCase):
         return transcripts.differences(point, course, transcripts.stored(point)[course], PROGRAM, self.stand_in)
 
     def test_every_point_is_resumed_and_rolled_back_as_by_its_release(self):
-        jobs = [(point, course) for point in all_points() for course in transcripts.courses(point)]
-        self.assertTrue(jobs)
+        jobs = sampled([(point, course) for point in all_points() for course in transcripts.courses(point)])
+        self.assertEqual({point.release for point, _ in jobs}, {point.release for point in all_points()})
         with ThreadPoolExecutor(LANES) as pool:
             results = [pool.submit(self.differences, *job) for job in jobs]
         for (point, course), result in zip(jobs, results, strict=True):
