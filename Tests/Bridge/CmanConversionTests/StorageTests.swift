@@ -33,6 +33,8 @@ import Testing
         #expect(try CIBElements(sample.converted()).attributes("id", of: "clone").contains("gfs2-www-clone"))
         sample.request.storage.mounts = HostStorage.mounts(in: "/dev/sdc /backup gfs2 lockproto=lock_nolock,ro")
         #expect(sample.refusal().contains("GFS2 at /backup does not use lock_dlm"))
+        sample.request.storage.mounts = HostStorage.mounts(in: "/dev/sdb /www gfs2 noauto,lock_nolock")
+        #expect(sample.refusal().contains("with lock_nolock in /etc/fstab, GFS2 at /www"))
     }
 
     @Test func whatTheNodesSetUpAtBootMovesWithAllServices() throws {

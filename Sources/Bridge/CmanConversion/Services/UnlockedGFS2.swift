@@ -5,9 +5,10 @@ package enum UnlockedGFS2 {
     package static let remedy =
         "give it \(sharedProtocol), a lock table and a journal for each node, or move its data to an <fs> with ext4 or XFS"
 
-    static func isChosen(byOptions options: String) -> Bool {
-        options.split { $0 == "," || $0.isWhitespace }.contains {
-            $0.hasPrefix("lockproto=") && $0 != "lockproto=\(sharedProtocol)"
+    /// The mount option that turns the DLM off, if any.
+    static func option(among options: String) -> String? {
+        options.split { $0 == "," || $0.isWhitespace }.map(String.init).first {
+            $0 == "lock_nolock" || $0.hasPrefix("lockproto=") && $0 != "lockproto=\(sharedProtocol)"
         }
     }
 }

@@ -236,8 +236,13 @@ struct StorageTranslation {
         {
             log.refuse(line, "\(directory) is the mount point of two devices", remedy: "name its device in one way")
         }
-        if UnlockedGFS2.isChosen(byOptions: agent.parameters["options", default: ""]) {
-            log.refuse(line, "GFS2 at \(directory) \(UnlockedGFS2.problem)", remedy: UnlockedGFS2.remedy)
+        // An entry with noauto gets no clone of its own, but still shows how the file system is used.
+        let entries = host.mounts.filter { $0.directory == directory || $0.device == device }
+        let inTable = UnlockedGFS2.option(among: entries.flatMap(\.options).joined(separator: ","))
+        let own = UnlockedGFS2.option(among: agent.parameters["options", default: ""])
+        if let cause = inTable.map({ "\($0) in /etc/fstab" }) ?? own {
+            let problem = "with \(cause), GFS2 at \(directory) \(UnlockedGFS2.problem)"
+            log.refuse(line, problem, remedy: UnlockedGFS2.remedy)
         }
         if mounts.isEmpty { notes.unknownLockProtocol() }
         if device.hasPrefix("/dev/drbd"), replicas.isEmpty, dualPrimaries.isEmpty, !host.isMeasured {
