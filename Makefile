@@ -21,7 +21,8 @@ ALL_SUITES := $(call suites_of,$(wildcard Tests/*/*Tests))
 # These run programs with real timers.
 TIMED_SUITES := Compatibility Interop Laboratory Program
 # These would add much to the time that plain `make test` compiles, and their parts have other suites.
-COSTLY_SUITES := ClusterServices Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway WiresharkPlugin
+COSTLY_SUITES := ClusterServices Compat Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway RingRelay \
+	WiresharkPlugin
 QUICK_SUITES := $(filter-out $(TIMED_SUITES) $(COSTLY_SUITES),$(ALL_SUITES))
 # Those of which plain `make test` leaves anything out (Tests/Core/TestSupport/TestSample.swift).
 LONG_SUITES = $(sort $(TIMED_SUITES) $(COSTLY_SUITES) \
@@ -38,6 +39,9 @@ SAMPLE ?= all
 # Unlike --build-tests, this builds only what the suites import.
 BUILD_SUITES = swift build $(DEBUG) --disable-xctest --product ringbridgePackageTests
 RUN_SUITES := swift test --skip-build --disable-xctest
+# `swift test` succeeds with a filter that matches nothing.
+NEEDS_MATCH := 2>&1 | awk '{ print; fflush() } /Test run with 0 tests/ { none = 1 } \
+	END { if (none) print "no test matches TESTS"; exit none }'
 RUN_TESTS = env RINGBRIDGE_SAMPLE=$(SAMPLE) $(RUN_SUITES) --scratch-path .build-test
 
 .PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
@@ -112,7 +116,7 @@ endif
 ifneq ($(FULL),)
 test: build-tests
 	$(if $(PART)$(SUITES),$(error FULL=1 builds all parts and suites; choose tests with TESTS=PATTERN))
-	$(RUN_TESTS) --filter '$(or $(TESTS),$(call tests_of,$(QUICK_SUITES)))'
+	$(RUN_TESTS) --filter '$(or $(TESTS),$(call tests_of,$(QUICK_SUITES)))' $(NEEDS_MATCH)
 else
 test: OF_PART = $(if $(PART),$(filter-out $(TIMED_SUITES),$(call suites_of,$(shell find Tests -ipath 'Tests/$(PART)/*' -prune))))
 test: CHOSEN = $(or $(call list,$(SUITES)),$(OF_PART),$(QUICK_SUITES))
@@ -121,7 +125,7 @@ test:
 	$(if $(filter-out $(ALL_SUITES),$(CHOSEN)),$(error SUITES must be among: $(ALL_SUITES)))
 	@scripts/setup test
 	@RINGBRIDGE_SUITES='$(CHOSEN)' $(BUILD_SUITES) $(QUIET)
-	$(if $(SUITES),RINGBRIDGE_SAMPLE=$(SAMPLE) )$(RUN_SUITES) $(if $(TESTS),--filter '$(TESTS)')
+	$(if $(SUITES),RINGBRIDGE_SAMPLE=$(SAMPLE) )$(RUN_SUITES) $(if $(TESTS),--filter '$(TESTS)' $(NEEDS_MATCH))
 endif
 
 .PHONY: test-untimed test-timed test-programs test-records

@@ -77,7 +77,7 @@ def _seeds() -> Iterator[Stage]:
 
 
 def _further_builds() -> Iterator[Stage]:
-    # The first of these mostly compiles.
+    # This one mostly compiles.
     yield Stage("fuzz-build", "make fuzz MINUTES=0")
     yield Stage("fuzz", "make fuzz")
     for kind in ("address", "thread"):

@@ -46,6 +46,6 @@ extension Sequence {
 extension Trait where Self == ConditionTrait {
     /// For a test that needs real timers or root, or more than about a second without the optimiser.
     package static var slow: Self {
-        .disabled(if: TestSample.current == .quick, "slow: set RINGBRIDGE_SAMPLE=all, or use `make test TESTS=NAME`")
+        .disabled(if: TestSample.current == .quick, "slow: set RINGBRIDGE_SAMPLE=all, or use `make test SUITES=NAME`")
     }
 }
