@@ -59,7 +59,9 @@ def _named_cases() -> Iterator[Stage]:
     compare = 'test-comparison OPTIONS="--runs 1 --output $OUTPUT"'
     yield from _slices("comparison", compare, (case.name for case in comparison.cases()), 6)
     yield Stage("playbook", PREPARE + "scripts/setup playbook && python3 -m lab.playbook")
-    yield Stage("schedulers", PREPARE + "python3 -m lab.schedulers Tests/Upgrade/PacemakerPreflightTests/Cases")
+    yield Stage(
+        "schedulers", PREPARE + 'python3 -m lab.schedulers --count 100 "$RINGBRIDGE_CIBS"', needs="RINGBRIDGE_CIBS"
+    )
     for case, point in (("relay", 4), ("bridge", 3)):
         command = 'dpkg-deb -x "$RINGBRIDGE_RELEASE" "$OUTPUT" && '
         command += f'python3 -m lab.releases "$OUTPUT/usr/bin/ringbridge" {case} hand-over {point}'
@@ -73,7 +75,11 @@ def _seeds() -> Iterator[Stage]:
     yield Stage("crossing", episodes + ' && python3 -m lab.bridged.captures "$OUTPUT"/faulty-*/')
     outages = ("lab.outages --seeds 1..10 --output", "lab.outages.judge", "lab.outages.judge.cuts")
     yield Stage("outages", PREPARE + " && ".join(f'python3 -m {program} "$OUTPUT"' for program in outages))
-    yield Stage("quorum", PREPARE + 'python3 -m lab.quorum --seeds 1..12 --output "$OUTPUT/table.ndjson"')
+    yield Stage(
+        "quorum",
+        PREPARE + 'python3 -m lab.quorum --seeds 1..12 --output "$OUTPUT/table.ndjson"',
+        needs="RINGBRIDGE_DAEMON",
+    )
 
 
 def _further_builds() -> Iterator[Stage]:
