@@ -2,6 +2,7 @@
 
 import argparse
 import fcntl
+import os
 import signal
 import subprocess
 import sys
@@ -18,6 +19,10 @@ def _git(*words: str) -> str:
     return subprocess.check_output(["git", *words], cwd=REPOSITORY, text=True).strip()
 
 
+def _commit() -> str:
+    return _git("rev-parse", "--short=12", "HEAD")
+
+
 def main() -> int:
     """Returns 0 if the chosen stages have passed, and 1 if one has failed or was not checked."""
     parser = argparse.ArgumentParser(prog="python3 -m lab.release_check", description=__doc__)
@@ -29,8 +34,8 @@ def main() -> int:
         if not any(fnmatch(stage.name, pattern) for stage in stages):
             parser.error(f"no stage matches {pattern}; `make release-check OPTIONS=--list` names them")
     chosen = [stage for stage in stages if any(fnmatch(stage.name, pattern) for pattern in options.patterns)]
-    commit = _git("rev-parse", "--short=12", "HEAD")
-    runner = Runner(RESULTS / commit)
+    commit = _commit()
+    runner = Runner(RESULTS / commit, lambda: _commit() == commit and not _git("status", "--porcelain"))
     if options.list:
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         for stage in chosen:
@@ -38,6 +43,8 @@ def main() -> int:
         return 0
     if _git("status", "--porcelain"):
         parser.error("results count for a commit, but this checkout has changes: commit or stash them")
+    if os.geteuid() != 0:
+        parser.error("run it as root: otherwise missing tools are not installed, and their tests are skipped")
     RESULTS.mkdir(parents=True, exist_ok=True)
     with (RESULTS / "lock").open("w") as lock:
         try:

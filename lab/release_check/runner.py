@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from enum import StrEnum
 from pathlib import Path
 
@@ -29,8 +29,9 @@ class Outcome(StrEnum):
 
 
 class Runner:
-    def __init__(self, directory: Path) -> None:
-        """`directory` belongs to one commit."""
+    def __init__(self, directory: Path, is_unchanged: Callable[[], bool]) -> None:
+        """`directory` belongs to one commit, and `is_unchanged` tells whether the checkout is still exactly that."""
+        self._is_unchanged = is_unchanged
         self._directory = directory
 
     def has_passed(self, stage: Stage) -> bool:
@@ -42,6 +43,9 @@ class Runner:
             if self.has_passed(stage):
                 continue
             outcome, detail = self._attempt(stage)
+            if not self._is_unchanged():
+                print(f"release-check: the checkout has changed, so {stage.name} does not count; use a separate clone")
+                return False
             if outcome is Outcome.PASSED:
                 self._mark(stage).write_text(f"{detail}\n")
             print(f"release-check: {stage.name} {outcome}: {detail}", flush=True)

@@ -108,7 +108,13 @@ class RunnerTests(unittest.TestCase):
         self.output = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
 
     def passes(self, *stages):
-        return Runner(self.directory).run(stages)
+        return Runner(self.directory, lambda: not (self.directory / "edit").exists()).run(stages)
+
+    def test_a_stage_does_not_count_after_an_edit_of_the_checkout(self):
+        edit = self.directory / "edit"
+        self.assertFalse(self.passes(Stage("a", f"touch {edit}")))
+        edit.unlink()
+        self.assertFalse(self.passes(Stage("a", "false")))
 
     def test_only_what_has_not_passed_runs_again(self):
         calls = self.directory / "calls"

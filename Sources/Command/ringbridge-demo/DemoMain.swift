@@ -5,7 +5,7 @@ import DemoCluster
 import Glibc
 import NodeProgram
 
-/// The program of `make demo`: the bridge's part of `ringbridge demo`, without the modules that this part does not need.
+/// The program of `make demo`: the bridge's part of `ringbridge demo`, with only the modules that it needs.
 @main enum DemoMain {
     private static let usage = "usage: ringbridge-demo CAPTURE KEY [--verbose]; `make demo` passes a shipped capture"
     private static let unusableInput: Int32 = 2

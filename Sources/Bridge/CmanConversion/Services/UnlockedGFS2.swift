@@ -3,7 +3,8 @@ package enum UnlockedGFS2 {
     package static let sharedProtocol = "lock_dlm"
     package static let problem = "does not use \(sharedProtocol), so mounting it on all nodes would destroy it"
     package static let remedy =
-        "give it \(sharedProtocol), a lock table and a journal for each node, or move its data to an <fs> with ext4 or XFS"
+        "give it \(sharedProtocol), a lock table and a journal for each node, "
+        + "or move its data to an <fs> with ext4 or XFS"
 
     /// The mount option that turns the DLM off, if any.
     static func option(among options: String) -> String? {
