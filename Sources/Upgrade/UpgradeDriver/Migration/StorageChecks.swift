@@ -21,7 +21,7 @@ struct StorageChecks {
     /// Pacemaker's stop succeeds although a container or a lazy unmount keeps the file system in the kernel.
     func mountsOnNewNodes() -> [Obstacle] {
         ask(StorageProbe.mounts, on: state.newNodes.map(\.name)) { condition, holds in
-            let remedy = "end the processes that `grep -l gfs2 /proc/*/mounts` lists, or reboot the node"
+            let remedy = "unmount it, or stop the container or process that holds it, until /sys/fs/gfs2 is empty"
             return holds ? [Obstacle(.resource, "still \(condition): \(remedy)").lasting(HandoverChecks.lag)] : []
         }
     }
