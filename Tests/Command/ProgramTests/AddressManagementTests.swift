@@ -124,9 +124,10 @@ import Testing
         }
         #expect(try link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
         // A restart of the network takes away what it does not know.
-        try link.bridge.ip("addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
+        // The bridge restores it within a second, which a busy test can miss, so the removal is repeated.
         try Self.wait("the loss is told") {
-            (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == true
+            _ = try? link.bridge.ip("addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
+            return (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == true
         }
         try Self.wait("the address is back") { try link.bridge.ip("addr", "show", "eth0").contains(totem(101)) }
         try Self.wait("nothing is wrong with it") {
