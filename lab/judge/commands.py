@@ -38,8 +38,11 @@ def differences(logs: Event, systemctl: list[Event]) -> Iterator[str]:
         for step in logs["steps"]
         for command in step["commands"]
     ]
+    # Whichever gate is waiting renews and lifts the ban of a returning copy.
+    unordered = {command["command"] for command in listed if "-stale-on-" in command["command"]}
     for place in [None, *logs["nodes"]]:
         commands = [record["command"] for record in changes if record.get("node") == place]
+        commands = [command for command in commands if command not in unordered]
         ran = [
             MOVED.sub('<resource_ref id="RESOURCE"/>', command)
             for command, previous in zip(commands, ["", *commands], strict=False)

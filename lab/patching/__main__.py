@@ -14,9 +14,11 @@ from lab.patching.harm import cases as harms
 from lab.patching.harm.cases import Harm
 from lab.patching.run import Trial
 from lab.patching.strikes import cases as strikes
+from lab.patching.strikes import standby
 from lab.patching.strikes.cases import Strike
 
-CASES: dict[str, Case | Harm | Strike] = {**cases.CASES, **harms.CASES, **strikes.CASES}
+AnyCase = Case | Harm | Strike | standby.Crash
+CASES: dict[str, AnyCase] = {**cases.CASES, **harms.CASES, **strikes.CASES, **standby.CASES}
 
 
 def _options() -> argparse.Namespace:
@@ -37,7 +39,7 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _jobs(options: argparse.Namespace) -> list[Job[Case | Harm | Strike]]:
+def _jobs(options: argparse.Namespace) -> list[Job[AnyCase]]:
     if options.seeds:
         return campaign.jobs_of({f"seed-{seed}": harms.draw(seed) for seed in options.seeds})
     if options.strikes:
@@ -45,11 +47,11 @@ def _jobs(options: argparse.Namespace) -> list[Job[Case | Harm | Strike]]:
     return campaign.jobs_of(options.cases)
 
 
-def _repetition(job: Job[Case | Harm | Strike], _: Result) -> str:
+def _repetition(job: Job[AnyCase], _: Result) -> str:
     return f"python3 -m lab.patching {job.name.replace('seed-', '--seeds ').replace('strike-', '--strikes ')}"
 
 
-def _conduct(options: argparse.Namespace, jobs: list[Job[Case | Harm | Strike]]) -> dict[str, Result]:
+def _conduct(options: argparse.Namespace, jobs: list[Job[AnyCase]]) -> dict[str, Result]:
     output: Path = options.output.resolve()
     with campaign.claim(output) as scratch:
         # A user other than root starts the program from there.

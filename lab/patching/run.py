@@ -24,6 +24,7 @@ from lab.patching.harm.cases import Harm
 from lab.patching.packages import Package
 from lab.patching.site import PatchedSite, must_run
 from lab.patching.strikes import run as strikes
+from lab.patching.strikes import standby
 from lab.patching.strikes.cases import Strike
 
 HOOKS = REPOSITORY / "packaging/hooks"
@@ -134,8 +135,10 @@ class Trial:
     """Whether the hooks come from packaging/hooks/patch, instead of from the program."""
     keeps_everything: bool
 
-    def conduct(self, case: Case | Harm | Strike, _: Stack, directory: Path) -> Result:
+    def conduct(self, case: Case | Harm | Strike | standby.Crash, _: Stack, directory: Path) -> Result:
         """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
+        if isinstance(case, standby.Crash):
+            return standby.conduct(case, self.installation, directory, self.keeps_everything)
         if isinstance(case, Strike):
             return strikes.conduct(case, self.installation, directory, self.keeps_everything)
         if isinstance(case, Harm):

@@ -31,6 +31,8 @@ package protocol Application: Sendable {
     func scoringCommand(for resource: String) -> [String]?
     /// Lets the copy on `node` be promoted, although the agent has marked it as stale.
     func promotionCommand(for resource: String, on node: String) -> [String]?
+    /// Marks the copy on `node` as stale, in a way that the agent undoes once the copy replicates again.
+    func staleCommand(for resource: String, on node: String) -> [String]?
     /// When commits can wait although there is a primary.
     func commitPause(of service: ReplicatedService) -> CommitPause?
     /// The step that the administrator must take before the stopped copy on `host` can start.
@@ -53,6 +55,7 @@ extension Application {
     package func lateCandidates(of service: ReplicatedService) -> [String] { [] }
     package func scoringCommand(for resource: String) -> [String]? { nil }
     package func promotionCommand(for resource: String, on node: String) -> [String]? { nil }
+    package func staleCommand(for resource: String, on node: String) -> [String]? { nil }
     package func commitPause(of service: ReplicatedService) -> CommitPause? { nil }
     package func manualStep(for service: ReplicatedService, on host: ApplicationHost) -> ManualStep? { nil }
     package func findings(for service: ReplicatedService) -> [Finding] { [] }

@@ -51,7 +51,7 @@ enum CIBTools {
             case .property: "crm_config"
             case .standby: "nodes"
             case .parameter, .meta: "resources"
-            case .location, .preference: "constraints"
+            case .location, .preference, .staleCopy: "constraints"
             }
         return value(of: setting, in: try CIBElement(try query(scope: scope)))
     }
@@ -63,7 +63,7 @@ enum CIBTools {
             section.first { $0.name == "node" && $0["uname"] == node }?.value(of: "standby", in: "instance_attributes")
         case .parameter(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "instance_attributes")
         case .meta(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "meta_attributes")
-        case .location, .preference:
+        case .location, .preference, .staleCopy:
             section.first { $0.name == "rsc_location" && $0["id"] == setting.constraintID }.map { location in
                 let end = location.descendants("date_expression").first?["end"]
                 return location["score"] ?? CIBChange.expiryPrefix + (end ?? "")
@@ -73,7 +73,7 @@ enum CIBTools {
 
     /// The ban outlasts a demotion and a promotion that both take as long as they may.
     static func setExpiring(_ change: CIBChange) throws {
-        guard case .location(let resource, _, _) = change.setting else { return }
+        guard let resource = change.setting.placement?.resource else { return }
         let margin = 60.0
         let catalog = try ResourceCatalog(cib: query(scope: "configuration"))
         let timeouts = (catalog.members[resource] ?? [resource]).compactMap { catalog.primitives[$0]?.timeout }

@@ -131,7 +131,7 @@ import UpgradeModel
         ]
         #expect(
             Set(Check.allCases).subtracting(covered).subtracting(ofMigration) == [
-                .disconnected, .caughtUp, .lostNode, .follow, .alone, .fencing, .ports,
+                .disconnected, .caughtUp, .lostNode, .follow, .alone, .fencing, .ports, .bundlePromotion,
             ]
         )
     }

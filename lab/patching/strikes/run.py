@@ -91,10 +91,10 @@ def _attempt(strike: Strike, installation: Installation, directory: Path) -> Res
         has_given_up_writes = "To give up all writes" in result.get("remedy", "")
         if advised and "repeat the command" in result.get("remedy", "").lower():
             administrator.result = administrator.call(f"apply {PLAN} --timeout 120")[1]
-        _await_return(site, striker.victim)
+        await_return(site, striker.victim)
         if strike.fault is not Fault.PORT:
             # The node looks sound again, and the driver must remember.
-            _clean_up(site)
+            clean_up(site)
             administrator.result = administrator.call(f"apply {PLAN} --timeout 30")[1]
         updated = administrator.updated
         site.record_rows()
@@ -130,7 +130,7 @@ def _go_on(ending: Ending, administrator: Administrator, site: Site, victim: int
     node = site.servers[victim]
     while node.repairs:
         node.repairs.pop()()
-    _clean_up(site)
+    clean_up(site)
     done = []
     if line := administrator.advice("--abandon-retreat"):
         status, administrator.result = administrator.call(line)
@@ -141,7 +141,7 @@ def _go_on(ending: Ending, administrator: Administrator, site: Site, victim: int
     return done
 
 
-def _await_return(site: Site, victim: int) -> None:
+def await_return(site: Site, victim: int) -> None:
     """The update may have left the cluster stack disabled at boot."""
     site.await_boots()
     node = site.servers[victim]
@@ -149,7 +149,7 @@ def _await_return(site: Site, victim: int) -> None:
     wait_until(lambda: f'name="node{victim}" id="{victim}" online="true"' in site.servers[1].crm_mon(), TIMEOUT, 2)
 
 
-def _clean_up(site: Site) -> None:
+def clean_up(site: Site) -> None:
     for option in ("--wait", "--cleanup", "--wait"):
         site.servers[1].host.run("crm_resource", option, timeout=TIMEOUT)
 

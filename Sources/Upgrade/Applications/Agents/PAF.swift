@@ -31,6 +31,12 @@ struct PAF: Application {
         return attributeCommand("master-\(resource)", "\(primaryScore)", on: node, isPermanent: true)
     }
 
+    /// What the primary's next monitor would do (line 809). It raises the score once the standby has connected.
+    func staleCommand(for resource: String, on node: String) -> [String]? {
+        let absentScore = -1000
+        return attributeCommand("master-\(resource)", "\(absentScore)", on: node, isPermanent: true)
+    }
+
     func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer {
         try withServer(of: service) { try $0.ask(about: service, on: host) }
     }

@@ -78,6 +78,8 @@ package final class Driver {
     var sightings: [String: String] = [:]
     /// The same just before their Pacemaker started, for a node that is lost before it has joined.
     var bootsBeforeJoin: [String: String] = [:]
+    /// When this run last set the ban of each returning copy.
+    var banTimes: [ReturningCopy: Double] = [:]
     /// The result of a retreat during a hook. It ends the run once the visited node is back.
     var deferredOutcome: DriverOutcome?
     /// False for `plan`, `status` and the dry run, which write nothing.
@@ -254,6 +256,11 @@ package final class Driver {
         guard !promoted.isEmpty else { return }
         var entry = JournalEntry(time: site.now, step: .remember, state: .done, node: progress.visit?.node)
         entry.promoted = promoted
+        try remember(entry)
+    }
+
+    /// Journals an observation, which is no step to report.
+    func remember(_ entry: JournalEntry) throws {
         try site.record(entry)
         progress.add(entry)
     }

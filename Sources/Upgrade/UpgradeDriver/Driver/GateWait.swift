@@ -43,6 +43,11 @@ struct GateWait {
             driver.yieldToMove(from: gate.node)
             let snapshot = driver.surveyCluster()
             try driver.recordPromotions(in: snapshot)
+            if try driver.tendReturningCopies(on: snapshot) {
+                // Pacemaker may react to the end of a ban.
+                driver.sleep(Self.pollInterval.lowerBound)
+                continue
+            }
             let harm = !retreats ? [] : driver.hasSeenHealth ? snapshot.harm : snapshot.lostNodes
             guard harm.isEmpty else { throw driver.failure(at: gate.name, gate.node, harm, on: snapshot) }
             guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {

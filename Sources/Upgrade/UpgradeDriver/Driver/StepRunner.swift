@@ -153,7 +153,9 @@ extension Driver {
             try send(.set(change), to: [cibNode()])
             movingDC = observed().dc?.name
         case .restore(let setting):
-            if let original = progress.original(of: setting) { try send(.set(original), to: [cibNode()]) }
+            guard let original = progress.original(of: setting) else { return }
+            try guardCopies(stoppedBy: setting, on: observed(), through: cibNode())
+            try send(.set(original), to: [cibNode()])
         case .moveServices: try moveServices(in: step, on: observed())
         case .loosenConstraints(let settings): try loosen(settings, in: step, on: observed())
         case .removeConstraints(let settings):

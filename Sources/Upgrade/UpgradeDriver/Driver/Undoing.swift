@@ -40,7 +40,7 @@ extension Driver {
     func abandonVisit(gates: [GateDefinition] = []) throws {
         guard let visit = progress.visit, let current = procedure.currentVisit else { return }
         try run(current.abandonment(of: visit, gates: gates))
-        guard availability.gaps.contains(where: { $0.end == nil }) else { return }
+        guard availability.gaps.contains(where: { $0.end == nil }) || !progress.returningCopies.isEmpty else { return }
         let gate = procedure.visit(current.node, .rollback).gate(
             .next,
             [.clusterRecovered] + current.ports + current.replicas

@@ -6,6 +6,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case fencing
     /// No gate has this one. Accepting it is the administrator's word to go on after the loss of an updated node.
     case lostNode = "lost-node"
+    /// Only `plan` has this one.
+    case bundlePromotion = "bundle-promotion"
     case follow
     case hostSettings = "host-settings"
     /// The part of `validation` that compares the data with the new system.
@@ -75,7 +77,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
         .probes, .capabilities, .fencing, .validation, .ports, .inactive, .data, .tags, .convertedData,
-        .lostNode, .follow, .hostSettings, .oldNodesPresent, .quorumServer,
+        .lostNode, .follow, .hostSettings, .oldNodesPresent, .quorumServer, .bundlePromotion,
     ]
 
     var phase: Phase {
@@ -89,7 +91,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .probe
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
-            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone, .lostNode, .follow:
+            .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome, .servicesRun, .alone, .lostNode, .follow,
+            .bundlePromotion:
             .always
         case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks,
             .primaryRuns:
@@ -166,6 +169,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .stoppedByPacemaker: "no resource is active on an upgraded node"
         case .caughtUp: "the returning copy is known to have caught up"
         case .lostNode: "no node has been lost since its update"
+        case .bundlePromotion: "no bundle has a single primary"
         case .follow: "no older copy would have to follow a primary on an updated node"
         case .hostSettings: "the node has its watchdog and its dlm.conf"
         case .servicesRun: "every service runs again"

@@ -90,7 +90,7 @@ final class GateEvaluation {
             .bridgeSpared, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed,
             .storageReleased, .disksHidden, .oldNodesPresent, .quorumDisk, .quorumServer,
             .oneVersion, .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted,
-            .convertedData, .lostNode:
+            .convertedData, .lostNode, .bundlePromotion:
             [misplacedCheck]
         case .ports: followsMove ? snapshot.silentPortsAfterMove : snapshot.silentPorts
         case .follow: snapshot.endangeredCopies()

@@ -11,12 +11,19 @@ extension GateEvaluation {
     /// Checks the state that the agents have written to the CIB.
     func replicas() throws(Obstacle) -> [Obstacle] {
         let departed = snapshot.progress.visit?.departure?.instances.filter { $0.node == leavingNode } ?? []
-        return try protectedServices().flatMap { service in
+        let faults = try protectedServices().flatMap { service in
             let hadCopy =
                 service.isInBundle
                 ? snapshot.progress.visit?.hasStarted(.standby) == true
                 : departed.contains { [service.resource, service.replicaResource].contains($0.resource) }
-            return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy).map(obstacle)
+            return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy)
+        }
+        guard faults.isEmpty else { return faults.map(obstacle) }
+        return snapshot.progress.returningCopies.filter { $0.node != leavingNode && snapshot.runs($0) }.map { copy in
+            let state = "\(copy.resource) on \(copy.node) cannot be promoted yet"
+            var ban = Obstacle(.ban, node: copy.node, "\(state): a run lifts its ban once it is in sync")
+            ban.passingState = state
+            return ban
         }
     }
 

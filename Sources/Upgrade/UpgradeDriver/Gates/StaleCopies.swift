@@ -9,7 +9,7 @@ extension ClusterSnapshot {
     func missingPrimaries(for node: UpgradePlan.Node, clock: (Double) -> String) -> [Obstacle] {
         guard instances != nil else { return [noDC] }
         return plan.singlePrimaries(for: node).compactMap { service in
-            guard isHeldBack(node, from: service), primaries(of: service.resource, orOn: node).isEmpty,
+            guard isHeldBack(node, from: service), answeringPrimaries(of: service.resource, orOn: node).isEmpty,
                 !hasNewestCopy(node, of: service)
             else { return nil }
             let lost = lockedOut.map(\.name).filter(service.nodes.contains)
@@ -62,6 +62,36 @@ extension ClusterSnapshot {
         return promoted.map(\.node).filter { online.contains($0) || $0 == node?.name }
     }
 
+    /// Those of them whose own node agrees. The DC lists a node as online until the token is lost.
+    func answeringPrimaries(of resource: String, orOn node: UpgradePlan.Node? = nil) -> [String] {
+        primaries(of: resource, orOn: node).filter(runsStack)
+    }
+
+    func runs(_ copy: ReturningCopy) -> Bool {
+        onlineNodes.contains(copy.node)
+            && instances?.contains { $0.resource == copy.resource && $0.node == copy.node && $0.isRunning } == true
+    }
+
+    /// Whether the end of `setting` would start `copy` without all writes.
+    func mayLackWrites(_ copy: ReturningCopy, stoppedBy setting: CIBSetting) -> Bool {
+        guard let node = plan[copy.node], let service = plan.service(of: copy) else { return false }
+        let primaries = primaries(of: copy.resource, orOn: node)
+        guard !runs(copy), !primaries.contains(node.name) else { return false }
+        // The standby keeps it stopped.
+        if setting.bannedNode != nil, state(of: node) == .standby { return false }
+        guard primaries.isEmpty else { return true }
+        // A failback has no visit.
+        let hasFailedBack = setting.bannedNode != nil && progress.visit == nil && haveOnlyPromotionsFailed
+        return !hasFailedBack && !hasNewestCopy(node, of: service)
+    }
+
+    private func runsStack(_ name: String) -> Bool {
+        guard let node = plan[host(of: name)] else { return true }
+        guard let report = survey[node.name] else { return false }
+        guard node.kind == .cluster else { return report[node.base].isActive }
+        return report.observed.corosync.value != nil && report.observed.pacemaker.value != nil
+    }
+
     var onlineNodes: Set<String> {
         Set(nodesWithDC().first?.pacemaker.nodes.filter { $0.state == .online }.map(\.name) ?? [])
     }
@@ -84,7 +114,7 @@ extension ClusterSnapshot {
             func own(_ operations: [ResourceOperation]) -> [ResourceOperation] {
                 operations.filter { $0.resource == service.resource && $0.node == peer }.map(\.asInCIB)
             }
-            guard onlineNodes.contains(peer) else { return false }
+            guard onlineNodes.contains(peer), runsStack(peer) else { return false }
             let now = own(report.operations ?? [])
             let runs = report.instances.contains { $0.resource == service.resource && $0.node == peer && $0.isRunning }
             if runs, now == own(before) { return true }

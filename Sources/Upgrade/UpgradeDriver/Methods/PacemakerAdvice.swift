@@ -89,7 +89,7 @@ extension PacemakerMethod: MethodAdvice {
                 ? "The other times are Pacemaker's" : "These are Pacemaker's times"
             outcome.notes.append("\(origin). Clients need their own time to reconnect\(grace).")
         }
-        outcome.notes += notesOnSystems
+        outcome.notes += notesOnSystems + driver.remainingBans.map { "\($0.sentence)." }
         guard outcome.outcome == .finished || outcome.outcome == .upgraded else { return }
         for resource in plan.replicated.filter({ $0.expectedFailure != nil }).compactMap(\.replicaResource)
         where !progress.upgraded.isEmpty {

@@ -30,7 +30,7 @@ extension PacemakerMethod: MethodObservation {
             let cause = snapshot.survey.losses[name] == nil ? "a service has failed there" : "of its loss"
             return Obstacle(.stepFailed, node: name, "is in standby, because \(cause); `apply` ends that")
         }
-        return snapshot.lossReports + problems + (isRunning ? [] : leftoverBans(on: snapshot))
+        return snapshot.lossReports + problems + (isRunning ? [] : leftoverBans(on: snapshot) + driver.remainingBans)
     }
 
     func services(in snapshot: ClusterSnapshot) -> [ServiceStatus]? {

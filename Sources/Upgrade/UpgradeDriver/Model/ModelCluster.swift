@@ -211,6 +211,7 @@ package final class ModelCluster: UpgradeSite {
         managed.filter {
             isQuorate && settings[.standby(node: $0.name)] == nil && !bans.contains($0.name)
                 && !scores(on: $0.name).contains("-INFINITY") && !update.excludes($0.name)
+                && settings[.staleCopy(resource: "database", node: $0.name, role: "Promoted")] == nil
         }
     }
 
@@ -336,7 +337,7 @@ package final class ModelCluster: UpgradeSite {
         case .confirmFencing(let name), .fence(let name), .hastenFencing(let name):
             if ring.contains(where: { $0.name == name }) { harm.append("\(name) was confirmed as fenced while it ran") }
         case .makePromotable(_, _, let name): forcedCopies.append(name)
-        case .startServices, .updateScores: break
+        case .startServices, .updateScores, .markStale: break
         case .release: node.isLocked = false
         case .claim, .write, .suspendCopying, .setCIBAside, .reload, .renumber, .removeDropIns, .deleteRecordings: break
         }

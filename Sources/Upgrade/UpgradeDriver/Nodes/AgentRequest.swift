@@ -115,6 +115,7 @@ package enum NodeChange: Codable, Sendable {
     case hastenFencing(node: String)
     case updateScores(resource: String, ApplicationKind)
     case makePromotable(resource: String, ApplicationKind, node: String)
+    case markStale(resource: String, ApplicationKind, node: String)
     case removeDropIns
     /// Stops and removes the relay, and closes those of `ports` that the driver opened.
     case removeRelay(ports: [UInt16])

@@ -10,6 +10,17 @@ package enum CIBSetting: Codable, Sendable, Hashable {
     case location(resource: String, node: String, role: String?)
     /// A constraint of our own that draws several resources to `node` in one transition. Its value lists them.
     case preference(node: String)
+    /// The ban of a `ReturningCopy`. It has an id of its own, because it must outlast the bans of a switchover.
+    case staleCopy(resource: String, node: String, role: String)
+
+    /// Nil unless it is a constraint on one resource.
+    package var placement: (resource: String, node: String, role: String?)? {
+        switch self {
+        case .location(let resource, let node, let role): (resource, node, role)
+        case .staleCopy(let resource, let node, let role): (resource, node, role)
+        case .property, .standby, .parameter, .meta, .preference: nil
+        }
+    }
 
     /// Nil unless it is a constraint.
     package var constraintID: String? {
@@ -17,6 +28,7 @@ package enum CIBSetting: Codable, Sendable, Hashable {
         switch self {
         case .location(let resource, let node, let role):
             name = "ringbridge-\(resource)-\(role == nil ? "" : "promoted-")on-\(node)"
+        case .staleCopy(let resource, let node, _): name = "ringbridge-\(resource)-stale-on-\(node)"
         case .preference(let node): name = "ringbridge-trial.\(node)"
         case .property, .standby, .parameter, .meta: return nil
         }
@@ -61,7 +73,7 @@ extension CIBChange {
         // Without --force the tool would change the parent or a child, if that has the attribute.
         case .meta(let id, let name): return resource(id, name) + ["--meta", "--force"]
         // `crm_resource --ban` would replace, and `--clear` remove, the administrator's own constraints.
-        case .location, .preference:
+        case .location, .preference, .staleCopy:
             return Self.constraintCommand(value == nil ? ["--delete"] : Self.creation, constraint)
         }
     }
@@ -77,7 +89,7 @@ extension CIBChange {
 
     /// Sets a constraint that ends at `end`, an ISO 8601 time.
     package func command(until end: String) -> [String] {
-        guard case .location(let resource, let node, let role) = setting, let id = setting.constraintID else {
+        guard let (resource, node, role) = setting.placement, let id = setting.constraintID else {
             return command
         }
         let place = Self.element(
@@ -102,7 +114,7 @@ extension CIBChange {
             let set = Self.element("resource_set", ["id": "\(id)-set"], around: references.joined())
             return Self.element("rsc_location", ["id": id, "node": node, "score": "INFINITY"], around: set)
         }
-        guard case .location(let resource, let node, let role) = setting, let value else {
+        guard let (resource, node, role) = setting.placement, let value else {
             return Self.element("rsc_location", ["id": id])
         }
         return Self.element("rsc_location", ["id": id, "rsc": resource, "role": role, "node": node, "score": value])

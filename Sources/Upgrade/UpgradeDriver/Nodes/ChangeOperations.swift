@@ -61,6 +61,8 @@ extension NodeChange {
             kind.application.scoringCommand(for: resource).map { [Operation(.run($0))] } ?? []
         case .makePromotable(let resource, let kind, let node):
             kind.application.promotionCommand(for: resource, on: node).map { [Operation(.run($0))] } ?? []
+        case .markStale(let resource, let kind, let node):
+            kind.application.staleCommand(for: resource, on: node).map { [Operation(.run($0))] } ?? []
         case .removeDropIns: Self.removingDropIns
         case .removeRelay(let ports): Self.removingRelay(ports: ports)
         case .deleteRecordings:

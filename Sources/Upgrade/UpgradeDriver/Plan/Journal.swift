@@ -24,6 +24,8 @@ package struct JournalEntry: Codable, Sendable {
     var original: CIBChange?
     /// With `remember`: the resources that another node has taken over as their primary.
     var promoted: [String]?
+    /// With `remember`: all copies that may have a ban from now on.
+    var returningCopies: [ReturningCopy]?
     /// With `retreat`, `withdraw`, `readmit` and `trust`: the updated nodes that have failed, or failed a service.
     var suspects: [String]?
     /// With `lose`.

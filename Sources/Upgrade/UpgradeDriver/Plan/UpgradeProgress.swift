@@ -34,6 +34,7 @@ package struct UpgradeProgress: Sendable {
     /// The node whose new id may be in the files and in the CIB, although it has not returned with it.
     private(set) var halfRenumbered: String?
     private(set) var settings: [CIBChange] = []
+    private(set) var returningCopies: [ReturningCopy] = []
     private(set) var csyncNodes: [String]?
     private(set) var migration = MigrationProgress()
     /// The stage of a reload that was last written, and the one that was last verified.
@@ -121,6 +122,7 @@ package struct UpgradeProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         migration.add(entry)
         losses.add(entry)
+        returningCopies = entry.returningCopies ?? returningCopies
         if [.begin, .stop, .retreat].contains(entry.step) {
             hasAbandonedRetreat = entry.step == .retreat && entry.state == .failed
         }

@@ -88,11 +88,22 @@ package struct StepListing: Encodable, Sendable {
                 Command(place: .anyNode, command: $0.command, condition: condition)
             }
         }
+        func guarding(_ setting: CIBSetting) -> [Command] {
+            plan.copies(stoppedBy: setting).flatMap { copy in
+                let condition = "the copy has missed writes"
+                let mark = plan.mark(of: copy)?.operations ?? []
+                return mark.map { Command(place: .anyNode, command: $0.text, condition: condition) }
+                    + listing([plan.ban(of: copy)], if: condition)
+                    + listing([plan.unban(of: copy)], if: "a later gate finds the copy in sync")
+            }
+        }
         switch action {
         case .send(let change, .nodes(let names)): return list(change, .nodes, names)
         case .send(let change, .eachRing): return list(change, .eachRing)
-        case .set(let change): return list(.set(change), .anyNode)
-        case .restore(let setting): return list(.set(CIBChange(setting, "ORIGINAL")), .anyNode)
+        case .set(let change):
+            let stopsCopies = ["on", "-INFINITY"].contains(change.value)
+            return (stopsCopies ? [] : guarding(change.setting)) + list(.set(change), .anyNode)
+        case .restore(let setting): return guarding(setting) + list(.set(CIBChange(setting, "ORIGINAL")), .anyNode)
         case .renumber(let name, let id): return list(.renumber(node: name, id: id, definition: ""), .anyNode)
         case .hook(let hook):
             guard let node else { return [] }

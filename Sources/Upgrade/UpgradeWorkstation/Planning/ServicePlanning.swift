@@ -38,7 +38,7 @@ extension Planner {
             findings.append(.ok("no replica of \(Phrase.commaList(names)) is known to be behind", about: "replicas"))
         }
         checkAbsence()
-        findings += plan.findingsOnTrial
+        findings += plan.findingsOnTrial + plan.findingsOnBundles
         let hasOwnHook = plan.hookNames?.contains(.healthy) == true
         for service in plan.replicated {
             guard let blindSpot = service.kind.application.blindSpot else { continue }

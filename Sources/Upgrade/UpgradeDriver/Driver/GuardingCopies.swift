@@ -1,0 +1,80 @@
+import Applications
+import Reporting
+import UpgradeModel
+
+/// Sets and lifts the bans of returning copies. Every gate looks after them, so one ends in whichever run and step its
+/// copy catches up.
+extension Driver {
+    /// In seconds. A ban that expires lasts for a minute longer than a switchover.
+    private static let banRenewal = 45.0
+
+    /// Precedes the end of a standby, or of a ban that has stopped a copy.
+    func guardCopies(stoppedBy setting: CIBSetting, on snapshot: ClusterSnapshot, through cibNode: String) throws {
+        guard !options.accepted.contains(.primaryRuns) else { return }
+        for copy in plan.copies(stoppedBy: setting) where snapshot.mayLackWrites(copy, stoppedBy: setting) {
+            try record(returning: progress.returningCopies.filter { $0 != copy } + [copy])
+            if let mark = plan.mark(of: copy) { try send(mark, to: [cibNode]) }
+            try send(.set(plan.ban(of: copy)), to: [cibNode])
+            banTimes[copy] = site.now
+        }
+    }
+
+    /// Returns whether a ban has ended. A change that fails is tried again after the next survey.
+    func tendReturningCopies(on snapshot: ClusterSnapshot) throws -> Bool {
+        let copies = progress.returningCopies
+        guard !copies.isEmpty, let cibNode = try? snapshot.cibNode(besides: nil) else { return false }
+        func make(_ change: NodeChange) -> Bool { site.make(change, on: [cibNode]).isEmpty }
+        for copy in copies {
+            guard let service = plan.service(of: copy) else { continue }
+            guard options.accepted.contains(.primaryRuns) || isInSync(copy, on: snapshot) else {
+                let isDue = banTimes[copy].map { site.now - $0 >= Self.banRenewal } ?? true
+                // The ban may have expired, or the administrator may have removed it to give the writes up.
+                let hasPrimary = !snapshot.primaries(of: copy.resource).isEmpty
+                if isDue, hasPrimary, make(.set(plan.ban(of: copy))) { banTimes[copy] = site.now }
+                continue
+            }
+            let promotion = NodeChange.makePromotable(resource: copy.resource, service.kind, node: copy.node)
+            if snapshot.holds(.hasNoPrimary(copy.resource), for: nil), !make(promotion) { continue }
+            if make(.set(plan.unban(of: copy))) {
+                try record(returning: progress.returningCopies.filter { $0 != copy })
+            }
+        }
+        return progress.returningCopies != copies
+    }
+
+    /// For the end of a run, and for `status`.
+    var remainingBans: [Obstacle] {
+        progress.returningCopies.map { copy in
+            let remedy =
+                progress.hasEnded
+                ? "once it is, run `\(Shell.line(plan.unban(of: copy).command))`"
+                : "resume the run, and if the primary is lost for good, give its last writes up with --accept primary"
+            let text = "\(copy.resource) cannot fail over to it, because its copy has not been seen in sync: \(remedy)"
+            return Obstacle(.ban, node: copy.node, text)
+        }
+    }
+
+    private func isInSync(_ returning: ReturningCopy, on snapshot: ClusterSnapshot) -> Bool {
+        let primaries = snapshot.answeringPrimaries(of: returning.resource)
+        guard !primaries.contains(returning.node) else { return true }
+        guard !primaries.isEmpty, snapshot.runs(returning), let dc = snapshot.dc,
+            let services = try? site.ask(.readServices, on: dc.name, for: \.asServices),
+            let service = services.first(where: { $0.resource == returning.resource }),
+            let copy = service.copies.first(where: { $0.node == returning.node })
+        else { return false }
+        let inCIB = service.application.state(of: copy, in: service, baseline: plan.service(of: returning))
+        guard inCIB == .inSync || options.accepted.contains(.replicas) else { return false }
+        guard service.application.respondents != .nobody, !options.accepted.contains(.replication) else {
+            // During a transition, the CIB may still have the score from before the standby.
+            return snapshot.transition == nil
+        }
+        let respondent = service.application.respondents == .primary ? primaries[0] : copy.node
+        return (try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer))?.states[copy.node] == .inSync
+    }
+
+    private func record(returning copies: [ReturningCopy]) throws {
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+        entry.returningCopies = copies
+        try remember(entry)
+    }
+}

@@ -1,0 +1,51 @@
+import Applications
+import Reporting
+
+/// A copy that has missed writes, from the end of its standby until it is seen in sync. Its primary can die at any
+/// moment after a gate, so a constraint keeps it from being promoted.
+struct ReturningCopy: Codable, Sendable, Hashable {
+    var resource: String
+    var node: String
+}
+
+extension UpgradePlan {
+    /// The copies that may start when `setting` ends.
+    func copies(stoppedBy setting: CIBSetting) -> [ReturningCopy] {
+        nodes.flatMap { node in
+            let stopped = switchable(on: node).filter {
+                [.standby(node: node.name), ban($0, from: node.name, role: nil).setting].contains(setting)
+            }
+            return stopped.map { ReturningCopy(resource: $0.resource, node: node.name) }
+        }
+    }
+
+    func service(of copy: ReturningCopy) -> ServiceBaseline? { replicated.first { $0.resource == copy.resource } }
+
+    /// If the agent has a mark for stale copies, which it lifts itself, the ban expires once no driver renews it.
+    func ban(of copy: ReturningCopy) -> CIBChange {
+        let resource = service(of: copy)?.topLevel ?? copy.resource
+        var ban = CIBChange(.staleCopy(resource: resource, node: copy.node, role: promotedRole), "-INFINITY")
+        if mark(of: copy) != nil { ban.expires = true }
+        return ban
+    }
+
+    func mark(of copy: ReturningCopy) -> NodeChange? {
+        let mark = service(of: copy).map { NodeChange.markStale(resource: $0.resource, $0.kind, node: copy.node) }
+        return mark?.operations.isEmpty == false ? mark : nil
+    }
+
+    func unban(of copy: ReturningCopy) -> CIBChange { CIBChange(ban(of: copy).setting, nil) }
+
+    /// For `plan`. The copies of a bundle run on nodes of their own, which no such constraint reaches.
+    package var findingsOnBundles: [Finding] {
+        replicated.filter { $0.isInBundle && $0.copies.count(where: \.isPrimary) == 1 }.map { service in
+            let summary =
+                "\(service.resource) is in a bundle, so a returning copy could be promoted before it has caught up"
+            guard accepted?.contains(.bundlePromotion) != true else {
+                return Finding(.warning, about: "replicas", summary)
+            }
+            let remedy = "if its agent prevents that, or you accept the risk, pass --accept bundle-promotion"
+            return Finding(.critical, about: "replicas", summary, remedy: remedy)
+        }
+    }
+}

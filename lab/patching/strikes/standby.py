@@ -1,0 +1,103 @@
+"""Crashes corosync alone on the primary's node, around the standby of the only replica.
+
+The database goes on taking writes until its node is fenced, while the DC still lists that node as online.
+"""
+
+import shutil
+import signal
+import threading
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
+from lab.cluster.installation import Installation
+from lab.cluster.waiting import wait_until
+from lab.driver.command import Line
+from lab.driver.plan import Plan
+from lab.driver.run import cluster
+from lab.judge.evidence import read
+from lab.patching.harm.administrator import LAST_WRITES, REPLICATION_DELAY, Administrator
+from lab.patching.harm.cases import POSTGRESQL, Harm
+from lab.patching.strikes import faults
+from lab.patching.strikes.cases import DEFAULT_TOKEN
+from lab.patching.strikes.judge import Cost
+from lab.patching.strikes.run import PLAN, await_return, clean_up
+
+LAYOUT = replace(POSTGRESQL, nodes=2, token=DEFAULT_TOKEN)
+GATE_TIMEOUT = 60
+"""In seconds. It outlasts the boot of a fenced node."""
+
+
+@dataclass(frozen=True)
+class Crash:
+    """One patch run. node2 is updated first."""
+
+    replica: int
+    moment: str
+    """The driver's line about the replica's node from which the delay counts, as STEP:STATE."""
+    delay: float
+
+    def __str__(self) -> str:
+        return f"corosync crashes {self.delay:g} s after {self.moment} of node{self.replica}"
+
+
+_CRASHES = (
+    Crash(2, "standby:started", 0),
+    *(Crash(2, "standby:done", delay) for delay in (0, 0.5, 1, 2)),
+    Crash(2, "online:started", 0),
+    Crash(2, "online:done", 0.5),
+    *(Crash(1, "standby:done", delay) for delay in (0.5, 1.5)),
+    Crash(1, "online:started", 0),
+)
+CASES = {f"standby-crash-{number}": crash for number, crash in enumerate(_CRASHES, 1)}
+
+
+def check(cost: Cost, has_rows: bool, was_fenced: bool) -> Iterator[str]:
+    """All violations. A replica that was still connected may lack the very last writes, as in any failover."""
+    if not was_fenced:
+        yield "the crash had no effect"
+    if not has_rows:
+        yield "the database has no primary at the end"
+    if any(age > REPLICATION_DELAY for age in cost.lost):
+        yield "a stale copy was promoted"
+
+
+def conduct(crash: Crash, installation: Installation, directory: Path, keeps_everything: bool) -> Result:
+    """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
+    result = repeat_while_spoiled(lambda: _attempt(crash, installation, directory), directory)
+    if not (result.needs_a_look or keeps_everything):
+        shutil.rmtree(directory)
+    return result
+
+
+def _attempt(crash: Crash, installation: Installation, directory: Path) -> Result:
+    with cluster(Plan(LAYOUT), installation, directory) as (site, _):
+        administrator = Administrator(Harm("nothing", LAYOUT), site, directory)
+        administrator.prepare()
+        site.boot_time = faults.BOOT_TIME
+        victim = next(node for node in site.servers.values() if node.number != crash.replica)
+        timer = threading.Timer(crash.delay, victim.signal, ("corosync", signal.SIGKILL))
+
+        def react(line: Line) -> None:
+            moment = f"{line.get('step')}:{line.get('state')}"
+            if (moment, line.get("node")) == (crash.moment, f"node{crash.replica}") and not timer.ident:
+                timer.start()
+
+        start = time.time()
+        administrator.plan(PLAN)
+        status, result = administrator.call(f"apply {PLAN} --timeout {GATE_TIMEOUT}", react)
+        was_fenced = wait_until(lambda: victim.times_fenced > 0, GATE_TIMEOUT)
+        await_return(site, victim.number)
+        clean_up(site)
+        time.sleep(LAST_WRITES)
+        end = time.time()
+        site.record_rows()
+    evidence = read(directory)
+    if spoiled := evidence.events("spoiled"):
+        return Result(Outcome.SPOILED, [spoiled[0]["text"]])
+    cost = faults.cost(directory, start, end)
+    findings = list(check(cost, evidence.events("rows")[-1]["ids"] is not None, was_fenced))
+    figures = [str(crash), f"{cost} of {len(evidence.writes)}", f"exit {status}: {result.get('summary')}"]
+    return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)
