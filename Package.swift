@@ -452,7 +452,11 @@ Part.upgrade.module(
         "RelayStatusAPI", "Reporting", "StatusAPI", "UpgradeModel",
     ]
 )
-Part.upgrade.module("CmanTools", ["CmanConversion", "Configuration", "DaemonQueries", "LinuxRuntime", "Reporting"])
+Part.upgrade.module(
+    "CmanTools",
+    ["CmanConversion", "Configuration", "DaemonQueries", "LinuxRuntime", "Reporting"],
+    embedsFiles: true
+)
 Part.upgrade.module(
     "UpgradeDriver",
     ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeModel", "WireFormat"]

@@ -2,7 +2,7 @@
 
 The nodes are read-only systems whose tools print fixed answers, in the formats of RHEL 6. Each service runs on its best
 node. A volume group with GFS2 is clustered, and DRBD below GFS2 has two primaries. Nothing listens on a port, and the
-storage is empty.
+storage is empty. There are no block devices, so `plan` is told not to look for them.
 """
 
 import os
@@ -27,6 +27,8 @@ exec unshare --mount --net --uts --pid --fork sh -ec 'cd "$0"; hostname "$1"
 """
 AGENT = """case $1 in meta-data) echo '<resource-agent name="{}"/>' ;; *) exit {} ;; esac"""
 LSB_STOPPED = 3
+SUPERBLOCK = "Lock protocol: lock_dlm\nLock table: {}\n"
+"""The end of `tunegfs2 -l` in gfs2-utils 3.5."""
 
 
 def plan(
@@ -36,7 +38,7 @@ def plan(
     (work / "root").mkdir(parents=True)
     (work / "system").symlink_to(ROOTS[0])
     _write(work / "ssh", SSH.encode())
-    options = ["--ssh=root@node1", f"--output={work / 'plan'}", *further]
+    options = ["--ssh=root@node1", f"--output={work / 'plan'}", "--accept=devices-known", *further]
     for number, name in enumerate(cluster.nodes, 1):
         options.append(f"--ssh-node={name}=root@node{number}")
         _write(work / f"node{number}/etc/cluster/cluster.conf", path.read_bytes())
@@ -72,6 +74,7 @@ def _owners(cluster: Cluster) -> dict[str, str]:
 
 class _Node:
     def __init__(self, cluster: Cluster, name: str, number: int) -> None:
+        self._cluster = cluster.root.get("name")
         self.files = defaultdict(str, {"/dev/null": "", "/proc/stat": "btime 1\n", "/proc/mounts": ""})
         self.files["/proc/sys/kernel/random/boot_id"] = f"{uuid.uuid4()}\n"
         self._answers: dict[str, dict[str, str]] = defaultdict(lambda: defaultdict(str))
@@ -180,8 +183,10 @@ class _Node:
                 self.files[f"{directory}/data"] = ""
                 self.files["/proc/mounts"] += f"{values.get('device', 'server:/')} {directory} {kind} rw 0 0\n"
                 if resource.is_gfs2:
+                    table = f"{self._cluster}:{Path(directory).name}"
                     # proto_name_show in Linux's fs/gfs2/sys.c.
-                    self.files[f"/sys/fs/gfs2/{Path(directory).name}/lock_module/proto_name"] = "lock_dlm\n"
+                    self.files[f"/sys/fs/gfs2/{table}/lock_module/proto_name"] = "lock_dlm\n"
+                    self._answers["tunegfs2"][shlex.quote(f"-l {values['device']}")] = SUPERBLOCK.format(table)
             case "vm":
                 self._answers["virsh"]["list"] += f" 1     {values['name']}     running\n"
             case "apache" | "mysql" | "postgres-8":

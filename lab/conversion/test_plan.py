@@ -10,7 +10,7 @@ from pathlib import Path
 
 from lab.conversion.expected import Cluster
 from lab.conversion.files import program
-from lab.conversion.nodes import plan
+from lab.conversion.nodes import SUPERBLOCK, plan
 
 CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" expected_votes="1"/>
 <clusternodes><clusternode name="a" nodeid="1"/><clusternode name="b" nodeid="2"/></clusternodes>
@@ -18,12 +18,12 @@ CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" exp
 """
 
 
-def node(role: str | None, device: str | None = None) -> dict[str, str]:
+def node(role: str | None, device: str | None = None, disks: str = "UpToDate/UpToDate") -> dict[str, str]:
     """DRBD and clvmd start at boot. LVM finds the group only with a `device`."""
     answer = f"echo {role}" if role else "exit 10"
     scripts = {
         "pidof": '[ "$1" = clvmd ]',
-        "drbdadm": f"case $1 in sh-resources) echo r0 ;; dstate) echo UpToDate/UpToDate ;; *) {answer} ;; esac",
+        "drbdadm": f"case $1 in sh-resources) echo r0 ;; dstate) echo '{disks}' ;; *) {answer} ;; esac",
         "vgs": "echo san wz--nc" if device else ":",
         "lvs": "echo san linear" if device else ":",
         "pvs": f"echo san {device}" if device else ":",
@@ -37,6 +37,7 @@ def gfs2_node(configured: str, mounted: str | None, protocol: str | None = "lock
     files = node("Primary/Primary", "/dev/drbd0") | {"/etc/fstab": f"{configured} /www gfs2 defaults 0 0\n"}
     if mounted:
         files |= {"/proc/mounts": f"{mounted} /www gfs2 rw 0 0\n", "/www/data": ""}
+        files["/usr/local/bin/tunegfs2"] = f"#!/bin/sh\nprintf '{SUPERBLOCK.format('pair:www')}'\n"
     if mounted and protocol:
         files["/sys/fs/gfs2/pair:www/lock_module/proto_name"] = f"{protocol}\n"
     return files
@@ -61,28 +62,40 @@ class StorageTests(unittest.TestCase):
             self.assertEqual(status, 1, text)
             self.assertIn("san is on DRBD, but only one node can read it", text)
 
-    def test_gfs2_in_a_clustered_group_moves(self) -> None:
-        for names in (("/dev/san/www", "/dev/dm-3"), ("LABEL=pair:www", "/dev/mapper/san-www")):
+    def test_each_volume_of_drbd_counts(self) -> None:
+        for second, expected in (("UpToDate/UpToDate", 0), ("UpToDate/Diskless", 1)):
+            status, text = self.plan(*[node("Primary/Primary", "/dev/drbd0", f"UpToDate/UpToDate\n{second}")] * 2)
+            self.assertEqual(status, expected, text)
+
+    def test_gfs2_moves_under_a_new_name(self) -> None:
+        for names in (("/dev/sdb1", "/dev/sdb1"), ("LABEL=pair:www", "/dev/mapper/san-www")):
             status, text = self.plan(*[gfs2_node(*names)] * 2)
             self.assertEqual(status, 0, text)
+            self.assertIn("The cluster gets the name pair-pcmk", text)
 
-    def test_gfs2_outside_a_clustered_group_is_refused(self) -> None:
-        for configured, mounted, reason in (
-            ("/dev/sdb1", "/dev/sdb1", "is on /dev/sdb1, outside a clustered volume group"),
-            ("/dev/drbd0", "/dev/drbd0", "outside a clustered volume group"),
-            ("UUID=1-2", "/dev/mapper/mpatha", "outside a clustered volume group"),
-            ("/dev/local/www", "/dev/dm-3", "outside a clustered volume group"),
-            ("UUID=1-2", "/dev/dm-3", "not checked: whether GFS2 at /www is in a clustered volume group"),
+    def test_a_layout_is_refused_with_its_cause(self) -> None:
+        sound = gfs2_node("/dev/sdb1", "/dev/sdb1")
+        line = sound["/proc/mounts"]
+        twice = {"/proc/mounts": f"{line}/dev/sdb1 /var/www gfs2 rw 0 0\n"}
+        for files, cause in (
+            ({"/etc/fstab": "/dev/sdb1 /www auto _netdev 0 0\n"}, "mounts /www with the type auto"),
+            (twice | {"/etc/fstab": f"{line}/www/x /var/www none bind 0 0\n"}, "/var/www is a bind mount of /www/x"),
+            (twice, "/var/www is a bind mount of /www"),
+            ({"/proc/mounts": f"{line}/dev/sdc1 /oracle ocfs2 rw 0 0\n"}, "/oracle is OCFS2"),
+            ({"/etc/auto.master": "/a /opt/map\n", "/opt/map": "w -fstype=gfs2 :/dev/sdb1\n"}, "from /opt/map"),
+            ({"/usr/local/bin/tunegfs2": "#!/bin/sh\nexit 1\n"}, "neither tunegfs2 nor gfs2_tool"),
+            ({"/usr/local/bin/tunegfs2": "#!/bin/sh\necho Lock table: x:www\n"}, "not mounted under the lock table"),
         ):
-            with self.subTest(configured=configured, mounted=mounted):
-                status, text = self.plan(*[gfs2_node(configured, mounted)] * 2)
+            with self.subTest(cause):
+                status, text = self.plan(sound, sound | files)
                 self.assertEqual(status, 1, text)
-                self.assertIn(reason, text)
+                self.assertIn(cause, text)
+                self.assertNotIn("neither cluster.conf nor", text)
 
     def test_gfs2_must_be_seen_to_use_the_dlm(self) -> None:
         volume = "/dev/san/www"
         for mounted, protocol, reason in (
-            (volume, "lock_nolock", "GFS2 pair:www on b does not use lock_dlm"),
+            (volume, "lock_nolock", "b: GFS2 pair:www does not use lock_dlm"),
             (volume, None, "/sys/fs/gfs2 is empty"),
             (None, None, "no node has mounted it"),
         ):
@@ -98,6 +111,16 @@ class StorageTests(unittest.TestCase):
 
 
 class EditedConversionTests(unittest.TestCase):
+    def test_gfs2_must_not_keep_the_name_of_its_cluster(self) -> None:
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path = work / "cluster.conf"
+        path.write_text(CLUSTER_CONF)
+        subprocess.run([program(), "convert", str(path), f"--output={work}/new"], capture_output=True, check=True)
+        nodes = [gfs2_node("/dev/sdb1", "/dev/sdb1")] * 2
+        result = plan(Cluster(path), path, work / "nodes", nodes, [f"--converted={work}/new"])
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("the cluster keeps the name pair", " ".join(result.stdout.split()))
+
     def test_an_error_in_the_cib_has_the_line_of_the_edited_file(self) -> None:
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         path = work / "cluster.conf"

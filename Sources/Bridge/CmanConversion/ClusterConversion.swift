@@ -46,14 +46,14 @@ package struct ClusterConversion: Sendable {
         var cib = PacemakerConfiguration(nodes: ring.nodes(bridge: bridge))
         let bridgeObstacle = BridgeFileWriter.obstacle(in: source, file: file)
         let isBridged = bridgeObstacle == nil && !bridge.newAddresses.isEmpty
-        let corosyncConf = ring.corosyncConf(nodes: cib.nodes, isBridged: isBridged)
         if isBridged {
             cib.legacyNodes = bridge.legacyNodes(among: cib.nodes, expectedVotes: conf.expectedVotes)
             for node in cib.legacyNodes { cib.add(.banAll(node: node.name), named: node.exclusion.banID) }
         }
         let sources = ConvertibleServices.all(of: conf, in: elements, log: log)
         let names = cib.nodes.map(\.name)
-        var storage = StorageTranslation(services: sources, host: request.storage, nodes: names, log: log)
+        var storage = StorageTranslation(of: conf.name, services: sources, request: request, nodes: names, log: log)
+        let corosyncConf = ring.corosyncConf(of: storage.clusterName, nodes: cib.nodes, isBridged: isBridged)
         let groups = GroupTranslation(
             services: sources,
             nodes: names,

@@ -9,6 +9,8 @@ package struct ConversionRequest: Sendable, Equatable {
     package var fencing: ClusterConf?
     /// The host of a corosync-qnetd that replaces the quorum disk.
     package var quorumDevice: String?
+    /// The new name of a cluster with GFS2.
+    package var clusterName: String?
     package var storage = HostStorage()
     /// Whether `ringbridge upgrade` puts the result to use, so that the report omits the steps for a move by hand.
     package var isDriven = false

@@ -24,12 +24,18 @@ struct ConversionOptions: ParsableArguments {
     @Option(help: ArgumentHelp("From cman: replace the quorum disk with this corosync-qnetd.", valueName: "host"))
     var qdevice: String?
 
-    var isEmpty: Bool { wrap.isEmpty && fencing == nil && qdevice == nil }
+    @Option(
+        help: ArgumentHelp("From cman, with GFS2: the cluster's new name; by default NAME-pcmk.", valueName: "name")
+    )
+    var clusterName: String?
+
+    var isEmpty: Bool { wrap.isEmpty && fencing == nil && qdevice == nil && clusterName == nil }
 
     func read() throws -> ConversionRequest {
         var request = ConversionRequest()
         request.wrappedTypes = Set(wrap)
         request.quorumDevice = qdevice
+        request.clusterName = clusterName
         request.fencing = try fencing.map {
             try ClusterConf(text: ConfigurationFile.text(of: $0), file: $0, isOnTotem: true)
         }
@@ -59,7 +65,9 @@ struct SiteOptions: ParsableArguments {
     var isEmpty: Bool { fstab == nil && sharedVg.isEmpty && dualPrimary.isEmpty }
 
     func add(to request: inout ConversionRequest) throws {
-        request.storage.mounts = try fstab.map { HostStorage.mounts(in: try ConfigurationFile.text(of: $0)) } ?? []
+        let entries = try fstab.map { HostStorage.entries(in: try ConfigurationFile.text(of: $0)) } ?? []
+        request.storage.mounts = entries.filter(\.isGFS)
+        request.storage.otherMounts = entries.filter { !$0.isGFS }
         request.storage.clusteredGroups = Set(sharedVg)
         request.storage.dualPrimaries = Set(dualPrimary).sorted().map { .init($0) }
     }

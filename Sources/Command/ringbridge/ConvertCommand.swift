@@ -122,7 +122,8 @@ struct ConvertCommand: ParsableCommand {
         }
         guard self.conversion.isEmpty, site.isEmpty else {
             throw ValidationError(
-                "--wrap, --fencing, --fstab, --shared-vg, --dual-primary and --qdevice apply only to a cluster.conf"
+                "--wrap, --fencing, --fstab, --shared-vg, --dual-primary, --cluster-name and --qdevice "
+                    + "apply only to a cluster.conf"
             )
         }
         let files = ConversionFiles(

@@ -80,7 +80,8 @@ extension LegacyService.Resource {
     private func value(_ attribute: String) -> String { self[attribute] ?? "" }
 
     private static func search(_ listing: String, _ options: String, _ pattern: String) -> String {
-        "list=$(\(listing)) || exit 1; printf '%s\\n' \"$list\" | grep -q\(options) -e \(pattern) || exit 7"
+        "list=$(\(listing)) || exit 1; printf '%s\\n' \"$list\" | grep -q\(options) -e \(pattern); "
+            + "s=$?; [ $s = 1 ] && exit 7; exit $s"
     }
 }
 

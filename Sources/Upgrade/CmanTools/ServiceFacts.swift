@@ -13,6 +13,9 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var uuid: String?
         package var label: String?
 
+        /// What a `DeviceQuery` finds it by; nil for a share.
+        package var identity: String? { uuid ?? (device.hasPrefix("/dev/") ? device : nil) }
+
         /// The device mapper joins the names of group and volume with a hyphen, and doubles their own.
         package var volumeGroup: String? {
             let parts = device.split(separator: "/")

@@ -13,6 +13,14 @@ package struct ServiceStorage: Codable, Sendable, Equatable {
         }
 
         package var path: String { [group, name].compactMap(\.self).joined(separator: "/") }
+
+        /// The device mapper joins the names of group, volume and layer with a hyphen, and doubles their own.
+        package func isMapped(as mapping: String) -> Bool {
+            let parts = mapping.replacing("--", with: "/").split(separator: "-").map {
+                String($0).replacing("/", with: "-")
+            }
+            return parts.count > 1 && parts[0] == group && parts[1] == name ?? parts[1]
+        }
     }
 
     /// How many directories of each depth are searched on a file system.

@@ -4,6 +4,9 @@ import Reporting
 
 /// A command for a node's `sh`. The oldest is bash 3.0, with coreutils 5.2.
 package struct ShellCommand: Sendable {
+    /// RHEL 8 may have only the last one.
+    private static let interpreters = ["python3", "python2", "python", "/usr/libexec/platform-python"]
+
     package var script: String
     /// As the dry run, the logs and the messages show it.
     package var text: String
@@ -12,6 +15,17 @@ package struct ShellCommand: Sendable {
     package init(_ script: String, text: String? = nil) {
         self.script = script
         self.text = text ?? script
+    }
+
+    /// The agent does not run on the old systems, but all systems have a Python. Its errors are part of the output.
+    package init(python source: String, _ arguments: [String], text: String = "python") {
+        // In /, because Python imports from the current directory.
+        script = """
+            cd / && for p in \(Shell.line(Self.interpreters)); do
+                command -v $p >/dev/null && exec $p -E -S -c \(Shell.quoted(source)) \(Shell.line(arguments)) 2>&1
+            done; echo it has no Python: install python3; exit 1
+            """
+        self.text = text
     }
 
     /// Each runs if those before it have succeeded. Together they are one command, which outlives the driver.

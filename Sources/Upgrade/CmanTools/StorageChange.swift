@@ -26,6 +26,11 @@ package enum StorageChange: Codable, Sendable {
     case setClustered(Bool, groups: [String])
     /// On an upgraded node: whether lvmlockd manages the groups.
     case setShared(Bool, groups: [String])
+    case changeLockTables([LockTable], isReturning: Bool)
+    /// Unmounts what rc.local has mounted since the release.
+    case unmount
+    /// Removes the volumes that a boot has activated. LVM cannot, once the other side has their group.
+    case removeMappings(groups: [String])
     /// Leaving in good order keeps the primary from fencing the node.
     case disconnect(replicas: [String])
     case reconnect
@@ -46,7 +51,7 @@ package enum StorageChange: Codable, Sendable {
             // The boot comes first, so that a node that is reset half way mounts nothing.
             return [Self.editing("s/^\(Self.entry)/\(Self.disabled)&/", text: "disable GFS2 in \(Self.fstab)")]
                 + node.enabledAtBoot.map { ShellCommand("chkconfig \($0.rawValue) off") }
-                + [ShellCommand("umount -a -t gfs2")]
+                + Self.unmount.commands
                 + node.daemons.reversed().map { ShellCommand("! pidof \($0.rawValue) || \($0.path) stop") }
         case .resume(let node):
             return node.daemons.map { ShellCommand("\($0.path) start") }
@@ -59,7 +64,8 @@ package enum StorageChange: Codable, Sendable {
                 let script = """
                     a=$(vgs --noheadings -o vg_attr \(Self.unlocked) \(group)) || exit
                     case $a in *c) is=true ;; *) is=false ;; esac
-                    [ $is = \(isClustered) ] || { vgchange -an \(Self.unlocked) \(group) && echo y | \(change); }
+                    [ $is = \(isClustered) ] && exit
+                    umount -a -t gfs2; vgchange -an \(Self.unlocked) \(group) && echo y | \(change)
                     """
                 return ShellCommand(script, text: change)
             }
@@ -67,7 +73,7 @@ package enum StorageChange: Codable, Sendable {
             return groups.map(Shell.word).map { group in
                 let change = "vgchange --yes --lock-type dlm \(group)"
                 let script =
-                    "\(Self.isShared(group)) || { vgchange -an \(group) && \(change) && \(Self.isShared(group)); }"
+                    "\(Self.isShared(group)); shared || { vgchange -an \(group) && \(change) && shared; }"
                 return ShellCommand(script, text: change)
             }
         case .setShared(false, let groups):
@@ -75,9 +81,21 @@ package enum StorageChange: Codable, Sendable {
             return groups.map(Shell.word).map { group in
                 let change = "vgchange --yes --lock-type none --lockopt force \(group)"
                 let script =
-                    "! \(Self.isShared(group)) || { vgchange --lock-stop \(group); "
-                    + "\(change) && ! \(Self.isShared(group)); }"
+                    "\(Self.isShared(group)); ! shared || { vgchange --lock-stop \(group); \(change) && ! shared; }"
                 return ShellCommand(script, text: change)
+            }
+        case .changeLockTables(let tables, let isReturning): return tables.map { $0.change(isReturning: isReturning) }
+        case .unmount: return [ShellCommand("umount -a -t gfs2")]
+        case .removeMappings(let groups):
+            // A volume that is in use stays, and the next gate names it. Each pass frees the layer below.
+            return groups.map { group in
+                let prefix = Shell.quoted(group.replacing("-", with: "--"))
+                let script = """
+                    again=true; while $again; do again=false; for name in $(dmsetup ls); do
+                        case $name in \(prefix)-[!-]*) dmsetup remove "$name" && again=true ;; esac
+                    done; done; true
+                    """
+                return ShellCommand(script, text: "dmsetup remove # each idle volume of \(group)")
             }
         case .disconnect(let replicas):
             return replicas.map { ShellCommand("[ ! -e /proc/drbd ] || \(Shell.line(["drbdadm", "down", $0]))") }
@@ -96,8 +114,15 @@ package enum StorageChange: Codable, Sendable {
         }
     }
 
+    /// Defines the function `shared`, which ends the step unless LVM has answered. It refuses a group of clvmd.
     private static func isShared(_ group: String) -> String {
-        "vgs --shared --noheadings -o lock_type \(group) | grep -qw dlm"
+        """
+        shared() {
+            type=$(vgs --shared --noheadings -o lock_type \(group) 2>&1) ||
+                case $type in *lustered* | *clvm*) return 1 ;; *) echo "$type"; exit 1 ;; esac
+            for word in $type; do [ "$word" != dlm ] || return 0; done; return 1
+        }
+        """
     }
 
     private static func editing(_ expression: String, text: String) -> ShellCommand {
@@ -106,51 +131,5 @@ package enum StorageChange: Codable, Sendable {
             "\(edit) && \(ShellCommand.flushing(fstab)) && \(ShellCommand.flushing("/etc"))",
             text: text
         )
-    }
-}
-
-/// Shell commands that exit with 0 if their condition holds, with 7 if it does not, and otherwise cannot tell.
-package enum StorageProbe {
-    /// By a description of the condition. sysfs also shows a lazy unmount, and a mount in another namespace.
-    package static let mounts = [
-        "has GFS2 mounted": grep(
-            "'^[^ ]+ [^ ]+ gfs2? ' /proc/mounts",
-            otherwise: "[ -d /sys/block ] || exit 1; set -- /sys/fs/gfs2/*; [ -e \"$1\" ] || exit 7"
-        )
-    ]
-    package static let lockUse = mounts.merging(furtherLockUse) { first, _ in first }
-    private static let furtherLockUse = [
-        "would mount GFS2 from /etc/fstab": grep("\(Shell.quoted("^" + StorageChange.entry)) \(StorageChange.fstab)"),
-        "runs clvmd": "pidof clvmd; s=$?; [ $s = 1 ] && exit 7; exit $s",
-    ]
-
-    /// Without its module, DRBD has no role.
-    package static func isPrimary(_ replica: String) -> String {
-        "[ -e /proc/drbd ] || exit 7; " + drbd("role", replica, matches: "Primary*")
-    }
-
-    /// LVM would then write to one copy only.
-    package static func exposesDisk(_ replica: String) -> String {
-        """
-        disks=$(\(Shell.line(["drbdadm", "sh-ll-dev", replica]))) || exit 1
-        command -v lvm || exit 7
-        volumes=$(lvm lvmdiskscan -l) || exit 1
-        for v in $volumes; do for d in $disks; do [ ! "$v" -ef "$d" ] || exit 0; done; done; exit 7
-        """
-    }
-
-    /// Without a connection, the peer's disk is DUnknown or Outdated.
-    package static func isInSync(_ replica: String) -> String { drbd("dstate", replica, matches: "UpToDate/UpToDate") }
-
-    package static func isResynchronising(_ replica: String) -> String {
-        drbd("dstate", replica, matches: "*Inconsistent*")
-    }
-
-    private static func drbd(_ question: String, _ replica: String, matches pattern: String) -> String {
-        "s=$(\(Shell.line(["drbdadm", question, replica]))) || exit 1; case $s in \(pattern)) exit 0 ;; esac; exit 7"
-    }
-
-    private static func grep(_ arguments: String, otherwise: String = "exit 7") -> String {
-        "grep -qE \(arguments); s=$?; [ $s = 1 ] || exit $s; \(otherwise)"
     }
 }

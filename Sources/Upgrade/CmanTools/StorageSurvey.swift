@@ -2,9 +2,17 @@ import CmanConversion
 
 /// What `plan` asks an old node about the users of cman's locks and votes.
 package struct StorageSurvey {
+    /// That of a mounted GFS2.
+    struct Superblock {
+        var directory: String
+        var device: String
+        var uuid: String?
+        var table: String?
+    }
+
     private static let daemons: [NodeLocking.Script] = [.cmirrord, .clvmd]
     /// How many queries come first that must succeed. The others answer with their status.
-    private static let listings = 7
+    private static let listings = 9
     /// The names under which LVM can list a device of DRBD.
     private static let replicaDevices = ["/dev/drbd", "/dev/block/147:"]
     /// `drbdadm role` also fails for a resource that is down, so the kernel must confirm that no primary was missed.
@@ -22,6 +30,13 @@ package struct StorageSurvey {
         done
         """
 
+    /// The maps of autofs that name a cluster file system.
+    private static let automountMaps = """
+        for map in /etc/auto.* /etc/autofs/* $(sed 's/#.*//; s/file://' /etc/auto.master); do
+            [ ! -f "$map" ] || grep -lE '^[^#]*fstype=(gfs|ocfs2)' "$map" || [ $? = 1 ] || exit
+        done
+        """
+
     /// `init` takes their answers.
     package static var queries: [ShellCommand] {
         let storage = [
@@ -33,9 +48,13 @@ package struct StorageSurvey {
         var tests = ["pidof qdiskd", "[ -x /etc/init.d/qdiskd ] && chkconfig qdiskd"]
         tests += daemons.map { "pidof \($0.rawValue)" }
         tests += NodeLocking.Script.allCases.map { "[ -x \($0.path) ] && chkconfig \($0.rawValue)" }
-        return storage.map { ShellCommand($0) } + [ShellCommand(roles, text: "drbdadm role")]
-            + [ShellCommand(lockProtocols, text: "cat /sys/fs/gfs2/*/lock_module/proto_name")]
-            + tests.map { ShellCommand($0) }
+        let scripts = [
+            ShellCommand(roles, text: "drbdadm role"),
+            ShellCommand(lockProtocols, text: "cat /sys/fs/gfs2/*/lock_module/proto_name"),
+            ShellCommand(EmbeddedFiles.list_gfs2_sh, text: "tunegfs2 -l"),
+            ShellCommand(automountMaps, text: "grep fstype /etc/auto.*"),
+        ]
+        return storage.map { ShellCommand($0) } + scripts + tests.map { ShellCommand($0) }
     }
 
     /// The entries of /etc/fstab that are mounted, or would be at boot.
@@ -50,6 +69,10 @@ package struct StorageSurvey {
     package var primaries: Set<String>
     /// By the kernel's name of each mounted GFS2.
     var usesDLM: [String: Bool] = [:]
+    var superblocks: [Superblock] = []
+    /// The entries of /etc/fstab without GFS, and the mounts of OCFS2.
+    var otherMounts: [HostStorage.Mount] = []
+    var automounts: [String] = []
     package var locking = NodeLocking()
     package var quorumDisk: QuorumDaemon?
     /// The queries that have failed.
@@ -62,8 +85,10 @@ package struct StorageSurvey {
             Set(CmanOutput.rows(rest.removeFirst().output).filter { $0.count == 2 && test($0[1]) }.map { $0[0] })
         }
         failures = zip(Self.queries, answers.prefix(Self.listings)).filter { $1.status != 0 }.map(\.0.text)
-        let entries = HostStorage.mounts(in: rest.removeFirst().output)
-        mounted = HostStorage.mounts(in: rest.removeFirst().output)
+        let table = HostStorage.entries(in: rest.removeFirst().output)
+        let inKernel = HostStorage.entries(in: rest.removeFirst().output)
+        let entries = table.filter(\.isGFS)
+        mounted = inKernel.filter(\.isGFS)
         let directories = Set(mounted.map(\.directory))
         configured = entries.filter { $0.isAutomatic || directories.contains($0.directory) }
         clusteredGroups = names { $0.hasSuffix("c") }
@@ -72,6 +97,20 @@ package struct StorageSurvey {
         primaries = names { $0.hasPrefix("Primary") }
         for row in CmanOutput.rows(rest.removeFirst().output) where !row.isEmpty {
             usesDLM[row.dropFirst().joined(separator: " ")] = row[0] == UnlockedGFS2.sharedProtocol
+        }
+        superblocks = CmanOutput.rows(rest.removeFirst().output).filter { $0.count == 4 }.map { row in
+            let known = row.map { $0 == "-" ? nil : $0 }
+            return Superblock(
+                directory: row[0].replacing("\\040", with: " "),
+                device: row[1],
+                uuid: known[2],
+                table: known[3]
+            )
+        }
+        automounts = Set(CmanOutput.rows(rest.removeFirst().output).joined()).sorted()
+        for var mount in table.filter({ !$0.isGFS }) + inKernel.filter({ $0.type == "ocfs2" }) {
+            mount.isSeenAsGFS2 = directories.contains(mount.directory)
+            otherMounts.append(mount)
         }
         let runsQuorumDisk = succeeds()
         let daemon = QuorumDaemon(isEnabledAtBoot: succeeds())

@@ -82,7 +82,7 @@ package final class Agent {
             report.lockedBy = try lock.holder()?.driver
             return .report(report)
         case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
-        case .observeCman, .probeByShell, .readFacts, .readListeners, .probePorts:
+        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .readListeners, .probePorts:
             throw Obstacle(.stepFailed, "the shell answers this: report this bug")
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))

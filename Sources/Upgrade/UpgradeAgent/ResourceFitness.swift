@@ -78,7 +78,9 @@ struct ResourceFitness {
             let device = resource["device"]
         else { return [] }
         let tags = ["-L": "LABEL=", "-U": "UUID="]
-        let search = tags[String(device.prefix(2))].map { ["-t", $0 + device.dropFirst(2).drop { $0 == " " }] }
+        var search = tags[String(device.prefix(2))].map { ["-t", $0 + device.dropFirst(2).drop { $0 == " " }] }
+        // GFS2 gets its new label only in the handover.
+        if resource.needsLocks, device.hasPrefix("-L") { search = ["-t", "UUID=\(uuid)"] }
         let command = ["blkid", "-c", "/dev/null", "-s", "UUID", "-o", "value"] + (search ?? [device])
         let notFound: Int32 = 2
         guard let answer = system.answer(command, accepting: [0, notFound]) else { return [] }

@@ -37,6 +37,37 @@ import Testing
         #expect(sample.refusal().contains("with lock_nolock in /etc/fstab, GFS2 at /www"))
     }
 
+    @Test func aClusterWithGFS2GetsAnotherName() throws {
+        func name(_ sample: Sample) throws -> String {
+            String(try #require(try sample.converted().files[.corosyncConf]?.firstMatch(of: /cluster_name: (.*)/)).1)
+        }
+        let old = try name(Sample())
+        var sample = Sample.service("<clusterfs name='w' device='LABEL=\(old):w' mountpoint='/w' fstype='gfs2'/>")
+        #expect(try name(sample) == "\(old)-pcmk")
+        sample.request.clusterName = "next"
+        #expect(try name(sample) == "next" && sample.converted().report.contains("locktable=next:NAME"))
+        #expect(try CIBElements(sample.converted()).values(of: "device") == ["-L next:w"])
+        sample.request.storage.uuids = ["\(old):w": "1-2"]
+        #expect(try CIBElements(sample.converted()).values(of: "device") == ["-U 1-2"])
+        for wrong in [old, "", "a:b", "a\n}", String(repeating: "a", count: 33)] {
+            sample.request.clusterName = wrong
+            #expect(sample.refusal().contains("pass another --cluster-name"))
+        }
+    }
+
+    @Test(arguments: [
+        ("/dev/san/www /www gfs2 locktable=a:b", "the option locktable="), ("/dev/sdc /o ocfs2 _netdev", "is OCFS2"),
+        ("/www/x /var/www none bind", "is a bind mount of /www/x"), ("/www /b gfs2 rw,bind", "is a bind mount of /www"),
+        ("/dev/san/www /www auto _netdev", "with the type auto"),
+    ])
+    func aLineOfFstabIsRefusedWithItsCause(line: String, cause: String) {
+        var sample = Sample.service(Self.mount)
+        let entries = HostStorage.entries(in: "/www2 /c none bind\n\(line)")
+        sample.request.storage.mounts = entries.filter(\.isGFS)
+        sample.request.storage.otherMounts = entries.filter { !$0.isGFS }
+        #expect(sample.refusal().contains(cause) && !sample.refusal().contains("/www2"))
+    }
+
     @Test func whatTheNodesSetUpAtBootMovesWithAllServices() throws {
         var sample = Sample.service(
             "<lvm name='l' vg_name='ha' lv_name='db'/><fs name='f' device='/dev/ha/db' mountpoint='/db'/>"

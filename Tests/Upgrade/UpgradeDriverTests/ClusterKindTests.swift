@@ -17,13 +17,13 @@ import UpgradeModel
 
     // MARK: GFS2
 
-    /// The driver dies at every fifth step. With DRBD, steps 6, 138, 139 and 186 are known to fail: after the reboot,
-    /// an old node stays disconnected or secondary (docs/limitations.md).
+    /// The driver dies at each step in turn, and the old nodes then reboot.
     @Test(.slow, arguments: [false, true], [nil] + DualPrimaryDisks.Start.allCases)
     func gfs2IsNeverOnBothSides(rollsBack: Bool, replicas: DualPrimaryDisks.Start?) throws {
-        for life in stride(from: 0, to: Int.max, by: 5).lazilySampled {
+        for life in (0...).lazilySampled {
             let cluster = TwoSidedCluster(.cutover, size: 2)
             let disks = SharedDisks(cluster, replicas: replicas)
+            disks.mountsAtBoot = true
             cluster.life = life
             for _ in 0..<2 { _ = try? cluster.driver().apply() }
             if cluster.life >= 0, rollsBack { _ = try? cluster.driver().rollBack(nil) }
@@ -70,7 +70,7 @@ import UpgradeModel
         for _ in 0..<2 { _ = try cluster.driver().apply() }
         if isMounted { disks.lingering = ["n1"] } else { disks.hasProbes = false }
         let outcome = try cluster.driver { $0.accepted = Check.acceptable }.rollBack(nil)
-        #expect(outcome.text.contains(isMounted ? "still has GFS2 mounted" : "not checked"), "\(outcome.text)")
+        #expect(outcome.text.contains(isMounted ? "still has GFS2 www mounted" : "not checked"), "\(outcome.text)")
         #expect(disks.oldMounts.isEmpty && disks.locks == .lvmlockd)
         disks.lingering = []
         disks.hasProbes = true

@@ -19,6 +19,8 @@ final class DualPrimaryDisks {
     private(set) var isPromoted = false
     var canPromote = true
     var exposesDisk = false
+    /// The node on which somebody has run the init script.
+    var strayPrimary: String?
 
     init(_ cluster: TwoSidedCluster, startedBy start: Start) {
         self.cluster = cluster
@@ -35,7 +37,8 @@ final class DualPrimaryDisks {
     }
 
     func rebootOldNodes() {
-        let old = cluster.nodes.filter { !$0.isNew && $0.hasCman }
+        // DRBD also starts on a node that cman has rejected for its version, at the latest when that has joined.
+        let old = cluster.nodes.filter { !$0.isNew && ($0.hasCman || $0.startsAtBoot) }
         let starting = old.filter { start == .boot ? startsAtBoot.contains($0.name) : $0.file.services.contains("db") }
         connected = Set(starting.map(\.name))
         oldPrimaries = connected
@@ -44,6 +47,11 @@ final class DualPrimaryDisks {
 
     /// Nil leaves the answer to others. `isInUse` is whether the node has GFS2 mounted.
     func reply(to request: AgentRequest, on node: TwoSidedCluster.Node, isInUse: Bool) -> AgentReply? {
+        // rgmanager may start the service, and so the init script, without a request.
+        if start == .service, !node.isNew, node.active.contains("db") {
+            connected.insert(node.name)
+            oldPrimaries.insert(node.name)
+        }
         switch request {
         case .change(let change) where cluster.life > 0:
             make(change, on: node, isInUse: isInUse)
@@ -66,7 +74,7 @@ final class DualPrimaryDisks {
     private func holds(_ probe: String, on node: TwoSidedCluster.Node) -> Bool {
         switch probe {
         case StorageProbe.isInSync("r0"): isInSync
-        case StorageProbe.isPrimary("r0"): isPrimary(node)
+        case StorageProbe.isPrimary("r0"): isPrimary(node) || node.name == strayPrimary
         case StorageProbe.exposesDisk("r0"): exposesDisk
         default: false
         }
@@ -85,7 +93,8 @@ final class DualPrimaryDisks {
         case .shell(.storage(.resume)):
             #expect(isPrimary(node))
             startsAtBoot.insert(node.name)
-        case .shell(.storage(.setClustered)), .shell(.storage(.setShared)): #expect(isPrimary(node))
+        case .shell(.storage(.setClustered)), .shell(.storage(.setShared)), .shell(.storage(.changeLockTables)):
+            #expect(isPrimary(node))
         case .shell(.storage(.connect)): connected.insert(node.name)
         case .shell(.join): #expect(connected.contains(node.name), "a peer that reboots would wait for this copy")
         case .shell(.storage(.disconnect)): takeDown(on: node.name)

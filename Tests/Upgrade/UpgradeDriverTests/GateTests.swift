@@ -127,6 +127,7 @@ import UpgradeModel
             .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman, .bridgeSpared,
             .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed, .oneVersion,
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
+            .devicesKnown, .devicesReleased, .oneOwner, .fsck,
             .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent,
         ]
         #expect(

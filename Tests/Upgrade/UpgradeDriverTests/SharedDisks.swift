@@ -15,7 +15,7 @@ final class SharedDisks {
 
     private unowned let cluster: TwoSidedCluster
     private(set) var locks = Locks.clvmd
-    private(set) var oldMounts: Set<String>
+    var oldMounts: Set<String>
     private(set) var isCloneStarted = false
     /// The old nodes whose /etc/fstab has the mount.
     private(set) var armed: Set<String>
@@ -24,6 +24,13 @@ final class SharedDisks {
     /// The upgraded nodes whose kernel keeps the mount after Pacemaker's stop.
     var lingering: Set<String> = []
     var hasProbes = true
+    private(set) var table = "old:www"
+    /// Whether the old nodes also mount it from rc.local.
+    var mountsAtBoot = false
+    var allowsDoubleMount = false
+    /// The old nodes whose boot has activated the group while it was an ordinary one.
+    private var activated: Set<String> = []
+    private var hasBeenStarted = false
     /// Nil on a SAN.
     let replicas: DualPrimaryDisks?
 
@@ -39,6 +46,7 @@ final class SharedDisks {
         storage.hasLocks = true
         storage.volumeGroups = ["san"]
         storage.clones = [clone]
+        storage.lockTables = [LockTable(table, in: "new", on: "/dev/sdb")]
         storage.replicas = self.replicas.map { [$0.replica] } ?? []
         cluster.plan.migration?.handovers[0].storage = storage
         cluster.plan.migration?.lockUsers = [CmanReport.lockUser(at: "/www")]
@@ -54,16 +62,19 @@ final class SharedDisks {
 
     func rebootOldNodes() {
         // One that cman rejects for its version mounts when the administrator starts it again.
-        oldMounts = armed.intersection(cluster.oldSide.members.map(\.name))
+        let members = Set(cluster.oldSide.members.map(\.name))
+        activated = locks == .none && replicas == nil ? members : []
+        oldMounts = table == "old:www" ? armed.intersection(members).union(mountsAtBoot ? activated : []) : []
         cluster.rebootOldNodes()
         replicas?.rebootOldNodes()
         checkSafety()
     }
 
     private func checkSafety() {
-        guard isCloneStarted else { return }
+        guard isCloneStarted, !allowsDoubleMount else { return }
         let exposed = oldMounts.union(armed.filter { !cluster[$0].isNew && cluster[$0].hasCman })
         #expect(exposed.isEmpty, "\(exposed) could mount GFS2 beside Pacemaker")
+        #expect(activated.isEmpty, "\(activated) have the volume beside Pacemaker")
     }
 
     /// Nil leaves the answer to the cluster.
@@ -83,11 +94,19 @@ final class SharedDisks {
             if oldMounts.contains(node.name) { report.lockUsers = [CmanReport.lockUser(at: "/www")] }
             return .cman(report)
         case .query(.probeByShell(let probes)) where probes == StorageProbe.lockUse:
-            let status: Int32 = !hasProbes ? 127 : oldMounts.union(armed).contains(node.name) ? 0 : 7
+            let status: Int32 = !hasProbes ? 127 : armed.contains(node.name) ? 0 : 7
             return .probes(probes.mapValues { _ in ProbeResult(monitor: status, validation: nil) })
-        case .query(.probeByShell(let probes)) where probes == StorageProbe.mounts:
-            let status: Int32 = !hasProbes ? 127 : hasNewMounts || lingering.contains(node.name) ? 0 : 7
-            return .probes(probes.mapValues { _ in ProbeResult(monitor: status, validation: nil) })
+        case .query(.probeByShell(let probes)) where probes.values.contains(LockTable.hasTool):
+            return .probes(probes.mapValues { _ in ProbeResult(monitor: 0, validation: nil) })
+        case .query(.readDevices):
+            guard hasProbes || !node.isNew || !hasBeenStarted else {
+                return .failure(Obstacle(.stepFailed, "not checked"))
+            }
+            let isInUse = hasNewMounts && node.units.contains(.pacemaker) || lingering.contains(node.name)
+            var report = DeviceReport()
+            report.gfs2 = [.init("/dev/sdb", name: table, isBusy: node.isNew ? isInUse : oldMounts.contains(node.name))]
+            report.mappings = !node.isNew && activated.contains(node.name) ? ["san-www"] : []
+            return .devices(report)
         case .query(.observe):
             var report = cluster.report(of: node)
             if hasNewMounts { report.instances += cluster.ring.map { .init(Self.clone, on: $0.name) } }
@@ -107,8 +126,14 @@ final class SharedDisks {
             armed.remove(node.name)
             guard !busy.contains(node.name) else { return .failure(Obstacle(.stepFailed, "target is busy")) }
             oldMounts.remove(node.name)
+        case .shell(.storage(.unmount)): oldMounts.remove(node.name)
+        case .shell(.storage(.removeMappings)): if !oldMounts.contains(node.name) { activated.remove(node.name) }
+        case .shell(.storage(.changeLockTables(let tables, let isReturning))):
+            #expect(locks == .none && node.isNew != isReturning && !isCloneStarted && lingering.isEmpty)
+            #expect(isReturning || oldMounts.isEmpty)
+            table = isReturning ? tables[0].old : tables[0].new
         case .shell(.storage(.resume)):
-            #expect(locks == .clvmd && node.hasCman && lingering.isEmpty)
+            #expect(table == "old:www" && locks == .clvmd && node.hasCman && lingering.isEmpty)
             armed.insert(node.name)
             oldMounts.insert(node.name)
         case .shell(.storage(.setClustered(let isClustered, _))):
@@ -120,6 +145,9 @@ final class SharedDisks {
         case .shell(.stop(let scripts, _, _)) where scripts.contains(.cman): #expect(!oldMounts.contains(node.name))
         case .set(let change) where change.setting == .meta(resource: "\(Self.clone)-clone", name: "target-role"):
             isCloneStarted = change.value == "Started"
+            hasBeenStarted = true
+            let planned = cluster.plan.migration?.handovers[0].storage?.lockTables?.first
+            #expect(!isCloneStarted || table == planned?.new ?? table)
         default: break
         }
         return nil

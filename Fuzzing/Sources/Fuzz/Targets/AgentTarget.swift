@@ -23,6 +23,8 @@ struct AgentTarget: FuzzTarget {
         "exists device disk:Inconsistent\nexists peer-device replication:SyncTarget out-of-sync:4\n",
         "wsrep_cluster_size\t2\nHADR_STATE = PEER\nmode: primary\nlibc6:amd64 2.36 install ok installed\n",
         "  san wz--nc\n  san mirror\n  san /dev/drbd0\nr0 Primary/Secondary\n/dev/san/a /a\\040b gfs2 rw 0 0\n",
+        "device busy /dev/sda 1-2\ntable free /dev/sdb a:b\nmount a:b\nmapping a-b\nend\n",
+        "mysqld  Ver 10.11.6-MariaDB for Linux\nend\n",
         "0.000 open*\n0.400 403\n0.5\n",
         "manager 7\nsocket 0a000001 1538\nprocess 9 postgres\nmount 0\nunit a.service\n",
         "uuid;node1,b\n/dev/sda: LABEL=\"a\" UUID=\"b\"\npostgresql 8.4 26 postgres /m/data\n26 postgres /m\n",
@@ -44,6 +46,8 @@ struct AgentTarget: FuzzTarget {
         _ = PortRound.count(in: text)
         _ = Listener.list(text, mounts: ["/m"])
         _ = ServiceFacts(everyOutput: text)
+        _ = DeviceReport(text)
+        _ = MySQLServers.format(in: text)
         _ = PostgresSettings(text)
         _ = ApacheDirectives(text)
         _ = AgentMessages.exitReason(in: text)

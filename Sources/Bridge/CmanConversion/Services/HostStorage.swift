@@ -1,6 +1,6 @@
 /// The storage under cman's locks that the nodes set up at boot, and that cluster.conf therefore does not show.
 package struct HostStorage: Sendable, Equatable {
-    /// A line of /etc/fstab or /proc/mounts with GFS or GFS2.
+    /// A line of /etc/fstab or /proc/mounts.
     package struct Mount: Sendable, Equatable {
         package var device: String
         package var directory: String
@@ -10,6 +10,11 @@ package struct HostStorage: Sendable, Equatable {
         package var isAutomatic: Bool
         /// Nil for all.
         package var nodes: [String]?
+        /// Whether the kernel has GFS2 there, whatever the type of this line.
+        package var isSeenAsGFS2 = false
+
+        var isBind: Bool { options.contains("bind") || options.contains("rbind") }
+        package var isGFS: Bool { ["gfs", "gfs2"].contains(type) && !isBind }
     }
 
     /// A resource of DRBD that is primary on both of its nodes.
@@ -26,7 +31,12 @@ package struct HostStorage: Sendable, Equatable {
 
     private static let bootOptions: Set<Substring> = ["defaults", "auto", "noauto", "_netdev", "nofail"]
 
+    /// Those with GFS or GFS2.
     package var mounts: [Mount] = []
+    /// The rest of /etc/fstab, unless `plan` has judged it already.
+    package var otherMounts: [Mount] = []
+    /// Those of GFS2, by lock table.
+    package var uuids: [String: String] = [:]
     /// The volume groups that clvmd manages.
     package var clusteredGroups: Set<String> = []
     /// Nothing shows which volumes and mounts are on which of these, so all count as being on each.
@@ -44,11 +54,14 @@ package struct HostStorage: Sendable, Equatable {
 
     package func isDualPrimary(_ resource: String?) -> Bool { dualPrimaries.contains { $0.resource == resource } }
 
+    /// The entries with GFS or GFS2.
+    package static func mounts(in table: String) -> [Mount] { entries(in: table).filter(\.isGFS) }
+
     /// `table` has the format of fstab(5).
-    package static func mounts(in table: String) -> [Mount] {
+    package static func entries(in table: String) -> [Mount] {
         table.split(whereSeparator: \.isNewline).compactMap { line in
             let fields = line.split(whereSeparator: \.isWhitespace).map { String($0.replacing("\\040", with: " ")) }
-            guard fields.count > 2, !fields[0].hasPrefix("#"), ["gfs", "gfs2"].contains(fields[2]) else { return nil }
+            guard fields.count > 2, !fields[0].hasPrefix("#") else { return nil }
             let options = fields.dropFirst(3).first?.split(separator: ",") ?? []
             return Mount(
                 device: fields[0],

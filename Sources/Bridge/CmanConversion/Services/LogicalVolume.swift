@@ -4,7 +4,7 @@ package struct LogicalVolume: Hashable {
     private static let deviceDirectories: Set<Substring> = ["mapper", "mpath", "cciss", "md", "etherd", "drbd"]
 
     package var group: String
-    var name: String?
+    package var name: String?
 
     var wholeGroup: LogicalVolume { LogicalVolume(group: group) }
 

@@ -7,7 +7,7 @@ package enum UnlockedGFS2 {
         + "or move its data to an <fs> with ext4 or XFS"
 
     /// The mount option that turns the DLM off, if any.
-    static func option(among options: String) -> String? {
+    package static func option(among options: String) -> String? {
         options.split { $0 == "," || $0.isWhitespace }.map(String.init).first {
             $0 == "lock_nolock" || $0.hasPrefix("lockproto=") && $0 != "lockproto=\(sharedProtocol)"
         }

@@ -80,13 +80,13 @@ struct RingTranslation {
         }
     }
 
-    func corosyncConf(nodes: [ConvertedNode], isBridged: Bool) -> String {
+    func corosyncConf(of cluster: String, nodes: [ConvertedNode], isBridged: Bool) -> String {
         let entries = nodes.flatMap { node in
             let links = node.links.enumerated().map { "ring\($0)_addr: \($1)" }
             return section("node", links + ["name: \(node.name)", "nodeid: \(node.id)", "quorum_votes: \(node.votes)"])
         }
         let sections = [
-            section("totem", totem() + (isBridged ? fixedMTU() : [])),
+            section("totem", totem(of: cluster) + (isBridged ? fixedMTU() : [])),
             section("nodelist", entries),
             section("quorum", quorum()),
             section("logging", ["to_syslog: yes"]),
@@ -110,7 +110,7 @@ struct RingTranslation {
         try log.throwRefusals()
     }
 
-    private func totem() -> [String] {
+    private func totem(of cluster: String) -> [String] {
         root.accept("name", "config_version")
         if !conf.name.split(separator: " ", omittingEmptySubsequences: false).allSatisfy({
             Identifiers.isPlain(String($0))
@@ -130,7 +130,7 @@ struct RingTranslation {
         let timers = timers()
         let kept = Self.keptSettings.compactMap { key in timers[key].map { "\(key): \($0)" } }
         let fixed = [
-            "version: 2", "cluster_name: \(conf.name)", "transport: knet", "crypto_cipher: aes256",
+            "version: 2", "cluster_name: \(cluster)", "transport: knet", "crypto_cipher: aes256",
             "crypto_hash: sha256",
         ]
         // cman's token timeout does not grow with the number of nodes.

@@ -38,6 +38,46 @@ struct StorageNotes {
         )
     }
 
+    func unsafeOptions(_ options: String, of device: String, at directory: String, line: Int?) {
+        // An entry with noauto gets no clone of its own, but still shows how the file system is used.
+        let entries = host.mounts.filter { $0.directory == directory || $0.device == device }
+        let inTable = entries.flatMap(\.options).joined(separator: ",")
+        let unlocking = UnlockedGFS2.option(among: inTable).map { "\($0) in /etc/fstab" }
+        if let cause = unlocking ?? UnlockedGFS2.option(among: options) {
+            log.refuse(line, "with \(cause), GFS2 at \(directory) \(UnlockedGFS2.problem)", remedy: UnlockedGFS2.remedy)
+        } else if [inTable, options].contains(where: ClusterRenaming.overridesTable) {
+            let problem = "with the option locktable=, the disk of \(directory) cannot keep the other side out"
+            log.refuse(line, problem, remedy: ClusterRenaming.remedyForOption)
+        }
+    }
+
+    func otherMounts(beside resources: [ResourceTree]) {
+        let own = resources.filter { $0.role == .mount || $0.type == .fs }.compactMap { $0.source["mountpoint"] }
+        let moving = Set(own.map(HostStorage.normal) + host.mounts.map(\.directory))
+        for refusal in HostStorage.refusals(of: host.otherMounts, beside: moving) {
+            log.refuse(nil, refusal.summary, remedy: refusal.remedy)
+        }
+        for mount in host.otherMounts where mount.type == "auto" && mount.isAutomatic && !mount.isBind {
+            let text =
+                "\(mount.directory) has the type auto in /etc/fstab; if it is GFS2, say so there, and convert again"
+            log.note(.task, nil, text)
+        }
+    }
+
+    /// After `locking`, whose tasks come first.
+    func renaming(_ names: ClusterRenaming) {
+        if let problem = names.problem { return log.refuse(nil, problem, remedy: "pass another --cluster-name") }
+        let change =
+            "the cluster is now called \(names.new), so that each GFS2 admits only the side that its lock table names; "
+            + "that table is also its label"
+        log.note(.changed, nil, change)
+        let task =
+            "while no node has it mounted, run `tunegfs2 -o locktable=\(names.new):NAME DEVICE` for each GFS2, with the "
+            + "NAME that `tunegfs2 -l DEVICE` shows, and check that /sys/fs/gfs2 is still empty on every old node; "
+            + "a rollback needs \(names.old):NAME again"
+        log.note(.task, nil, task, covering: .all)
+    }
+
     func unknownLockProtocol() {
         guard !host.isMeasured else { return }
         let text =

@@ -42,6 +42,8 @@ struct StorageTranslation {
     private var mountedVolumes: Set<LogicalVolume> = []
     private let needsLocks: Bool
     private let hasReplicas: Bool
+    private let hasGFS2: Bool
+    private let renaming: ClusterRenaming
     private let undeclared: UndeclaredNeeds
     private var layers: [Layer] = []
     private var demands: [Layer: Demand] = [:]
@@ -51,14 +53,26 @@ struct StorageTranslation {
     /// By service, the layers that it needs on its own node.
     private var needs: [[Layer]] = []
 
-    init(services: [RgmanagerService], host: HostStorage, nodes: [String], log: ConversionLog) {
+    init(
+        of cluster: String,
+        services: [RgmanagerService],
+        request: ConversionRequest,
+        nodes: [String],
+        log: ConversionLog
+    ) {
         self.services = services
+        let host = request.storage
         self.host = host
         self.nodes = nodes
         self.log = log
         let resources = services.flatMap(\.resources)
         needsLocks = host.isInUse || resources.contains { $0.role?.needsLocks == true }
         hasReplicas = resources.contains { $0.role == .replica }
+        hasGFS2 = !host.mounts.isEmpty || resources.contains { $0.role == .mount || $0.role == .mountScript }
+        renaming = ClusterRenaming(of: cluster, to: request.clusterName)
+        if !hasGFS2, request.clusterName != nil {
+            log.refuse(nil, "only a cluster with GFS2 gets a new name", remedy: "omit --cluster-name")
+        }
         undeclared = UndeclaredNeeds(among: resources.map(\.source))
         let devices =
             resources.filter { $0.role == .mount }.compactMap { $0.source["device"] } + host.activeMounts.map(\.device)
@@ -75,6 +89,8 @@ struct StorageTranslation {
     }
 
     private var notes: StorageNotes { StorageNotes(host: host, log: log) }
+
+    var clusterName: String { hasGFS2 ? renaming.new : renaming.old }
 
     func isClustered(group: String?) -> Bool { group.map(clusteredGroups.contains) == true }
 
@@ -98,6 +114,8 @@ struct StorageTranslation {
             // An unmount would hang without quorum.
             cib.properties["no-quorum-policy"] = "freeze"
         }
+        if hasGFS2 { notes.renaming(renaming) }
+        notes.otherMounts(beside: services.flatMap(\.resources))
         demandDualPrimaries()
         for group in host.clusteredGroups.sorted() where exclusiveVolumes[group] == nil {
             demand(volume: LogicalVolume(group: group), on: nodes, above: [])
@@ -139,7 +157,7 @@ struct StorageTranslation {
         }
         log.note(.task, nil, "leave \(mount.directory) out of /etc/fstab on upgraded nodes", covering: .all)
         let options = mount.options.isEmpty ? nil : mount.options.joined(separator: ",")
-        let agent = AgentTranslation.mount(mount.device, at: mount.directory, type: mount.type, options: options)
+        let agent = agent(for: mount.device, at: mount.directory, options: options)
         return demand(mount: agent, device: mount.device, on: mount.nodes ?? nodes, above: [], line: nil)
     }
 
@@ -219,8 +237,17 @@ struct StorageTranslation {
                 remedy: "mount it elsewhere, and put a symbolic link in its place"
             )
         }
-        let agent = AgentTranslation.mount(device, at: directory, type: "gfs2", options: element.take("options"))
+        let agent = agent(for: device, at: directory, options: element.take("options"))
         return demand(mount: agent, device: device, on: permitted, above: replicas, line: element.line)
+    }
+
+    private func agent(for device: String, at directory: String, options: String?) -> AgentTranslation.Result {
+        AgentTranslation.mount(
+            renaming.device(for: device, uuids: host.uuids),
+            at: directory,
+            type: "gfs2",
+            options: options
+        )
     }
 
     private mutating func demand(
@@ -236,14 +263,7 @@ struct StorageTranslation {
         {
             log.refuse(line, "\(directory) is the mount point of two devices", remedy: "name its device in one way")
         }
-        // An entry with noauto gets no clone of its own, but still shows how the file system is used.
-        let entries = host.mounts.filter { $0.directory == directory || $0.device == device }
-        let inTable = UnlockedGFS2.option(among: entries.flatMap(\.options).joined(separator: ","))
-        let own = UnlockedGFS2.option(among: agent.parameters["options", default: ""])
-        if let cause = inTable.map({ "\($0) in /etc/fstab" }) ?? own {
-            let problem = "with \(cause), GFS2 at \(directory) \(UnlockedGFS2.problem)"
-            log.refuse(line, problem, remedy: UnlockedGFS2.remedy)
-        }
+        notes.unsafeOptions(agent.parameters["options", default: ""], of: device, at: directory, line: line)
         if mounts.isEmpty { notes.unknownLockProtocol() }
         if device.hasPrefix("/dev/drbd"), replicas.isEmpty, dualPrimaries.isEmpty, !host.isMeasured {
             log.note(.task, line, "nothing promotes \(device): convert again with --dual-primary for its resource")

@@ -91,6 +91,8 @@ package final class Driver {
 
     package init(_ plan: UpgradePlan, progress: UpgradeProgress, site: any UpgradeSite, options: Options = Options()) {
         var plan = plan
+        // It speaks of what has happened, so it cannot be given in advance.
+        plan.accepted?.removeAll { $0 == .fsck }
         if options.accepted.contains(.servicesHome) { plan.homes = nil }
         plan.accepted = options.accepted + (plan.accepted ?? [])
         self.plan = plan

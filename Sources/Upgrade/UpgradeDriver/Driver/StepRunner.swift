@@ -183,6 +183,11 @@ extension Driver {
             let handover = HandoverChecks(of: index, on: sides, site: site, accepted: options.accepted)
             let run = HookRun(name: progress.migration.conversionRun, services: handover.services.map(\.name))
             try call(.convertData, for: require { try handover.storageNode() }, run: run, in: step)
+        case .measureStorage:
+            guard let sides = observed().migration, let index = step.stage else { return }
+            var entry = DeviceChecks(snapshot: sides, site: site).measurement(of: index)
+            entry.changesMySQL = HandoverChecks(of: index, on: sides, site: site, accepted: []).changesMySQL
+            try remember(entry)
         case .skipIfIdle: if let node = step.node, hookOutput.map(plan.hasNothingToDo) == true { try skip(node) }
         case .manual(let hook): throw waitingOutcome(for: hook, node: step.node)
         case .wait(let gate): try waitForGate(gate, of: step)

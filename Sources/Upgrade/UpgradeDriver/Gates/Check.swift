@@ -57,6 +57,11 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case startedByRgmanager = "started-by-rgmanager"
     case stoppedByPacemaker = "stopped-by-pacemaker"
     case storageReleased = "storage-released"
+    case devicesKnown = "devices-known"
+    case devicesReleased = "devices-released"
+    case oneOwner = "one-owner"
+    /// No gate has this one. Accepting it is the administrator's word that a double mount has been repaired.
+    case fsck
     case disksHidden = "disks-hidden"
     case oldNodesPresent = "old-nodes-present"
     case quorumDisk = "quorum-disk"
@@ -77,7 +82,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
         .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages, .serving, .caughtUp,
         .probes, .capabilities, .fencing, .validation, .ports, .inactive, .data, .tags, .convertedData,
-        .lostNode, .follow, .hostSettings, .oldNodesPresent, .quorumServer, .bundlePromotion,
+        .lostNode, .follow, .hostSettings, .oldNodesPresent, .quorumServer, .bundlePromotion, .devicesKnown, .fsck,
     ]
 
     var phase: Phase {
@@ -87,7 +92,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .always
         case .monitored, .mounted, .ports: .dependent
         case .validation, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .inactive, .data, .tags,
-            .storageReleased, .disksHidden, .fencing, .quorumServer:
+            .storageReleased, .disksHidden, .devicesKnown, .devicesReleased, .oneOwner, .fsck, .fencing, .quorumServer:
             .probe
         case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
@@ -182,8 +187,12 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .data: "the new system can use the data"
         case .tags: "each volume has the tag of the node that uses it"
         case .mounted: "Pacemaker has started the storage"
-        case .convertedData: "no service has written to converted data"
-        case .storageReleased: "no old node uses GFS2 or clvmd, or would after a reboot"
+        case .convertedData: "no service has started on converted data, or with a newer MySQL"
+        case .storageReleased: "no old node runs clvmd, or would mount GFS2 after a reboot"
+        case .devicesKnown: "the kernels show each file system as in use by its service, and nowhere else"
+        case .devicesReleased: "the kernels of the side that gives the storage up no longer use it"
+        case .oneOwner: "no side has a mount, a volume or a primary of DRBD that belongs to the other"
+        case .fsck: "no file system needs a check after a double mount"
         case .disksHidden: "LVM cannot use the disk below DRBD"
         case .oldNodesPresent: "no old node is fenced"
         case .quorumDisk: "cman counts the votes of the quorum disk"

@@ -88,7 +88,8 @@ final class GateEvaluation {
         case .capabilities: try lostCapabilities(of: node)
         case .fencing, .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman,
             .bridgeSpared, .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed,
-            .storageReleased, .disksHidden, .oldNodesPresent, .quorumDisk, .quorumServer,
+            .storageReleased, .disksHidden, .devicesKnown, .devicesReleased, .oneOwner, .fsck, .oldNodesPresent,
+            .quorumDisk, .quorumServer,
             .oneVersion, .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted,
             .convertedData, .lostNode, .bundlePromotion:
             [misplacedCheck]

@@ -21,8 +21,15 @@ extension CmanMethod: MethodAdvice {
     }
 
     func trial(of first: String, before next: UpgradePlan.Node) -> (advice: String, notes: [String])? {
-        let advice = "Check \(first) and its CIB. Do not start a service there yourself.\n"
+        let advice =
+            "Check \(first) and its CIB. Do not start a service there yourself, and do not mount its storage.\n"
         var tasks = (migration.uncheckedTasks ?? []).map { "Not checked: \($0)." }
+        if migration.lockHandover.map({ state.storage(of: $0).lockTables == nil }) == true {
+            tasks.append(
+                "This plan of an earlier release keeps the cluster's name, so no lock table protects GFS2. "
+                    + "To gain that, roll back and plan again."
+            )
+        }
         if migration.checksFencing == true, !options.accepted.contains(.fencing) {
             let devices = FenceChecks(of: state, site: site)
             tasks += devices.unchecked.sorted().map { "Not checked: the plugs of \($0), whose agent has no `status`." }

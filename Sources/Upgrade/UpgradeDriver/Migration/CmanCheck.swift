@@ -1,3 +1,4 @@
+import CmanTools
 import Reporting
 import UpgradeModel
 
@@ -27,6 +28,9 @@ enum CmanCheck: Sendable, Equatable {
     /// The roles of DRBD below the clustered storage. Only the new side has to be waited for to be promoted.
     case promoted, demotedOnOldSide, demotedOnNewSide
     case disksHidden(Node)
+    case devicesKnown([Int])
+    case devicesReleased(Int, by: ClusterSide, DeviceChecks.Extent)
+    case oneOwner
     /// Those of a handover, or else all.
     case replicasInSync(Int?)
     /// The services that have waited for a node.
@@ -68,6 +72,9 @@ enum CmanCheck: Sendable, Equatable {
         case .departed: .departed
         case .validation: .validation
         case .disksHidden: .disksHidden
+        case .devicesKnown: .devicesKnown
+        case .devicesReleased: .devicesReleased
+        case .oneOwner: .oneOwner
         case .takeover: .takeover
         case .stoppedByRgmanager: .stoppedByRgmanager
         case .monitored: .monitored
@@ -102,7 +109,11 @@ extension GateEvaluation {
             HandoverChecks(of: index, on: sides, site: site, accepted: options.accepted)
         }
         let storage = StorageChecks(snapshot: sides, site: site)
+        let devices = DeviceChecks(snapshot: sides, site: site)
         switch check {
+        case .devicesKnown(let handovers): return devices.blindSpots(of: handovers)
+        case .devicesReleased(let index, let side, let extent): return devices.remains(of: index, on: side, extent)
+        case .oneOwner: return devices.intrusions(besides: gate.isForRollback && gate.name == .leave ? gate.node : nil)
         case .fenceDevices: return FenceChecks(of: state, site: site).obstacles
         case .storageReleased: return storage.locksOnOldNodes()
         case .promoted: return storage.secondaries(of: state.migration.dualPrimaries, on: state.newNodes)
@@ -126,7 +137,11 @@ extension GateEvaluation {
                 expendable: options.expendable
             )
         case .cmanAnswers: return sides.membership(of: old)
-        case .cmanHealthy: return sides.cmanHealth(of: old)
+        case .cmanHealthy:
+            // A gate asks its probes only after the other checks, and a double mount must be recorded while it lasts.
+            let mayIntrude =
+                !state.mayOldSideLock && old.contains { sides.survey.cman[$0.name]?.lockUsers.isEmpty == false }
+            return sides.cmanHealth(of: old) + (mayIntrude ? devices.intrusions() : [])
         case .clusterHealthy:
             return sides.pacemakerHealth(of: new) + sides.doubleOwners() + sides.bridgeHealth(between: old, and: new)
         case .healthyBesidesQuorumDevice:
@@ -146,7 +161,7 @@ extension GateEvaluation {
             return snapshot.survey.ports.filter(handover(index).has).compactMap(\.obstacle)
         case .mounted(let index): return try handover(index).unmounted()
         case .data(let index): return try handover(index).unusableData()
-        case .convertedData(let index): return handover(index).writesToConvertedData()
+        case .convertedData(let index): return handover(index).writesToConvertedData(in: index)
         case .quorumLowered(let votes): return sides.excessQuorum(over: votes)
         case .published: return sides.unpublished()
         case .proxiesAdmitted: return sides.rejectedProxies()
@@ -178,12 +193,7 @@ extension GateEvaluation {
         case .monitored(let index): return try handover(index).unmonitored()
         case .serving(let index):
             return ask(.serving, about: handover(index).owners).map { $0.lasting(Self.servingTime) }
-        case .stoppedByPacemaker(let index):
-            let active = handover(index).activeOnNewNodes()
-            guard active.isEmpty else { return active }
-            let moved = state.storage(of: index)
-            return (moved.hasLocks ? storage.mountsOnNewNodes() : [])
-                + storage.primaries(of: moved.singlePrimaries, on: state.newNodes)
+        case .stoppedByPacemaker(let index): return handover(index).activeOnNewNodes()
         case .startedByRgmanager(let index): return handover(index).notStartedByRgmanager()
         }
     }

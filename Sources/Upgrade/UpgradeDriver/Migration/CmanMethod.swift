@@ -27,6 +27,7 @@ final class CmanMethod: MethodProcedure {
 
     /// A node that has rebooted during an interrupted publication cannot rejoin, and every gate would wait for it.
     func recover() throws {
+        if options.accepted.contains(.fsck) { try confirmRepairs() }
         try updateFencedNodes()
         guard progress.hasStarted(.publish), !state.oldNodes.isEmpty,
             let repair = Republication(sides(of: driver.surveyCluster()))
@@ -35,6 +36,16 @@ final class CmanMethod: MethodProcedure {
         entry.configVersion = repair.latestVersion
         try driver.record(entry)
         try driver.run([repair.step(in: state)])
+    }
+
+    private func confirmRepairs() throws {
+        let repaired = (site.load() as DoubleMounts).times.keys.sorted()
+        driver.options.accepted.removeAll { $0 == .fsck }
+        guard !repaired.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .confirmRepair, state: .done)
+        entry.warnings = repaired.map { "Both sides had \($0) mounted, and you have confirmed its check." }
+        try driver.record(entry, entry.step.title)
+        try site.store(DoubleMounts())
     }
 
     func resume() throws {
@@ -93,7 +104,7 @@ final class CmanMethod: MethodProcedure {
 
     /// The services are down by then, and a busy mount may last.
     private func hasFailedOnStorage(_ failure: DriverOutcome) -> Bool {
-        [.connectReplicas, .releaseStorage, .shareVolumes].contains(driver.currentStep?.step)
+        [.connectReplicas, .releaseStorage, .changeLockTables, .shareVolumes].contains(driver.currentStep?.step)
             && failure.seen.contains { $0.isOf(.stepFailed) }
     }
 

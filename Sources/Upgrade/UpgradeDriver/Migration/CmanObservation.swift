@@ -16,6 +16,10 @@ extension CmanMethod: MethodObservation {
     func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [Obstacle] {
         let gate = GateDefinition(.next, [.cmanHealthy, .clusterHealthy])
         var problems = GateEvaluation(gate, on: snapshot, site: site, options: options).obstacles(to: gate.checks)
+        // The probe opens the devices for a moment, which could fail a step of the running handover.
+        if !isRunning || state.journal.handover == nil {
+            problems = (DeviceChecks(snapshot: sides(of: snapshot), site: site).intrusions() + problems).distinct
+        }
         problems += snapshot.survey.ports.filter { $0.answer == nil }.compactMap(\.obstacle)
         if !isRunning, progress.hasStarted(.publish), Republication(sides(of: snapshot)) != nil {
             let text = "the old nodes differ in their versions of cluster.conf: `apply` or `rollback` repairs that"
@@ -101,5 +105,11 @@ extension Driver {
         guard faults.isEmpty else { return faults }
         return HandoverChecks(snapshot: sides, site: site, services: sides.state.oldServices).disagreements()
             + StorageChecks(snapshot: sides, site: site).lag(of: sides.state.migration.replicas, on: plan.nodes)
+    }
+
+    /// For `plan`: why the kernels could not prove that a side has given the storage up.
+    package func deviceObstacles() -> [Obstacle] {
+        guard let sides = surveyCluster().migration, !options.accepted.contains(.devicesKnown) else { return [] }
+        return DeviceChecks(snapshot: sides, site: site).blindSpots(of: sides.state.handoversWithStorage)
     }
 }

@@ -34,11 +34,33 @@ extension HandoverChecks {
     }
 
     /// The old system would start from the data as it was before the conversion, if at all.
-    func writesToConvertedData() -> [Obstacle] {
+    func writesToConvertedData(in index: Int) -> [Obstacle] {
+        guard state.journal.converted.contains(index) else { return upgradedByMySQL(in: index) }
         let text =
             "\(Phrase.shortList(services.map(\.name))) has been started with converted data, and rgmanager would lack "
             + "what was written since: repair it under Pacemaker and run `crm_resource --cleanup`, or make the data "
             + "fit the old system and roll back with --accept \(Check.convertedData.rawValue)"
+        return [Obstacle(.resource, text).final]
+    }
+
+    /// A server upgrades the files as soon as it opens them, even if its start then fails.
+    var changesMySQL: Bool {
+        guard (storage.clones + services).contains(where: \.hasMySQL) else { return false }
+        let hosts = (state.oldNodes + state.upgradedNodes).map(\.name).filter { name in
+            (storage.clones + services).contains { $0.hasMySQL && $0.nodes.contains(name) }
+        }
+        let formats = site.ask(.readMySQLServers, on: hosts, for: \.asText).map {
+            (try? $0.result.get()).flatMap(MySQLServers.format)
+        }
+        return Set(formats).count != 1 || formats[0] == nil
+    }
+
+    private func upgradedByMySQL(in index: Int) -> [Obstacle] {
+        guard state.journal.changingMySQL.contains(index) || changesMySQL else { return [] }
+        let text =
+            "a newer MySQL or MariaDB may have opened the data of \(Phrase.shortList(services.map(\.name))), which the "
+            + "old server could then damage: repair the service under Pacemaker and run `crm_resource --cleanup`, or "
+            + "restore data that fits the old server and roll back with --accept \(Check.convertedData.rawValue)"
         return [Obstacle(.resource, text).final]
     }
 }

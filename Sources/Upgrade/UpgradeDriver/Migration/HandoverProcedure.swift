@@ -13,7 +13,7 @@ struct HandoverProcedure {
         let health: [CmanCheck] = [.cmanHealthy, .clusterHealthy, .clusterConf] + state.baseline
         let presence: [CmanCheck] = storage.hasLocks ? [.oldNodesPresent] : []
         let devices: [CmanCheck] = state.migration.checksFencing == true ? [.fenceDevices] : []
-        let fitness: [CmanCheck] = [.validation(index), .takeover(index)] + devices
+        let fitness: [CmanCheck] = [.validation(index), .takeover(index)] + devices + oneOwner + devicesKnown
         let ready = gate(.handover, health + presence + state.tags + inSync + fitness)
         // The publication will need it too, when the services are already down.
         let fencing: [CmanCheck] = state.restartsCCSD ? [.fencingIdle(state.oldNodes)] : []
@@ -25,10 +25,11 @@ struct HandoverProcedure {
         let starts =
             clones + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
         let ports: [CmanCheck] = state.plan.hasPorts ? [.portsOnTrial(index)] : []
-        var trial = gate(.trial, [.monitored(index)] + ports + (hooks.contains(.serving) ? [.serving(index)] : []))
+        let serving: [CmanCheck] = hooks.contains(.serving) ? [.serving(index)] : []
+        var trial = gate(.trial, [.monitored(index)] + ports + serving + oneOwner)
         trial.duration = .settle
         var steps = [
-            step(.validate, gates: [ready]),
+            step(.validate, gates: [ready], actions: hasStorage || hasMySQL ? [.measureStorage] : []),
             step(
                 .disableService,
                 gates: [gate(.handover, [.cmanHealthy, .othersHealthy] + fencing)],
@@ -39,8 +40,9 @@ struct HandoverProcedure {
         var released: [CmanCheck] = [.published, .stoppedByRgmanager(index)] + presence + inSync
         if storage.hasLocks {
             steps += releasingStorage(once: released)
-            released.append(.storageReleased)
+            released += [.storageReleased] + (storage.dualPrimaries.isEmpty ? [] : [.demotedOnOldSide])
         }
+        released += devicesReleased(by: .old, .everything)
         let start = step(
             .startService,
             gates: [gate(.release, released)],
@@ -61,7 +63,7 @@ struct HandoverProcedure {
         return steps.filter { step in
             switch step.id {
             case .disableService: !isDone(.removeService)
-            case .connectReplicas: !isDone(.startService)
+            case .connectReplicas, .clearVolumes: !isDone(.startService)
             default: !isDone(step.id)
             }
         }
@@ -75,8 +77,13 @@ struct HandoverProcedure {
         var ready: [CmanCheck] = [.cmanAnswers, .clusterConf] + (current == nil ? [.othersHealthy] : [])
         // Until Pacemaker has promoted its copy, the old side's has all writes.
         if isReleased { ready += inSync }
-        if state.journal.converted.contains(index) { ready.append(.convertedData(index)) }
-        var steps = connecting + [step(.handBack, gates: [gate(.handover, ready)])]
+        let mayHaveOpenedData = isReleased && hasMySQL && !hasStarted(.holdApplication)
+        if mayHaveOpenedData || state.journal.converted.contains(index) { ready.append(.convertedData(index)) }
+        // An earlier release has not measured a service that was stopped at `plan`.
+        let measures = isReleased && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
+        ready += (isReleased ? oneOwner : []) + (measures ? devicesKnown : [])
+        var steps = connecting
+        steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: measures ? [.measureStorage] : []))
         if isReleased {
             var stops = services.reversed().flatMap { setRole(of: $0.group, to: "Stopped") }
             stops += storage.clones.reversed().flatMap { setRole(of: $0.name, to: "Stopped") }
@@ -93,9 +100,11 @@ struct HandoverProcedure {
             let isPending = isReleased && !hasStarted(.restoreService)
             let checks: [CmanCheck] = [.cmanAnswers] + (isPending ? [.stoppedByPacemaker(index)] + inSync : [])
             if storage.hasLocks { steps += restoringStorage(once: checks) }
-            steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks)])))
+            let unused = hasStarted(.restoreService) ? [] : devicesReleased(by: .new, .everything)
+            steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks + unused)])))
         }
-        let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager(index)])
+        let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
+        let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager(index)] + unused)
         steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
         let started = storage.replicas.map(\.clone) + storage.clones.map(\.name) + services.map(\.group)
         let tried = isReleased || hasStarted(.promoteReplicas) ? started : []
@@ -116,41 +125,65 @@ struct HandoverProcedure {
 
     /// Only a primary of DRBD can change a volume group, and the two sides never have one each.
     private func releasingStorage(once released: [CmanCheck]) -> [Step] {
-        var release = state.releasingLocks(on: state.oldNodes) + [.wait(gate(.trial, [.storageReleased]))]
+        let unmounted = devicesReleased(by: .old, .mounts)
+        var release = state.releasingLocks(on: state.oldNodes) + [.wait(gate(.trial, [.storageReleased] + unmounted))]
         let unclustering = state.settingClustered(false, in: index)
         if !unclustering.isEmpty { release += state.settingPrimary(true, on: state.oldNodes) + unclustering }
         release += state.settingPrimary(false, on: state.oldNodes)
         var steps = connecting + [step(.releaseStorage, gates: [gate(.release, released)], actions: release)]
         var primaries: [GateDefinition] = []
         if !storage.dualPrimaries.isEmpty {
-            primaries = [gate(.trial, [.promoted])]
+            primaries = [gate(.trial, [.promoted, .demotedOnOldSide])]
             let promotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Started") }
             let free = gate(.release, released + [.storageReleased, .demotedOnOldSide])
             steps.append(step(.promoteReplicas, gates: [free], actions: promotion + primaries.map(Action.wait)))
         }
+        let renaming = state.changingLockTables(of: index, for: .new)
+        if !renaming.isEmpty {
+            // Until the tables have changed, an old node that boots can still mount.
+            let eviction = Action.shell(.storage(.unmount), on: state.oldNodes) + [.wait(gate(.trial, unmounted))]
+            steps.append(step(.changeLockTables, gates: primaries, actions: eviction + renaming))
+        }
         let sharing = state.settingShared(true, in: index)
-        return steps + (sharing.isEmpty ? [] : [step(.shareVolumes, gates: primaries, actions: sharing)])
+        guard !sharing.isEmpty else { return steps }
+        // Every run repeats this. Once Pacemaker may have started, the volumes on the new side are its own.
+        let booted = state.oldNodes + (hasStarted(.startService) ? [] : state.newNodes)
+        let clearing = step(.clearVolumes, actions: state.removingMappings(of: index, on: booted))
+        return steps + [step(.shareVolumes, gates: primaries, actions: sharing), clearing]
     }
 
     private func restoringStorage(once stopped: [CmanCheck]) -> [Step] {
-        let unsharing = state.settingShared(false, in: index)
-        let resumption = state.settingClustered(true, in: index) + state.resumingLocks(on: state.oldNodes)
-        guard !storage.dualPrimaries.isEmpty else {
-            return [step(.restoreStorage, gates: [gate(.release, stopped)], actions: unsharing + resumption)]
-        }
+        guard !isDone(.restoreStorage) else { return [] }
         let isReleased = state.journal.released.contains(index)
+        let isReplicated = !storage.dualPrimaries.isEmpty
+        let clearing = state.removingMappings(of: index, on: state.newNodes)
         var steps: [Step] = []
-        var free = stopped
+        var free = stopped + devicesReleased(by: .new, .mounts)
+        let unsharing = state.settingShared(false, in: index)
         if !unsharing.isEmpty, isReleased || hasStarted(.shareVolumes) {
-            steps.append(step(.unshareVolumes, gates: [gate(.release, stopped + [.promoted])], actions: unsharing))
+            let ready = gate(.release, free + (isReplicated ? [.promoted] : []))
+            steps.append(step(.unshareVolumes, gates: [ready], actions: unsharing))
         }
-        if isReleased || hasStarted(.promoteReplicas) {
+        if isReplicated, isReleased || hasStarted(.promoteReplicas) {
             let demotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
-            steps.append(step(.demoteReplicas, gates: [gate(.release, stopped)], actions: demotion))
-            free += [.demotedOnNewSide] + (stopped.contains(.replicasInSync(index)) ? [] : inSync)
+            steps.append(step(.demoteReplicas, gates: [gate(.release, free)], actions: clearing + demotion))
+            if !stopped.contains(.replicasInSync(index)) { free += inSync }
         }
-        let promotion = state.settingPrimary(true, on: state.oldNodes)
-        return steps + [step(.restoreStorage, gates: [gate(.release, free)], actions: promotion + resumption)]
+        if isReplicated { free.append(.demotedOnNewSide) }
+        var promotion = state.settingPrimary(true, on: state.oldNodes)
+        // An older LVM activates the volumes of lvmlockd at boot, but read-only.
+        if isReleased || hasStarted(.shareVolumes) {
+            promotion += state.removingMappings(of: index, on: state.oldNodes)
+        }
+        let renaming = state.changingLockTables(of: index, for: .old)
+        if !renaming.isEmpty, isReleased || hasStarted(.changeLockTables) {
+            steps.append(step(.restoreLockTables, gates: [gate(.release, free)], actions: promotion + renaming))
+        }
+        // The new side is asked again once the disks keep it out.
+        let exclusion = state.settingClustered(true, in: index) + clearing
+        let excluded = Action.wait(gate(.release, devicesReleased(by: .new, .everything)))
+        let resumption = promotion + exclusion + [excluded] + state.resumingLocks(on: state.oldNodes)
+        return steps + [step(.restoreStorage, gates: [gate(.release, free)], actions: resumption)]
     }
 
     // MARK: Helpers
@@ -158,10 +191,18 @@ struct HandoverProcedure {
     private var services: [Migration.Service] { state.services(of: [index]) }
     private var storage: Migration.Storage { state.storage(of: index) }
     private var inSync: [CmanCheck] { storage.replicas.isEmpty ? [] : [.replicasInSync(index)] }
+    private var hasStorage: Bool { state.hasStorage(index) }
+    private var oneOwner: [CmanCheck] { state.handoversWithStorage.isEmpty ? [] : [.oneOwner] }
+    private var devicesKnown: [CmanCheck] { hasStorage ? [.devicesKnown([index])] : [] }
+    private var hasMySQL: Bool { state.resources(of: [index]).contains(where: \.hasMySQL) }
     private var current: MigrationProgress.Handover? { state.journal.handover }
 
     private func isDone(_ step: UpgradeStep) -> Bool { current?.done.contains(step) == true }
     private func hasStarted(_ step: UpgradeStep) -> Bool { current?.started.contains(step) == true }
+
+    private func devicesReleased(by side: ClusterSide, _ extent: DeviceChecks.Extent) -> [CmanCheck] {
+        hasStorage ? [.devicesReleased(index, by: side, extent)] : []
+    }
 
     /// rgmanager may start a service as soon as cluster.conf has it, and enables a failed one only after a disable.
     private func enabling(_ service: Migration.Service) -> [Action] {

@@ -64,6 +64,13 @@ package struct Migration: Codable, Sendable {
             self.group = group
         }
 
+        /// `plan` does not find every data directory, so an agent or a script of that name counts too.
+        package var hasMySQL: Bool {
+            let programs = (subjects ?? [:]).values.filter { !$0.hasPrefix("netfs ") }
+            return facts?.databases.contains { $0.kind == .mysql } == true
+                || programs.contains { $0.contains("mysql") || $0.contains("mariadb") }
+        }
+
         /// The volumes that rgmanager tags with the name of their node.
         var taggedVolumes: [ServiceStorage.Volume] {
             (facts?.volumes ?? []).filter { $0.tags.contains(measuredOn ?? "") }.map(\.volume)

@@ -27,11 +27,24 @@ extension MigrationState {
 
     /// A step's actions depend on what the steps before it have journalled, so ask again for each.
     func steps(of phase: Phase, hooks: Set<Hook>) -> [Step] {
+        var steps = ownSteps(of: phase, hooks: hooks)
+        guard !handoversWithStorage.isEmpty else { return steps }
+        for index in steps.indices {
+            // While clients wait, the gates of a handover ask only about what its next step needs.
+            guard let last = steps[index].gates.indices.last, steps[index].stage == nil else { continue }
+            steps[index].gates[last].tests.append(.cman(.oneOwner))
+        }
+        return steps
+    }
+
+    private func ownSteps(of phase: Phase, hooks: Set<Hook>) -> [Step] {
         switch phase {
         case .preparation:
             // A cluster.conf that cannot be activated shows here, before any service has stopped.
             let gate = GateDefinition(.leave, [.cmanHealthy, .clusterConf])
-            return [Step(.prepare, gates: [gate]), publishing(Step(.publish, gates: [gate]))] + removingQuorumDisk
+            var first = gate
+            if !handoversWithStorage.isEmpty { first.tests.append(.cman(.devicesKnown(handoversWithStorage))) }
+            return [Step(.prepare, gates: [first]), publishing(Step(.publish, gates: [gate]))] + removingQuorumDisk
         case .visit(let node, let purpose): return visit(node, purpose, hooks: hooks).steps
         case .handover(let index): return HandoverProcedure(state: self, index: index, hooks: hooks).forward
         case .handBack(let index): return HandoverProcedure(state: self, index: index, hooks: hooks).backward

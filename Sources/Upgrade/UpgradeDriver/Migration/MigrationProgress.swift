@@ -1,3 +1,5 @@
+import CmanTools
+
 /// What the journal says about a migration, beyond the visits.
 struct MigrationProgress: Sendable {
     /// A handover that is under way, in either direction.
@@ -21,6 +23,10 @@ struct MigrationProgress: Sendable {
     private(set) var released: Set<Int> = []
     /// The handovers whose services may have written to data that the hook `convert-data` has converted.
     private(set) var converted: Set<Int> = []
+    /// The handovers that began with another server of MySQL on the new side.
+    private(set) var changingMySQL: Set<Int> = []
+    /// By service, as a handover has measured them.
+    private(set) var fileSystems: [String: [ServiceFacts.FileSystem]] = [:]
     /// How many handovers have begun.
     private var attempts = 0
     /// By handover, the services that were enabled when it began.
@@ -90,6 +96,8 @@ struct MigrationProgress: Sendable {
         handover?.started.insert(entry.step)
         if entry.state == .done { handover?.done.insert(entry.step) }
         if let services = entry.services { enabled[index] = services }
+        fileSystems.merge(entry.fileSystems ?? [:]) { _, new in new }
+        if entry.changesMySQL == true { changingMySQL.insert(index) }
         switch (entry.step, entry.state) {
         case (.removeService, _): removed.insert(index)
         case (.validate, .done): attempts += 1
@@ -100,6 +108,7 @@ struct MigrationProgress: Sendable {
         case (.verifyService, .done):
             released.remove(index)
             converted.remove(index)
+            changingMySQL.remove(index)
             handover = nil
         default: break
         }

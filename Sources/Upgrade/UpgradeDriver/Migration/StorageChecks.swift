@@ -18,11 +18,11 @@ struct StorageChecks {
         }
     }
 
-    /// Pacemaker's stop succeeds although a container or a lazy unmount keeps the file system in the kernel.
-    func mountsOnNewNodes() -> [Obstacle] {
-        ask(StorageProbe.mounts, on: state.newNodes.map(\.name)) { condition, holds in
-            let remedy = "unmount it, or stop the container or process that holds it, until /sys/fs/gfs2 is empty"
-            return holds ? [Obstacle(.resource, "still \(condition): \(remedy)").lasting(HandoverChecks.lag)] : []
+    func missingTableTools() -> [Obstacle] {
+        ask(["can change a lock table": LockTable.hasTool], on: (state.oldNodes + state.newNodes).map(\.name)) {
+            _,
+            holds in
+            holds ? [] : [Obstacle(.wrongSystem, "has neither tunegfs2 nor gfs2_tool: install gfs2-utils").final]
         }
     }
 
@@ -66,6 +66,24 @@ struct StorageChecks {
 
     func secondaries(of replicas: [Migration.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
         wrongRoles(of: replicas, on: nodes, ifPrimary: false)
+    }
+
+    /// The primaries among `nodes`, whose side must have none. With `peers`, they count only if one of those is primary.
+    func secondPrimaries(of replicas: [Migration.Replica], on nodes: [String], onlyBeside peers: [String]?)
+        -> [Obstacle]
+    {
+        replicas.flatMap { replica -> [Obstacle] in
+            let probe = ["is a primary of DRBD's \(replica.resource)": StorageProbe.isPrimary(replica.resource)]
+            let command = Shell.line(["drbdadm", "secondary", replica.resource])
+            func primaries(among nodes: [String]) -> [Obstacle] {
+                ask(probe, on: nodes.filter(replica.nodes.contains)) { condition, holds in
+                    holds
+                        ? [Obstacle(.twoOwners, "\(condition), although the other side has it: run `\(command)`").final]
+                        : []
+                }
+            }
+            return peers.map(primaries)?.isEmpty == true ? [] : primaries(among: nodes)
+        }
     }
 
     func exposedDisks(on node: UpgradePlan.Node) -> [Obstacle] {

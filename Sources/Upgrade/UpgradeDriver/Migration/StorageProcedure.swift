@@ -10,6 +10,8 @@ extension Migration {
         /// The clones of the volumes and mounts. Each is named by its id, and has a group.
         package var clones: [Service] = []
         package var replicas: [Replica] = []
+        /// Nil in a plan of release f686aca, whose cluster keeps its name.
+        package var lockTables: [LockTable]?
 
         package init() {}
 
@@ -69,6 +71,20 @@ extension MigrationState {
         let groups = storage(of: handover).volumeGroups
         return groups.isEmpty
             ? [] : change(.setShared(isShared, groups: groups), on: Array(holders(newNodes).prefix(1)))
+    }
+
+    /// One node after the other: the first writes, and the others drop what they have cached.
+    func changingLockTables(of handover: Int, for side: ClusterSide) -> [Action] {
+        let tables = storage(of: handover).lockTables ?? []
+        return holders(nodes(of: side)).enumerated().flatMap { position, node in
+            let own = tables.filter { position == 0 || $0.volume == nil }
+            return own.isEmpty ? [] : change(.changeLockTables(own, isReturning: side == .old), on: [node])
+        }
+    }
+
+    func removingMappings(of handover: Int, on nodes: [UpgradePlan.Node]) -> [Action] {
+        let groups = storage(of: handover).volumeGroups
+        return groups.isEmpty ? [] : change(.removeMappings(groups: groups), on: nodes)
     }
 
     /// A service with DRBD's init script takes DRBD down when it stops, and after `release` no boot starts it.

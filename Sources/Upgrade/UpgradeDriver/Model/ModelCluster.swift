@@ -245,7 +245,8 @@ package final class ModelCluster: UpgradeSite {
     private func answer(_ query: NodeQuery, on node: Node) -> AgentReply {
         switch query {
         case .observe: return .report(report(of: node))
-        case .observeCman, .probeByShell, .readFacts, .probeGroups, .probeFencing, .readMonitors, .readBridge:
+        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .probeGroups, .probeFencing,
+            .readMonitors, .readBridge:
             return .failure(Obstacle(.stepFailed, "the model has no cman"))
         case .readListeners: return .listeners([])
         case .probePorts(let targets):

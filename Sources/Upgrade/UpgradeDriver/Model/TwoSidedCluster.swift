@@ -310,6 +310,7 @@ final class TwoSidedCluster: UpgradeSite {
             var catalog = ResourceCatalog()
             for name in Self.services { catalog.primitives[name] = .init(timeout: 900, monitorInterval: 60) }
             return .catalog(catalog)
+        case .readDevices: return .devices(DeviceReport())
         case .readFacts: return .facts(facts)
         case .probePorts(let targets):
             let results = targets.map { ($0.endpoint, self.probe($0.endpoint, from: node)) }

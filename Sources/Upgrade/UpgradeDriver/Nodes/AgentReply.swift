@@ -36,6 +36,7 @@ package enum AgentReply: Codable, Sendable {
     /// By resource.
     case probes([String: ProbeResult])
     case facts(ServiceFacts)
+    case devices(DeviceReport)
     case listeners([Listener])
     case rounds([PortRound])
     case units([SystemService])
@@ -65,6 +66,7 @@ package enum AgentReply: Codable, Sendable {
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
     package var asFacts: ServiceFacts? { if case .facts(let value) = self { value } else { nil } }
+    package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }
     package var asRounds: [PortRound]? { if case .rounds(let value) = self, !value.isEmpty { value } else { nil } }
     var asUnits: [SystemService]? { if case .units(let value) = self { value } else { nil } }

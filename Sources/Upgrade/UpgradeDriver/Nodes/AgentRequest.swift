@@ -24,10 +24,12 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
-    /// The node's shell answers these five, without the agent. The probes are those of `Migration.Service`.
+    /// The node's shell answers these seven, without the agent. The probes are those of `Migration.Service`.
     case observeCman
     case probeByShell([String: String])
     case readFacts(ServiceStorage)
+    case readDevices(DeviceQuery)
+    case readMySQLServers
     case readListeners(mounts: [String])
     case probePorts([PortTarget])
     case probeGroups(GroupProbe)

@@ -1,3 +1,4 @@
+import CmanTools
 import UpgradeModel
 
 /// Why a node leaves the cluster.
@@ -45,6 +46,10 @@ package struct JournalEntry: Codable, Sendable {
     var stage: Int?
     /// With `validate`: the services that are enabled.
     var services: [String]?
+    /// With `remember`, in a handover: the file systems of its running services, and whether the sides had different
+    /// servers of MySQL.
+    var fileSystems: [String: [ServiceFacts.FileSystem]]?
+    var changesMySQL: Bool?
     /// The latest `config_version` of cluster.conf, at the beginning of a visit or a handover.
     var configVersion: Int?
     /// With the `begin` of a rollback: whether the node still has its original packages and sources.

@@ -113,6 +113,8 @@ indirect enum Action: Sendable {
     case hook(Hook)
     /// Runs the hook `convert-data` for the node that has the storage of the step's handover.
     case convertData
+    /// Journals what the gates of the step's handover can no longer measure once its services have stopped.
+    case measureStorage
     /// Leaves the node in service if the step's hook has found nothing to install.
     case skipIfIdle
     /// Ends the run, so that the administrator can do the work of a hook that the site does not have.

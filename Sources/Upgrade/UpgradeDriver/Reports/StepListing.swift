@@ -128,7 +128,7 @@ package struct StepListing: Encodable, Sendable {
                     Command(place: .anyNode, command: $0.command, condition: "a replica still lacks its score")
                 }
             }
-        case .saveCIB, .skipIfIdle, .manual: return []
+        case .saveCIB, .skipIfIdle, .manual, .measureStorage: return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in
                 var command = command

@@ -22,7 +22,7 @@ extension MigrationPlanner {
         let key = Planner.randomBytes(Self.keyBytes)
         try planRings(ringText, ring, key: key)
         guard !planner.hasFailed else { return }
-        try planCIB(cibText, installer: files[.agents])
+        try planCIB(cibText, of: ring.clusterName ?? "", installer: files[.agents])
         if plan.method == .bridge { try planBridge(files[.bridge] ?? "", ringText: ringText, ring, key: key) }
     }
 
@@ -48,7 +48,7 @@ extension MigrationPlanner {
         guard request.migration.conversion == ConversionRequest() else {
             planner.fail(
                 "options",
-                "--wrap, --fencing and --qdevice have no effect with --converted",
+                "--wrap, --fencing, --cluster-name and --qdevice have no effect with --converted",
                 remedy: "pass them to `ringbridge convert`"
             )
             return [:]
@@ -99,7 +99,7 @@ extension MigrationPlanner {
         }
     }
 
-    private func planCIB(_ text: String, installer: String?) throws {
+    private func planCIB(_ text: String, of cluster: String, installer: String?) throws {
         let file = path(of: .cib)
         guard var cib = try? CIBElement(text), let configuration = cib.elements("configuration").first else {
             return planner.fail("files", "\(file) is not a CIB", remedy: "check it with `crm_verify --xml-file`")
@@ -137,6 +137,7 @@ extension MigrationPlanner {
         }
         let all = ConfiguredResource.all(in: configuration, on: "")
         let resources = Dictionary(all.map { ($0.id, $0) }) { first, _ in first }
+        planLockTables(of: cluster, mountedBy: all)
         migration.handovers = schedule.handovers.map { handover in
             let storage = storage(of: handover, in: configuration)
             var followsStorage = storage != nil

@@ -59,6 +59,7 @@ final class MigrationPlanner {
     private(set) var hosts: [String: CmanHost] = [:]
     var surveys: [String: StorageSurvey] = [:]
     var hostStorage = HostStorage()
+    var lockTables: [LockTable] = []
 
     var request: Planner.Request { planner.request }
     var plan: UpgradePlan { planner.plan }
@@ -285,6 +286,7 @@ final class MigrationPlanner {
             planner.findings.append(.warn(summary, remedy: "check its load, or raise --query-timeout", about: "nodes"))
         }
         guard obstacles.isEmpty else { return }
+        planner.findings += planner.driver.deviceObstacles().map { Finding(.critical, about: "storage", $0.sentence) }
         let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
         planner.findings.append(.ok(summary, about: "cluster"))
     }

@@ -81,10 +81,17 @@ extension MigrationPlanner {
     /// What was measured, and what follows from it for the pause and the rollback.
     var measurementOutlook: [String] {
         let legacy = Dictionary(document.services.map { ($0.name, $0) }) { first, _ in first }
-        return migration.services.filter(\.wasRunning).flatMap { service in
+        let lines = migration.services.filter(\.wasRunning).flatMap { service in
             let lines = [legacy[service.name].flatMap(sleep), limits(of: service), conversion(of: service)]
             return lines.compactMap(\.self).map { "\(service.name): \($0)." }
         }
+        let databases = (migration.handovers.flatMap { $0.storage?.clones ?? [] } + migration.services).filter(
+            \.hasMySQL
+        )
+        let warning =
+            "another major version of MySQL or MariaDB changes the data when it starts. The service then no longer "
+            + "returns to rgmanager automatically, even if that start fails, so back the data up before the handover"
+        return lines + databases.map { "\($0.name): \(warning)." }
     }
 
     private func measured(_ planned: Migration.Service) -> Migration.Service {

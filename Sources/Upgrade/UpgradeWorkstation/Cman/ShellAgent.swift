@@ -4,6 +4,7 @@ import EngineKit
 import Reporting
 import UpgradeAgent
 import UpgradeDriver
+import UpgradeModel
 
 /// Stands in for the agent on a node that has only a shell and stock tools. It shares the agent's lock and log.
 struct ShellAgent: Sendable {
@@ -11,6 +12,8 @@ struct ShellAgent: Sendable {
         case observe
         case probe([String: String])
         case facts(ServiceStorage)
+        case devices(DeviceQuery)
+        case mysqlServers
         case listeners(mounts: [String])
         case ports([PortTarget])
         case change(ShellChange)
@@ -21,6 +24,8 @@ struct ShellAgent: Sendable {
             case .query(.observeCman): self = .observe
             case .query(.probeByShell(let commands)): self = .probe(commands)
             case .query(.readFacts(let storage)): self = .facts(storage)
+            case .query(.readDevices(let query)): self = .devices(query)
+            case .query(.readMySQLServers): self = .mysqlServers
             case .query(.readListeners(let mounts)): self = .listeners(mounts: mounts)
             case .query(.probePorts(let targets)): self = .ports(targets)
             case .change(.shell(let change)): self = .change(change)
@@ -55,6 +60,8 @@ struct ShellAgent: Sendable {
                 return .init(.probes(Dictionary(uniqueKeysWithValues: zip(commands.keys, results))), log: log)
             case .facts(let storage):
                 return .init(.facts(ServiceFacts(of: storage, answers: try shell.ask(storage.queries))), log: log)
+            case .devices(let query): return .init(.devices(try devices(query)), log: log)
+            case .mysqlServers: return .init(.text(try shell.ask([MySQLServers.query])[0].output), log: log)
             case .listeners(let mounts): return .init(.listeners(try shell.listeners(mounts: mounts)), log: log)
             case .ports(let targets): return .init(.rounds(try shell.probe(targets, from: node)), log: log)
             case .change(let change):
@@ -75,6 +82,14 @@ struct ShellAgent: Sendable {
     }
 
     func inspect() throws(Obstacle) -> CmanHost { CmanHost(try observe(), answers: try shell.ask(CmanHost.queries)) }
+
+    private func devices(_ query: DeviceQuery) throws(Obstacle) -> DeviceReport {
+        let answer = try shell.ask([query.command])[0]
+        guard answer.status == 0, let report = DeviceReport(answer.output) else {
+            throw Obstacle(Problem(.unknown, "not checked: which devices it uses (\(answer.lastLines)): fix that"))
+        }
+        return report
+    }
 
     /// RHEL 4 has no flock(1), so a step records its shell and the boot.
     private var isBusy: String {

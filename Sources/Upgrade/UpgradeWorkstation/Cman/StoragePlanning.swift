@@ -24,9 +24,8 @@ extension MigrationPlanner {
             }
         }
         hostStorage.isMeasured = true
-        for refusal in SharedFileSystems(surveys: surveys, configured: configuredFileSystems).refusals {
-            planner.fail("storage", refusal.summary, remedy: refusal.remedy)
-        }
+        for refusal in fileSystems.refusals { planner.fail("storage", refusal.summary, remedy: refusal.remedy) }
+        for table in fileSystems.lockTables(in: conf.name) { hostStorage.uuids[table.old] = table.uuid }
         planLocks()
         planReplicas()
         planQuorumDisk()
@@ -55,30 +54,13 @@ extension MigrationPlanner {
                 hostStorage.mounts.append(mount)
             }
         }
-        let known = Set(survey.configured.map(\.directory) + configuredMounts)
-        for mount in survey.mounted {
-            if mount.type != "gfs2" {
-                planner.fail(
-                    "storage",
-                    "\(name) has GFS 1 at \(mount.directory)",
-                    remedy: UnsupportedResource.gfsProcedure
-                )
-            } else if !known.contains(mount.directory) {
-                let summary =
-                    "\(name) has GFS2 at \(mount.directory), which neither cluster.conf nor its /etc/fstab has"
-                planner.fail("storage", summary, remedy: "unmount it, or add it to /etc/fstab under that path")
-            }
-        }
     }
 
-    /// GFS2 in cluster.conf.
-    private var configuredFileSystems: [(directory: String, device: String)] {
-        document.services.flatMap(\.resources).filter { $0.storageRole == .mount }.compactMap { resource in
-            resource["mountpoint"].map { (HostStorage.normal($0), resource["device"] ?? "") }
-        }
+    private var fileSystems: SharedFileSystems {
+        SharedFileSystems(of: conf.name, surveys: surveys, resources: document.services.flatMap(\.resources))
     }
 
-    private var configuredMounts: [String] { configuredFileSystems.map(\.directory) }
+    private var configuredMounts: [String] { fileSystems.configuredMounts }
 
     private func planLocks() {
         let runsDaemon = surveys.values.contains { !$0.locking.daemons.isEmpty }
@@ -113,6 +95,32 @@ extension MigrationPlanner {
         for (name, survey) in surveys { migration.nodes[name]?.quorumDaemon = survey.quorumDisk }
     }
 
+    /// The name and the mounts may be those of the administrator's own conversion.
+    func planLockTables(of cluster: String, mountedBy resources: [ConfiguredResource]) {
+        lockTables = fileSystems.lockTables(in: cluster)
+        guard !lockTables.isEmpty else { return }
+        let renaming = ClusterRenaming(of: conf.name, to: cluster)
+        let remedy = "convert again with this release, and with --fstab if that has GFS2"
+        if let problem = renaming.problem {
+            return planner.fail("storage", "in \(path(of: .corosyncConf)), \(problem)", remedy: remedy)
+        }
+        for resource in resources where resource.needsLocks {
+            if let label = resource["device"].flatMap(renaming.oldLabel) {
+                planner.fail(
+                    "storage",
+                    "\(resource.id) needs the label \(label), which the handover changes",
+                    remedy: remedy
+                )
+            }
+            let options = resource["options"] ?? ""
+            guard ClusterRenaming.overridesTable(options) || UnlockedGFS2.option(among: options) != nil else {
+                continue
+            }
+            let summary = "the options of \(resource.id) override the locking of GFS2"
+            planner.fail("storage", summary, remedy: "remove locktable= and lockproto= from \(path(of: .cib))")
+        }
+    }
+
     // MARK: The CIB
 
     /// The clones that must move with `handover`; nil if there are none.
@@ -122,6 +130,7 @@ extension MigrationPlanner {
         storage.replicas = replicas(of: handover, among: clones)
         guard handover.hasLocks else { return storage.replicas.isEmpty ? nil : storage }
         storage.hasLocks = true
+        storage.lockTables = lockTables
         storage.volumeGroups = hostStorage.clusteredGroups.sorted()
         let locked = clones.filter { ConfiguredResource.all(in: $0, on: "").contains(where: \.needsLocks) }
         storage.clones = locked.compactMap { clone($0, in: configuration) }
@@ -194,6 +203,13 @@ extension MigrationPlanner {
                 + storage.replicas.map {
                     "DRBD's \($0.resource) has only one copy during the upgrade of \(Phrase.list($0.nodes))"
                 }
+        }
+        if let name = lockTables.first?.new.prefix(while: { $0 != ":" }) {
+            lines.append(
+                "The cluster gets the name \(name) (--cluster-name), so that only one side can mount GFS2. The handover "
+                    + "changes the lock table and label of \(Phrase.shortList(lockTables.map(\.old))), and of no GFS2 "
+                    + "that is unmounted now"
+            )
         }
         if migration.quorumDiskVotes != nil {
             lines.append(

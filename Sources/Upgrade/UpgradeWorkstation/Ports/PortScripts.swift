@@ -1,13 +1,9 @@
 import CmanTools
 import LinuxRuntime
-import Reporting
 import UpgradeDriver
 
-/// Asks a node about TCP ports. The agent does not run on the old systems, but all systems have a Python.
+/// Asks a node about TCP ports.
 extension NodeShell {
-    /// RHEL 8 may have only the last one.
-    private static let interpreters = ["python3", "python2", "python", "/usr/libexec/platform-python"]
-
     /// Probes for `seconds`, or with 0 until all ports have answered.
     func probe(_ targets: [PortTarget], for seconds: Int = 0, from node: String) throws(Obstacle)
         -> [PortRound]
@@ -35,14 +31,7 @@ extension NodeShell {
     }
 
     private func python(_ source: String, _ arguments: [String], text: String) throws(Obstacle) -> String {
-        let program = Shell.quoted(source)
-        // In /, because Python imports from the current directory.
-        let script = """
-            cd / && for p in \(Shell.line(Self.interpreters)); do
-                command -v $p >/dev/null && exec $p -E -S -c \(program) \(Shell.line(arguments)) 2>&1
-            done; echo it has no Python: install python3; exit 1
-            """
-        let answer = try ask([ShellCommand(script, text: text)])[0]
+        let answer = try ask([ShellCommand(python: source, arguments, text: text)])[0]
         guard answer.status == 0 else { throw Obstacle(.stepFailed, "\(text) has failed (\(answer.lastLines))") }
         return answer.output
     }

@@ -1,0 +1,57 @@
+/// What a node's kernel is asked about its block devices.
+package struct DeviceQuery: Codable, Sendable, Equatable {
+    /// Each is a UUID, or else a device.
+    package var fileSystems: [String] = []
+    package var includesGFS2 = false
+    package var includesMappings = false
+
+    package init() {}
+
+    package var isEmpty: Bool { self == DeviceQuery() }
+
+    package var command: ShellCommand {
+        let subjects = fileSystems + (includesGFS2 ? ["gfs2"] : []) + (includesMappings ? ["mappings"] : [])
+        return ShellCommand(python: EmbeddedFiles.devices_py, ["list"] + subjects, text: "the probe of the devices")
+    }
+}
+
+/// The answer to a `DeviceQuery`.
+package struct DeviceReport: Codable, Sendable, Equatable {
+    package struct Device: Codable, Sendable, Equatable {
+        package var path: String
+        /// The UUID or device of the query. For GFS2, it is the lock table.
+        package var name: String
+        /// Whether the kernel has a mount of it, or a program such as fsck has claimed it.
+        package var isBusy: Bool
+
+        package init(_ path: String, name: String, isBusy: Bool) {
+            self.path = path
+            self.name = name
+            self.isBusy = isBusy
+        }
+    }
+
+    package var fileSystems: [Device] = []
+    package var gfs2: [Device] = []
+    /// The lock tables in /sys/fs/gfs2.
+    package var mountedTables: [String] = []
+    /// The writable devices of the device mapper.
+    package var mappings: [String] = []
+
+    package init() {}
+
+    /// Nil unless every line is understood, and the last one has arrived: a missing line would mean a free device.
+    package init?(_ output: String) {
+        let rows = CmanOutput.rows(output)
+        guard rows.last == ["end"] else { return nil }
+        for row in rows.dropLast() {
+            switch (row.first, row.count) {
+            case ("mount", 2): mountedTables.append(row[1])
+            case ("mapping", 2): mappings.append(row[1])
+            case ("device", 4): fileSystems.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
+            case ("table", 4): gfs2.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
+            default: return nil
+            }
+        }
+    }
+}

@@ -1,0 +1,214 @@
+"""Asks the kernel about block devices. It runs on the nodes, whose oldest Python is 2.3.
+
+    list SUBJECT...             `DeviceReport` reads the output
+    find OLD NEW UUID DEVICE    prints the device of the GFS2 with one of two lock tables, and its table
+
+A subject is `gfs2`, `mappings`, the UUID of a file system, or a device. An unknown UUID is `-`.
+
+A mounted file system claims its device, so an exclusive open fails (open(2), O_EXCL). That holds whatever the path or
+the namespace of the mount, and also after a lazy unmount.
+"""
+
+import errno
+import fcntl
+import glob
+import os
+import re
+import sys
+
+BLKFLSBUF = 0x1261
+# What a device answers that has no content: ENOMEDIUM, and the EMEDIUMTYPE of a secondary of DRBD.
+ABSENT = [errno.ENOENT, errno.ENXIO, errno.ENODEV, 123, 124]
+# RAM disks, floppy disks and CD-ROMs.
+LOCAL_MAJORS = [1, 2, 11]
+BLKID_FOUND_NOTHING = 2
+# struct gfs2_sb in linux/gfs2_ondisk.h.
+SUPERBLOCK = 65536
+SUPERBLOCK_SIZE = 512
+MAGIC_AND_TYPE = "\x01\x16\x19\x70\0\0\0\x01"
+LOCK_TABLE = slice(160, 224)
+UUID = slice(256, 272)
+
+
+def word(text):
+    # type: (str) -> str
+    return str(re.sub("[^!-~]", "?", text)) or "-"
+
+
+def say(*words):
+    # type: (*str) -> None
+    sys.stdout.write(" ".join([word(each) for each in words]) + "\n")
+
+
+def run(words):
+    # type: (list[str]) -> tuple[int, str]
+    pipe = os.popen(" ".join(["'%s'" % each.replace("'", "'\\''") for each in words]) + " 2>/dev/null")
+    output = pipe.read()
+    status = pipe.close() or 0
+    return status >> 8 or status, output
+
+
+def number(path):
+    # type: (str) -> int
+    try:
+        return os.stat(path).st_rdev
+    except OSError:
+        return 0
+
+
+def dmsetup(command):
+    # type: (str) -> str
+    status, output = run(["dmsetup", command])
+    if (status or not output) and glob.glob("/sys/block/dm-*"):
+        sys.exit("`dmsetup %s` gives no answer" % command)
+    return output
+
+
+def lower_layers():
+    # type: () -> list[int]
+    """The devices below others, where sysfs may not show that: before DRBD 8.4.7 and Linux 2.6.17."""
+    numbers = []
+    if os.path.exists("/etc/drbd.conf"):
+        numbers = [number(path) for path in run(["drbdadm", "sh-ll-dev", "all"])[1].split()]
+    if not glob.glob("/sys/block/*/holders"):
+        for major, minor in re.findall(r"\((\d+), (\d+)\)", dmsetup("deps")):
+            numbers.append(os.makedev(int(major), int(minor)))
+    return numbers
+
+
+def top_devices():
+    # type: () -> list[str]
+    """A path of multipath, or the disk of DRBD, has the same content as the device above it, and is always claimed."""
+    lower = lower_layers()
+    mapped = dict([(number(path), path) for path in glob.glob("/dev/mapper/*") if path != "/dev/mapper/control"])
+    paths = []
+    for name in os.listdir("/sys/block"):
+        disk = "/sys/block/" + name
+        for file in glob.glob(disk + "/dev") + glob.glob("%s/%s*/dev" % (disk, name)):
+            directory = os.path.dirname(file)
+            major, minor = [int(each) for each in open(file).read().split(":")]
+            device = os.makedev(major, minor)
+            path = mapped.get(device, "/dev/" + os.path.basename(directory).replace("!", "/"))
+            if major in LOCAL_MAJORS or device in lower or glob.glob(directory + "/holders/*"):
+                if directory == disk:
+                    break
+            elif number(path) == device:
+                paths.append(path)
+    return paths
+
+
+def error_of_open(path, flags):
+    # type: (str, int) -> int
+    try:
+        os.close(os.open(path, os.O_RDONLY | flags))
+    except OSError:
+        return int(getattr(sys.exc_info()[1], "errno", errno.EIO))
+    return 0
+
+
+def state(path):
+    # type: (str) -> str
+    error = error_of_open(path, os.O_EXCL)
+    if error == errno.EBUSY:
+        return "busy"
+    if error and error not in ABSENT:
+        sys.exit("%s: %s" % (path, os.strerror(error)))
+    return "free"
+
+
+def read_superblock(path, is_fresh):
+    # type: (str, bool) -> str
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        if is_fresh:
+            fcntl.ioctl(descriptor, BLKFLSBUF, 0)
+        if os.lseek(descriptor, 0, 2) <= SUPERBLOCK:
+            return ""
+        os.lseek(descriptor, SUPERBLOCK, 0)
+        return os.read(descriptor, SUPERBLOCK_SIZE).decode("latin-1")
+    finally:
+        os.close(descriptor)
+
+
+def scan():
+    # type: () -> tuple[list[str], list[str]]
+    """The devices that can be read, and those of them with GFS2."""
+    readable = []
+    shared = []
+    for path in top_devices():
+        try:
+            block = read_superblock(path, False)
+        except EnvironmentError:
+            if error_of_open(path, os.O_EXCL) == errno.EBUSY:
+                sys.exit("%s is in use, and cannot be read" % path)
+            continue
+        if block:
+            readable.append(path)
+        if block.startswith(MAGIC_AND_TYPE):
+            shared.append(path)
+    return readable, shared
+
+
+def describe_gfs2(path):
+    # type: (str) -> tuple[str, str, str]
+    """Its state, lock table and UUID. Another node may have changed the table since this one has cached it."""
+    use = state(path)
+    block = read_superblock(path, use == "free")
+    return use, word(block[LOCK_TABLE].split("\0")[0]), "".join(["%02x" % ord(each) for each in block[UUID]])
+
+
+def list_file_systems(subjects, paths):
+    # type: (list[str], list[str]) -> None
+    status, output = run(["blkid", "-c", "/dev/null", "-s", "UUID"] + paths)
+    found = re.findall('(?m)^(.*): UUID="(.*?)"', output)
+    if status not in [0, BLKID_FOUND_NOTHING] or not found:
+        sys.exit("`blkid` gives no answer")
+    for subject in subjects:
+        for path, uuid in found:
+            if uuid.lower() == subject.lower():
+                say("device", state(path), path, subject)
+
+
+def list_all(subjects):
+    # type: (list[str]) -> None
+    readable, shared = scan()
+    uuids = [each for each in subjects if each not in ["gfs2", "mappings"] and not each.startswith("/")]
+    if uuids and readable:
+        list_file_systems(uuids, readable)
+    for path in subjects:
+        if path.startswith("/"):
+            say("device", state(path), path, path)
+    if "gfs2" in subjects:
+        for directory in glob.glob("/sys/fs/gfs2/*"):
+            say("mount", os.path.basename(directory))
+        for path in shared:
+            use, table = describe_gfs2(path)[:2]
+            say("table", use, path, table)
+    if "mappings" in subjects:
+        for name, mode in re.findall(r"(?m)^Name: +(.*)\nState: +(.*)", dmsetup("info")):
+            if "READ-ONLY" not in mode:
+                say("mapping", name)
+    say("end")
+
+
+def find(old, new, wanted, usual):
+    # type: (str, str, str, str) -> None
+    """A copy of the disk has the same superblock, so then only the name that the device had at `plan` decides."""
+    found = []
+    for path in scan()[1]:
+        use, table, uuid = describe_gfs2(path)
+        if table in [old, new] and wanted.replace("-", "").lower() in ["", uuid]:
+            found.append((path, use, table))
+    found = [each for each in found if number(each[0]) == number(usual)] or found
+    if len(found) > 1:
+        sys.exit("%s have the same GFS2: set multipath up, or hide the copies" % ", ".join([each[0] for each in found]))
+    for path, use, table in found:
+        if use == "busy" and table == old:
+            sys.exit("%s is in use: unmount it" % path)
+        say(path, table)
+
+
+if sys.argv[1] == "list":
+    list_all(sys.argv[2:])
+else:
+    find(*sys.argv[2:])

@@ -1,0 +1,195 @@
+import CmanTools
+import Testing
+
+@testable import UpgradeDriver
+
+/// n1 is upgraded first. service:db has an ordinary file system on a volume of HA-LVM.
+@Suite struct StorageOwnerTests {
+    enum Remnant: CaseIterable {
+        case mount, volume, unknown
+
+        var text: String {
+            switch self {
+            case .mount: "still has the file system of /m mounted"
+            case .volume: "still has the volume my--vg-data active"
+            case .unknown: "blkid has failed"
+            }
+        }
+    }
+
+    /// A kernel has the storage while its node runs the service, or while the node has a remnant.
+    private final class Kernels {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        var remnants: [String: Remnant] = [:]
+        var isBlind = false
+        var servers: [Bool: String] = [:]
+
+        init(isMeasured: Bool = true) {
+            var storage = ServiceStorage()
+            storage.mounts = ["/m"]
+            let answers = ["/dev/sdb\n/dev/sdb: UUID=\"1-2\"", "", ""].map { ShellAnswer(status: 0, output: $0) }
+            cluster.facts = ServiceFacts(of: storage, answers: answers)
+            storage.volumes = [.init(group: "my-vg", name: nil)]
+            cluster.editServices { service in
+                guard service.group == "db" else { return }
+                service.storage = storage
+                if isMeasured { service.facts = cluster.facts }
+            }
+            cluster.interceptor = { [unowned self] node, request in
+                switch request {
+                case .query(.readDevices(let query)): reply(to: query, on: node)
+                case .query(.readMySQLServers): .text("mysqld  Ver \(servers[node.isNew] ?? "") for Linux\nend")
+                default: nil
+                }
+            }
+        }
+
+        func leave(_ remnant: Remnant, on node: String, at step: UpgradeStep) {
+            cluster.onEntry = { [unowned self] in if $0.step == step { remnants[node] = remnant } }
+        }
+
+        func repair() {
+            cluster.onEntry = { _ in }
+            remnants = [:]
+        }
+
+        private func reply(to query: DeviceQuery, on node: TwoSidedCluster.Node) -> AgentReply {
+            let remnant = remnants[node.name]
+            guard remnant != .unknown else { return .failure(Obstacle(.stepFailed, Remnant.unknown.text)) }
+            let runs = node.active.contains("db") && !isBlind
+            var report = DeviceReport()
+            report.fileSystems = query.fileSystems.map {
+                .init("/dev/sdb", name: $0, isBusy: runs || remnant == .mount)
+            }
+            report.mappings = ["my-vg", "my--vg--2-root"] + (runs || remnant == .volume ? ["my--vg-data"] : [])
+            return .devices(report)
+        }
+    }
+
+    private func careless(_ cluster: TwoSidedCluster) -> Driver {
+        cluster.driver { $0.accepted = Check.acceptable.filter { $0 != .fsck } }
+    }
+
+    @Test(arguments: Remnant.allCases, [false, true]) func aHandoverAsksTheOldKernels(
+        _ remnant: Remnant,
+        isMeasured: Bool
+    )
+        throws
+    {
+        let kernels = Kernels(isMeasured: isMeasured)
+        let cluster = kernels.cluster
+        _ = try cluster.driver().apply()
+        kernels.leave(remnant, on: "n2", at: .disableService)
+        let outcome = try careless(cluster).apply()
+        #expect(outcome.text.contains(remnant.text) && cluster.active(onNew: true).isEmpty, "\(outcome.text)")
+        if remnant == .mount {
+            #expect(try careless(cluster).rollBack(nil).exitStatus == 1 && !cluster["n2"].active.contains("db"))
+        }
+        kernels.repair()
+        _ = try cluster.driver().apply()
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
+    @Test(arguments: Remnant.allCases, [false, true]) func aReturnAsksTheNewKernels(
+        _ remnant: Remnant,
+        isAutomatic: Bool
+    )
+        throws
+    {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        _ = try cluster.driver().apply()
+        if isAutomatic { cluster.failsToStart = ["app"] }
+        cluster.onEntry = { [unowned kernels] in
+            if $0.step == .stopService, $0.stage == 0 { kernels.remnants["n1"] = remnant }
+        }
+        var outcome = try careless(cluster).apply()
+        if !isAutomatic { outcome = try careless(cluster).rollBack(nil) }
+        #expect(outcome.text.contains(remnant.text) && !cluster["n2"].active.contains("db"), "\(outcome.text)")
+        kernels.repair()
+        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack)
+    }
+
+    @Test func aProbeThatMissesTheRunningServiceIsNotTrusted() throws {
+        let kernels = Kernels()
+        kernels.isBlind = true
+        #expect(try kernels.cluster.driver().apply().seen.map(\.check) == [.devicesKnown])
+        #expect(kernels.cluster.journal.isEmpty)
+    }
+
+    @Test func pacemakerDoesNotStartBesideAnActiveVolume() throws {
+        let kernels = Kernels()
+        kernels.leave(.volume, on: "n1", at: .upgradeSystem)
+        #expect(try careless(kernels.cluster).apply().seen.map(\.check) == [.oneOwner])
+        #expect(kernels.cluster["n1"].units.isEmpty)
+    }
+
+    @Test(arguments: [1, 2], [false, true]) func aDoubleMountDemandsACheck(holds: Int, isSeenByStatus: Bool) throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        for _ in 1...holds { _ = try cluster.driver().apply() }
+        cluster.plan.accepted = [.fsck]
+        kernels.remnants["n\(holds)"] = .mount
+        let driver = cluster.driver(passing: true)
+        let seen = try isSeenByStatus ? driver.status(isRunning: false).problems : driver.apply().seen
+        #expect(seen.first?.node == "n\(holds)" && seen.first?.isOf(.twoOwners) == true)
+        kernels.repair()
+        #expect(try careless(cluster).rollBack(nil).text.contains("run fsck"))
+        #expect(try cluster.driver(passing: true).apply().text.contains("run fsck"))
+        #expect(try cluster.driver { $0.accepted = [.fsck] }.rollBack(nil).outcome == .rolledBack)
+        #expect(cluster.journal.count { $0.step == .confirmRepair } == 1)
+    }
+
+    @Test func aDoubleMountOfGFS2IsRecordedBehindAnotherObstacle() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster)
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        disks.allowsDoubleMount = true
+        disks.oldMounts = ["n2"]
+        #expect(try cluster.driver(passing: true).apply().exitStatus == 1)
+        disks.oldMounts = []
+        #expect(try cluster.driver().rollBack(nil).text.contains("GFS2 www was mounted on both sides"))
+    }
+
+    @Test func aSecondPrimaryIsSeen() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster, replicas: .boot)
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        disks.replicas?.strayPrimary = "n2"
+        let status = try cluster.driver().status(isRunning: false)
+        for seen in try [
+            status.problems, cluster.driver(passing: true).apply().seen, careless(cluster).rollBack(nil).seen,
+        ] {
+            #expect(seen.contains { $0.node == "n2" && $0.text.contains("`drbdadm secondary r0`") })
+        }
+    }
+
+    @Test func anEarlierPlanKeepsItsNameAndGainsTheProbe() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        let disks = SharedDisks(cluster)
+        cluster.plan.migration?.handovers[0].storage?.lockTables = nil
+        #expect(try cluster.driver().apply().text.contains("no lock table protects GFS2"))
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn && disks.table == "old:www")
+        disks.lingering = ["n1"]
+        #expect(try cluster.driver().rollBack(nil).seen.map(\.check) == [.devicesReleased])
+    }
+
+    @Test(arguments: [
+        ("5.1.73", "11.8.3-MariaDB-0+deb13u1", false), ("5.5.68", "5.5.68-MariaDB", false), ("8.0.30", "8.0.41", false),
+        ("", "", false), ("10.11.6-MariaDB", "10.11.14-MariaDB-log", true),
+    ])
+    func dataReturnsOnlyToTheSameMySQL(old: String, new: String, mayReturn: Bool) throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        kernels.servers = [false: old, true: new]
+        cluster.editServices { if $0.group == "db" { $0.subjects = ["db": "script mysqld"] } }
+        _ = try cluster.driver().apply()
+        cluster.failsToStart = ["db"]
+        let outcome = try cluster.driver().apply()
+        #expect(cluster["n2"].active.contains("db") == mayReturn, "\(outcome.text)")
+        guard !mayReturn else { return }
+        kernels.servers[true] = old
+        #expect(try cluster.driver().rollBack(nil).seen.map(\.check) == [.convertedData])
+        #expect(try cluster.driver { $0.accepted = [.convertedData] }.rollBack(nil).outcome == .rolledBack)
+    }
+}
