@@ -19,6 +19,7 @@ LIBRARIES = "usr/lib/x86_64-linux-gnu"
 COROSYNC2_SHIM = REPOSITORY / "lab/corosync2.c"
 COROSYNC2_DROP_IN = HERE / "corosync2.conf"
 CHKCONFIG = REPOSITORY / "lab/migration/guest/chkconfig"
+CMAN_STAND_INS = HERE / "cman/stand-ins"
 
 OLD_SUITE = "bookworm"
 NEW_SUITE = "trixie"
@@ -136,11 +137,12 @@ def image(suite: str, corosync2: Path | None = None) -> Image:
 
 
 def cman_image(daemons: Path) -> Image:
-    """Returns the old release with the files of RHEL 6's cluster suite, which must be built for that release."""
+    """Returns the old release with the files of RHEL 6's cluster suite, built for that release, or their stand-ins."""
     if not (daemons / "etc/init.d/cman").is_file():
         raise SetupError(f"{daemons} has no etc/init.d/cman; see docs/internals/machines.md")
     sources = [CHKCONFIG, *daemons.rglob("*")]
-    return _image(f"{OLD_SUITE}-cman", OLD_SUITE, sources, lambda root: _install_cman(daemons, root))
+    name = f"{OLD_SUITE}-stand-in-cman" if daemons == CMAN_STAND_INS else f"{OLD_SUITE}-cman"
+    return _image(name, OLD_SUITE, sources, lambda root: _install_cman(daemons, root))
 
 
 def _image(name: str, suite: str, sources: list[Path], install: Callable[[Path], None]) -> Image:
@@ -229,7 +231,8 @@ def _install_cman(daemons: Path, root: Path) -> None:
     unused = [path for path in root.glob("usr/sbin/fence_*") if path.name != "fence_dummy"]
     _remove(*unused, *root.glob("usr/sbin/crm*"), root / "usr/sbin/cibadmin", root / "usr/share/cluster")
     _remove(root / "etc/corosync/corosync.conf", root / "etc/lvm", *root.glob("usr/lib/udev/rules.d/*lvm*"))
-    _run("cp", "--archive", "--remove-destination", "--no-target-directory", daemons, root)
+    _run("cp", "--recursive", "--remove-destination", "--no-target-directory", daemons, root)
+    _run("install", "-d", root / "etc/cluster", root / "usr/share/cluster")
     _run("install", CHKCONFIG, root / "usr/sbin")
 
 
