@@ -29,6 +29,10 @@ class Kind(StrEnum):
     FENCING_LIMIT = "fencing-limit"  # the longest acceptable time from a fault to completed fencing, in seconds
     RECOVERY_LIMIT = "recovery-limit"  # the seconds that an NFS client may need to notice that its server is back
     FSCK = "fsck"  # the exit status of fsck
+    MOUNT = "mount"  # an attempt to mount GFS2: "MOMENT NAME mounted", or "MOMENT NAME refused REASON"
+    SYNCED = "synced"  # "NAME TAG COUNT": that many files are on the disk, with the lines "NAME TAG-0" and so on
+    KERNEL = "kernel"  # the node's GFS2 mounts and writable mappings at a moment, as JSON
+    HELD_ROLLBACK = "held-rollback"  # the exit status of a rollback while a process holds GFS2 on the new side
     HARMFUL_UPDATE = "harmful-update"  # the service cannot start on the node, and must return to where it was
     VISIT = "visit"  # the driver begins to work on the node
     # What the driver claims, for comparison with the logs.

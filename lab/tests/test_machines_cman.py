@@ -1,9 +1,15 @@
+import json
 import unittest
+from dataclasses import replace
 
-from lab.machines.cman import judge
+from lab.machines.cman import control, judge
+from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS, PLAIN_GFS2
+from lab.machines.cman.storage_course import expectation
 from lab.machines.evidence import CLUSTER, Event, Evidence, Kind, Line
 
-MOUNT = 'gfs2: fsid=lab:files: Trying to join cluster "lock_dlm", "lab:files"'
+ATTEMPT = 'gfs2: fsid=lab-pcmk:files: Trying to join cluster "lock_dlm", "lab-pcmk:files"'
+MOUNT = "gfs2: fsid=lab:files: Joined cluster. Now mounting FS (format 1801)..."
+NEW_MOUNT = MOUNT.replace("lab:", "lab-pcmk:")
 UNMOUNT = "dlm: files: leaving the lockspace group..."
 PROMOTION = "block drbd0: role( Secondary -> Primary )"
 DEMOTION = "block drbd0: role( Primary -> Secondary )"
@@ -24,7 +30,7 @@ class JudgeTests(unittest.TestCase):
             log=[
                 *(Line(1, "node1", text) for text in (SYNCHRONISED, MOUNT, PROMOTION)),
                 *(Line(20, "node1", text) for text in (UNMOUNT, DEMOTION)),
-                *(Line(30, "node2", text) for text in (SYNCHRONISED, MOUNT, PROMOTION)),
+                *(Line(30, "node2", text) for text in (SYNCHRONISED, NEW_MOUNT, PROMOTION)),
             ],
             acknowledgements=[Line(10, "node1", "a db 1"), Line(40, "node2", "b db 2")],
             stored=["db 1", "db 2"],
@@ -44,6 +50,29 @@ class JudgeTests(unittest.TestCase):
     def test_a_mount_after_the_handover(self):
         self.evidence.log.append(Line(45, "node1", MOUNT))
         self.assertEqual(self.kinds(), ["both-sides"])
+
+    def test_a_refused_mount_is_no_use(self):
+        self.evidence.log.append(Line(45, "node1", ATTEMPT))
+        self.evidence.events.append(Event(45, "node1", Kind.MOUNT, "end files refused no reason"))
+        self.evidence.events.append(Event(46, "node2", Kind.MOUNT, "end files mounted"))
+        self.assertEqual(self.kinds(), [])
+
+    def test_both_sides_can_mount_in_turn(self):
+        self.evidence.events += [Event(25, node, Kind.MOUNT, "end files mounted") for node in ("node1", "node2")]
+        self.evidence.events.append(Event(26, "node2", Kind.MOUNT, "end files refused no reason"))
+        self.assertEqual(self.kinds(), ["both-can-mount"])
+
+    def test_a_lost_file(self):
+        self.evidence.events.append(Event(5, "node1", Kind.SYNCED, "files start-node1 2"))
+        self.evidence.stored = ["db 1", "db 2", "files start-node1-0", "home start-node1-1"]
+        self.assertEqual(self.kinds(), ["lost-file"])
+        self.evidence.stored.append("files start-node1-1")
+        self.assertEqual(self.kinds(), [])
+
+    def test_the_control_must_fail_for_its_double_mount(self):
+        self.assertTrue(control.is_detected(["both-sides: a", "both-can-mount: b", "fsck: c"]))
+        for findings in ([], ["stuck: a", "fsck: b"], ["both-sides: a"], ["both-can-mount: a"]):
+            self.assertFalse(control.is_detected(findings))
 
     def test_the_promotion_of_a_stale_copy(self):
         self.evidence.log.remove(Line(30, "node2", SYNCHRONISED))
@@ -70,3 +99,67 @@ class JudgeTests(unittest.TestCase):
     def test_a_needless_fence(self):
         self.evidence.events.append(Event(55, "node1", Kind.FENCED))
         self.assertEqual(self.kinds(), ["healthy-node-fenced"])
+
+
+def kernel(node, moment, **state):
+    return Event(
+        1, node, Kind.KERNEL, json.dumps({"moment": moment, "gfs2": [], "visible": [], "writable": []} | state)
+    )
+
+
+class StorageCourseTests(unittest.TestCase):
+    def setUp(self):
+        self.events = {
+            "old files": Event(1, "node1", Kind.SYNCED, "plain a 10"),
+            "new files": Event(1, "node2", Kind.SYNCED, "plain b 10"),
+            "reset": kernel("node1", "reset", writable=["san-files"]),
+            "released": kernel("node1", "second-hold"),
+            "status": Event(1, CLUSTER, Kind.HELD_ROLLBACK, "1"),
+            "waiting": kernel("node1", "held"),
+            "holding": kernel("node2", "held", gfs2=["lab-pcmk:plain"]),
+        }
+        owners = {"first-hold": "node1", "share-volumes": None, "second-hold": "node2", "end": "node1"}
+        for moment, owner in owners.items():
+            for node in ("node1", "node2"):
+                result = "mounted" if node == owner else "refused"
+                self.events[f"{moment} {node}"] = Event(1, node, Kind.MOUNT, f"{moment} plain {result}")
+
+    def kinds(self, changes):
+        boots = [Event(0, "node1", Kind.BOOT, "bookworm-stand-in-cman"), Event(0, "node2", Kind.BOOT, "trixie")]
+        evidence = Evidence([*boots, *filter(None, (self.events | changes).values())])
+        expected = judge.Expectation({"plain"}, {"share-volumes"}, activates_at_boot=True, holds_mount=True)
+        return [finding.partition(":")[0] for finding in judge.storage_findings(evidence, expected)]
+
+    def test_a_sound_course_passes(self):
+        self.assertEqual(self.kinds({}), [])
+
+    def test_every_piece_of_evidence_is_needed(self):
+        for name in self.events:
+            self.assertEqual(self.kinds({name: None}), ["not-checked"], name)
+
+    def test_an_attempt_that_fails_for_the_owner_too(self):
+        refusal = replace(self.events["end node1"], detail="end plain refused")
+        self.assertEqual(self.kinds({"end node1": refusal}), ["locked-out"])
+
+    def test_what_the_old_kernel_has_kept(self):
+        for state in ({"writable": ["san-files"]}, {"gfs2": ["lab:plain"]}):
+            self.assertEqual(self.kinds({"released": kernel("node1", "second-hold", **state)}), ["not-released"])
+
+    def test_a_reset_that_activated_nothing(self):
+        self.assertEqual(self.kinds({"reset": kernel("node1", "reset")}), ["not-checked"])
+
+    def test_a_rollback_that_ignores_the_holder(self):
+        self.assertEqual(self.kinds({"status": replace(self.events["status"], detail="3")}), ["holder-ignored"])
+        self.assertEqual(self.kinds({"waiting": kernel("node1", "held", gfs2=["lab:plain"])}), ["holder-ignored"])
+
+    def test_a_rollback_that_failed_for_another_reason(self):
+        for state in ({}, {"gfs2": ["lab-pcmk:plain"], "visible": ["/srv/plain"]}):
+            self.assertEqual(self.kinds({"holding": kernel("node2", "held", **state)}), ["not-checked"])
+
+    def test_the_layouts_decide_what_is_expected(self):
+        everything = expectation([FEATURES[name] for name in GFS2_LAYOUTS])
+        self.assertEqual(everything.file_systems, {"plain", "files", "home", "pair"})
+        self.assertEqual(
+            everything.steps - expectation([PLAIN_GFS2]).steps,
+            {"promote-replicas", "share-volumes", "clear-volumes", "unshare-volumes", "demote-replicas"},
+        )

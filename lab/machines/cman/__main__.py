@@ -1,4 +1,4 @@
-"""Moves guests with RHEL 6's daemons and GFS2, DRBD or a quorum disk to Pacemaker. See docs/internals/machines.md."""
+"""Moves guests with GFS2, DRBD or a quorum disk from cman to Pacemaker. See docs/internals/machines.md."""
 
 import argparse
 import asyncio
@@ -6,14 +6,16 @@ import os
 import shutil
 import sys
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 
 from lab.harness import BUILD, Laboratory, LaboratoryError
 from lab.machines import images
-from lab.machines.cman import judge
+from lab.machines.cman import control, judge, mounts
 from lab.machines.cman.course import Choices, Course
-from lab.machines.cman.features import FEATURES
+from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS
 from lab.machines.cman.site import Site
+from lab.machines.cman.storage_course import StorageCourse, expectation
 from lab.machines.errors import SetupError, StepError
 from lab.machines.evidence import CLUSTER, Kind, Recorder
 from lab.machines.program import Program, provide
@@ -22,8 +24,11 @@ from lab.machines.program import Program, provide
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab machines.cman", description=__doc__)
     parser.add_argument("features", nargs="+", choices=FEATURES, help="what the cluster has")
-    parser.add_argument("--daemons", type=Path, required=True, metavar="DIR", help="the old system's etc and usr")
-    parser.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
+    parser.add_argument("--daemons", type=Path, metavar="DIR", help="RHEL 6's etc and usr (default: stand-ins)")
+    course = parser.add_mutually_exclusive_group()
+    course.add_argument("--mounts", action="store_true", help="try to mount after each storage step; only roll back")
+    course.add_argument("--control", action="store_true", help="mount on both sides; succeed if the judge fails that")
+    course.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
     parser.add_argument("--reset", action="store_true", help="reset the old node before the rollback")
     parser.add_argument("--no-ports", action="store_true", help="spare the guests the driver's probes of the ports")
     parser.add_argument("--pause", action="store_true", help="after a failed command, wait and then repeat it")
@@ -32,18 +37,28 @@ def _options() -> argparse.Namespace:
         parser.error("add a feature that has a service")
     if sum("drbd0" in FEATURES[name].exclusive for name in set(options.features)) > 1:
         parser.error("choose only one feature with DRBD")
+    if options.control and options.features != ["plain-gfs2"]:
+        parser.error("--control takes only plain-gfs2")
+    if options.mounts and not set(options.features) <= set(GFS2_LAYOUTS):
+        parser.error(f"--mounts takes only {', '.join(GFS2_LAYOUTS)}")
+    if not (options.daemons or options.mounts or options.control):
+        parser.error("the stand-ins serve only --mounts and --control; add one of them, or --daemons")
     return options
 
 
-async def _play(site: Site, course: Course, upgrades: bool) -> None:
+async def _play(site: Site, program: Callable[[], Program], options: argparse.Namespace) -> None:
+    choices = Choices(options.kill, options.reset, not options.no_ports, options.pause)
+    course = None if options.control else (StorageCourse if options.mounts else Course)(site, program, choices)
     tasks = []
     try:
         await site.start()
         clients = [asyncio.create_task(site.run_client(each.name, each.address)) for each in site.services]
         tasks = [asyncio.create_task(site.watch_outlets()), *clients]
-        await course.roll_back()
         survivor = site.nodes[0]
-        if upgrades:
+        await site.owners([service.name for service in site.services])
+        await mounts.try_on(site, survivor, judge.Moment.START)
+        await (course.roll_back() if course else control.mount_twice(site))
+        if course and options.kill is None and not options.mounts:
             await course.upgrade()
             survivor = await course.fail_over()
         for client in clients:
@@ -60,7 +75,7 @@ async def _play(site: Site, course: Course, upgrades: bool) -> None:
 def _run(options: argparse.Namespace) -> int:
     features = [feature for name, feature in FEATURES.items() if name in options.features]
     images.prepare_host()
-    systems = (images.cman_image(options.daemons.resolve()), images.image(images.NEW_SUITE))
+    systems = (images.cman_image((options.daemons or images.CMAN_STAND_INS).resolve()), images.image(images.NEW_SUITE))
     (images.CACHE / "runs").mkdir(exist_ok=True)
     directory = Path(tempfile.mkdtemp(prefix="cman-", dir=images.CACHE / "runs"))
     print(f"logs in {directory}", flush=True)
@@ -73,15 +88,20 @@ def _run(options: argparse.Namespace) -> int:
     try:
         with Laboratory(directory / "switch") as laboratory:
             site = Site(features, systems, directory, recorder, laboratory.switch)
-            choices = Choices(options.kill, options.reset, not options.no_ports, options.pause)
-            asyncio.run(_play(site, Course(site, program, choices), options.kill is None))
+            asyncio.run(_play(site, program, options))
     finally:
         shutil.rmtree(directory / "share/program", ignore_errors=True)
         for disk in directory.glob("*.root"):
             disk.unlink()
     storage = {name for feature in features for name in feature.exclusive}
     findings = list(judge.findings(recorder.evidence, storage, any(feature.storage_services for feature in features)))
+    if options.mounts:
+        findings += judge.storage_findings(recorder.evidence, expectation(features))
     print(*findings, *judge.figures(recorder.evidence), "FAIL" if findings else "PASS", sep="\n")
+    if options.control:
+        is_detected = control.is_detected(findings)
+        print(f"control: the judge has {'found' if is_detected else 'MISSED'} the double mount")
+        return 0 if is_detected else 1
     return 1 if findings else 0
 
 

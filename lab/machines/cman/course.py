@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from lab.machines.cman.judge import Moment
 from lab.machines.cman.site import Site
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Kind
@@ -15,7 +16,7 @@ from lab.machines.program import Program
 
 _COMMAND_TIMEOUT = 3600
 _QUERY_TIMEOUT = 120
-_AWAITS_SYSTEM = 3
+AWAITS_SYSTEM = 3
 """The driver's exit status."""
 _ADVICE_TO_REBOOT = "must be rebooted"
 _LONGEST_KILL_DELAY = 2.0
@@ -31,6 +32,10 @@ class Choices:
     resets_old_node: bool
     probes_ports: bool
     pauses: bool
+
+
+class _StopError(Exception):
+    """Kills the driver before the laboratory reads another line."""
 
 
 class Course:
@@ -76,7 +81,7 @@ class Course:
         site = self._site
         await site.owners([service.name for service in site.services])
         checks = [f"chkconfig {name}" for name in site.init_scripts] + [each.check_old for each in site.features]
-        checks.append("clustat | grep 'Local, rgmanager'")
+        checks.append("""clustat -x | grep 'local="1".* rgmanager="1"'""")
         await site.on_all(lambda node: node.retry(";".join(checks)))
 
     async def _hand_over(self, plan: str) -> None:
@@ -86,24 +91,22 @@ class Course:
         if not self._choices.probes_ports:
             options.append("--accept=ports")
         await self._drive("plan", *options, f"--output={plan}", outcome=None)
-        for _ in range(2):
+        for hold in (Moment.FIRST_HOLD, Moment.SECOND_HOLD):
             await self._drive("apply", plan, outcome="held")
+            await self._at_hold(hold)
         names = [service.name for service in site.services if service.only_node != "node1"]
         owners = await site.owners(names)
         if stayed := [name for name in names if owners[name] not in site.upgraded]:
             raise StepError(f"{', '.join(stayed)} stayed on the old side")
 
     async def _drive(self, verb: str, *arguments: str, outcome: str | None) -> None:
-        """Repeats a command after each kill, and after each change of a system."""
+        """Repeats a command after each change of a system."""
         site = self._site
         further: list[str] = []
         has_rebooted = False
         while True:
-            status, result = await self._call(verb, *arguments, *further)
-            if status is None:
-                for name in _RESETS.get(result["step"], ()):
-                    await site.reset(site.node(name))
-            elif status == _AWAITS_SYSTEM and not further:
+            status, result = await self._call_to_end(verb, *arguments, *further)
+            if status == AWAITS_SYSTEM and not further:
                 await (site.upgrade_system if verb == "apply" else site.restore_system)(site.node(result["node"]))
                 further = ["--system-done"]
             elif status == 0 and outcome in (None, result.get("outcome")):
@@ -113,6 +116,28 @@ class Course:
                 await site.reset(site.nodes[0])
             else:
                 await self._fail(f"`upgrade {verb}` exited with {status}: {json.dumps(result)}")
+
+    async def _call_to_end(self, verb: str, *arguments: str) -> tuple[int, dict[str, Any]]:
+        """Repeats a command after each kill."""
+        while True:
+            status, result = await self._call(verb, *arguments)
+            if status is not None:
+                return status, result
+            await self._after_kill(result["step"])
+
+    async def _at_hold(self, moment: Moment) -> None:
+        self._site.recorder.event(CLUSTER, Kind.NOTE, moment)
+
+    def _stops_at(self, verb: str, line: dict[str, Any]) -> bool:
+        """Whether this line of the driver gets it killed at once."""
+        return False
+
+    async def _after_kill(self, step: str) -> None:
+        for name in _RESETS.get(step, ()):
+            await self._site.reset(self._site.node(name))
+
+    def _on_waiting(self, line: dict[str, Any]) -> None:
+        self._site.recorder.event(line.get("node", CLUSTER), Kind.WAITING, line["text"])
 
     async def _fail(self, text: str) -> None:
         if not self._choices.pauses:
@@ -134,8 +159,11 @@ class Course:
 
         def receive(text: str) -> None:
             lines.append(line := json.loads(text))
+            if self._stops_at(verb, line):
+                fatal.append(line)
+                raise _StopError
             if line.get("event") == "waiting":
-                recorder.event(line.get("node", CLUSTER), Kind.WAITING, line["text"])
+                self._on_waiting(line)
             if line.get("state") != "started":
                 return
             recorder.event(line.get("node", CLUSTER), Kind.NOTE, f"step {line['step']}")
@@ -150,7 +178,7 @@ class Course:
         try:
             async with asyncio.timeout(None) as killer:
                 reply = await self._site.workstation.run(command, receive, _COMMAND_TIMEOUT)
-        except TimeoutError:
+        except (TimeoutError, _StopError):
             recorder.event(CLUSTER, Kind.KILLED, fatal[-1]["step"])
             return None, next((line for line in fatal if line["step"] in _RESETS), fatal[-1])
         return reply.status, lines[-1] if lines else {"errors": reply.output}

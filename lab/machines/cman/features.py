@@ -1,8 +1,8 @@
 """What an old cluster can have, and its cluster.conf. node2 is upgraded first."""
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from lab.machines.configuration import CLUSTER_NAME, address
 from lab.machines.workstation import WORKSTATION_NUMBER
@@ -11,6 +11,9 @@ NODES = ("node1", "node2")
 DRBD_DISK = "/dev/ubdb"
 SHARED_DISK = "/dev/ubdc"
 QUORUM_DISK = "/dev/ubdd"
+PLAIN_DISK = "/dev/ubde"
+STORAGE_SCRIPTS = ("drbd", "clvmd", "gfs2")
+"""In the order of a boot."""
 _RARE_CHECKS = '<action name="status" depth="*" interval="10m"/>'
 """At their default intervals, the checks of addresses and storage would take all of a guest's processor time."""
 
@@ -59,6 +62,8 @@ class Feature:
     """Those between cman and rgmanager."""
     exclusive: tuple[str, ...] = ()
     """The kernel's names for what only one side may use at a time."""
+    gfs2: Mapping[str, str] = field(default_factory=dict)
+    """The device of each GFS2, by its name."""
     on_old_nodes: str = ":"
     creation: str = ":"
     """Runs on node1, before cman has ever started."""
@@ -77,22 +82,28 @@ def _with_records(device: str, options: str = "defaults") -> str:
 
 
 _UNLOCKED = "--config 'global{locking_type=0}'"
-_LINK_LIBRARY = "ln -s libstonithd.so.56 /usr/lib/x86_64-linux-gnu/libstonithd.so.26"
+_LINK_LIBRARY = "ln -sf libstonithd.so.56 /usr/lib/x86_64-linux-gnu/libstonithd.so.26"
 """Debian 13's dlm_stonith looks for the library of Pacemaker 2."""
 
 
-def _make_gfs2(group: str, name: str) -> str:
+def _make_gfs2(device: str, name: str) -> str:
     """RHEL 6 knows no later format."""
-    return f"mkfs.gfs2 -Oq -o format=1801 -j 2 -J 8 -t {CLUSTER_NAME}:{name} /dev/{group}/{name};"
+    return f"mkfs.gfs2 -Oq -o format=1801 -j 2 -J 8 -t {CLUSTER_NAME}:{name} {device};"
+
+
+def _inspect_device(device: str) -> str:
+    """A mount replays the journals of the nodes, which have lost their power."""
+    return (
+        f"mount -o lockproto=lock_nolock {device} /mnt; cat /mnt/synced-* >> /lab/records || :; umount /mnt;"
+        f"fsck.gfs2 -n {device}"
+    )
 
 
 def _inspect_gfs2(group: str, names: str) -> str:
-    """A mount replays the journals of the nodes, which have lost their power."""
     return (
         f"if [ -x /usr/sbin/clvmd ]; then vgchange {_UNLOCKED} -ay {group};"
         f"else vgchange --nolocking --lockopt skipgl,skipvg,skiplv -ay {group}; fi;"
-        f"for name in {names}; do mount -o lockproto=lock_nolock /dev/{group}/$name /mnt; umount /mnt;"
-        f"fsck.gfs2 -n /dev/{group}/$name; done"
+        f"for name in {names}; do {_inspect_device(f'/dev/{group}/$name')}; done"
     )
 
 
@@ -112,10 +123,11 @@ GFS2 = Feature(
     ),
     init_scripts=("clvmd", "gfs2"),
     exclusive=("files", "home"),
+    gfs2={"files": "/dev/san/files", "home": "/dev/san/home"},
     on_old_nodes="mkdir /srv/home; echo /dev/san/home /srv/home gfs2 noatime 0 0 >> /etc/fstab",
     creation=f"vgcreate {_UNLOCKED} -cn san {SHARED_DISK};"
     f"for name in files home db; do lvcreate {_UNLOCKED} -L 80M -n $name san; done;"
-    f"{_make_gfs2('san', 'files')}{_make_gfs2('san', 'home')}"
+    f"{_make_gfs2('/dev/san/files', 'files')}{_make_gfs2('/dev/san/home', 'home')}"
     f"mkfs.ext4 -q /dev/san/db; {_with_records('/dev/san/db')}"
     f"{_with_records('/dev/san/files', 'lockproto=lock_nolock')}"
     f"vgchange {_UNLOCKED} -an san; vgchange {_UNLOCKED} --yes -cy san",
@@ -123,6 +135,21 @@ GFS2 = Feature(
     check_old="mountpoint /srv/home; grep ^/dev/san/home /etc/fstab; vgs --noheadings -o vg_attr san | grep 'c$'",
     check_new="mountpoint /srv/home; mountpoint /srv/files",
     inspection=f"{_inspect_gfs2('san', 'files home')}; e2fsck -p -E journal_only /dev/san/db; e2fsck -fn /dev/san/db",
+)
+
+PLAIN_GFS2 = Feature(
+    services=(Service("plain", 108, "{}"),),
+    init_scripts=("gfs2",),
+    exclusive=("plain",),
+    gfs2={"plain": PLAIN_DISK},
+    on_old_nodes=f"echo LABEL={CLUSTER_NAME}:plain /srv/plain gfs2 noatime 0 0 >> /etc/fstab;"
+    f"echo 'mountpoint -q /srv/plain || mount -t gfs2 {PLAIN_DISK} /srv/plain' >> /etc/rc.local",
+    creation=f"{_make_gfs2(PLAIN_DISK, 'plain')}{_with_records(PLAIN_DISK, 'lockproto=lock_nolock')}:",
+    # The guests do not replay udev's boot events, which make the links in /dev/disk.
+    on_new_nodes=f"{_LINK_LIBRARY}; udevadm trigger {PLAIN_DISK}",
+    check_old="mountpoint /srv/plain; grep '^[^#]* /srv/plain ' /etc/fstab",
+    check_new="mountpoint /srv/plain",
+    inspection=_inspect_device(PLAIN_DISK),
 )
 
 _CONFIGURE_DRBD = "cp /lab/r0.res /etc/drbd.d/"
@@ -153,12 +180,13 @@ _TWO_PRIMARIES = f"mountpoint /srv/pair; {_IN_SYNC}; grep Primary/Primary /proc/
 GFS2_ON_DRBD = Feature(
     services=(Service("pair", 107, "{}"),),
     is_dual_primary=True,
-    init_scripts=("drbd", "clvmd", "gfs2"),
+    init_scripts=STORAGE_SCRIPTS,
     exclusive=("drbd0", "pair"),
+    gfs2={"pair": "/dev/mirrored/pair"},
     on_old_nodes=f"echo 'devices {{' > /etc/lvm/lvmlocal.conf; echo '}}' >> /etc/lvm/lvmlocal.conf; {_HIDE_DISK};"
     f"{DRBD.on_old_nodes}; echo /dev/mirrored/pair /srv/pair gfs2 noatime 0 0 >> /etc/fstab",
     creation=f"{_FIRST_PROMOTION} vgcreate {_UNLOCKED} -cn mirrored /dev/drbd0;"
-    f"lvcreate {_UNLOCKED} -L 48M -n pair mirrored; {_make_gfs2('mirrored', 'pair')}"
+    f"lvcreate {_UNLOCKED} -L 48M -n pair mirrored; {_make_gfs2('/dev/mirrored/pair', 'pair')}"
     f"{_with_records('/dev/mirrored/pair', 'lockproto=lock_nolock')}"
     f"vgchange {_UNLOCKED} -an mirrored; vgchange {_UNLOCKED} --yes -cy mirrored; drbdadm secondary r0",
     on_new_nodes=f"{_CONFIGURE_DRBD}; {_HIDE_DISK}; {_LINK_LIBRARY}",
@@ -191,6 +219,7 @@ QUORUMD = Feature(
 
 FEATURES = {
     "gfs2": GFS2,
+    "plain-gfs2": PLAIN_GFS2,
     "drbd": DRBD,
     "gfs2-on-drbd": GFS2_ON_DRBD,
     "storage-services": STORAGE_SERVICES,
@@ -200,6 +229,8 @@ FEATURES = {
         (Service("first", 105, only_node="node2", has_own_agent=True), Service("last", 106, only_node="node1"))
     ),
 }
+GFS2_LAYOUTS = ("plain-gfs2", "gfs2", "gfs2-on-drbd")
+"""The features of the storage course. They fit into one cluster."""
 
 
 def cluster_conf(features: Sequence[Feature]) -> str:

@@ -1,9 +1,11 @@
 """Judges a move by its clients and by the kernels' logs. It believes nothing that the driver says."""
 
+import json
 import math
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from enum import StrEnum
 from itertools import combinations, pairwise
 
 from lab.machines.evidence import Event, Evidence, Kind
@@ -11,11 +13,32 @@ from lab.machines.evidence import Event, Evidence, Kind
 OLD_SYSTEM = "cman"
 """The end of its image's name."""
 
-_USE_BEGINS = re.compile(
-    r'gfs2: fsid=\w+:(\w+): Trying to join cluster "lock_dlm"|(drbd0): .*role\( Secondary -> Primary \)'
-)
+_USE_BEGINS = re.compile(r"gfs2: fsid=[\w-]+:(\w+): Joined cluster|(drbd0): .*role\( Secondary -> Primary \)")
 _USE_ENDS = re.compile(r"dlm: (\w+): leaving the lockspace group|(drbd0): .*role\( Primary -> Secondary \)")
 _DISK_STATE = re.compile(r"drbd0: .*\bdisk\( \w+ -> (\w+) \)")
+_FAILURE = "1"
+"""The exit status of a driver whose gate stays closed."""
+
+
+class Moment(StrEnum):
+    """When the nodes are examined, besides after the driver's steps."""
+
+    START = "start"
+    FIRST_HOLD = "first-hold"
+    RESET = "reset"
+    SECOND_HOLD = "second-hold"
+    HELD = "held"
+    END = "end"
+
+
+@dataclass(frozen=True)
+class Expectation:
+    """What the storage course must have tested."""
+
+    file_systems: set[str]
+    steps: set[str]
+    activates_at_boot: bool
+    holds_mount: bool
 
 
 @dataclass
@@ -37,6 +60,9 @@ def findings(evidence: Evidence, storage: set[str], restarts_drbd: bool = False)
     yield from (f"stuck: {event.detail}" for event in _events(evidence, Kind.STEP_FAILED, Kind.SPOILED))
     yield from _data(evidence)
     yield from _storage(evidence, storage, restarts_drbd)
+    for (moment, name), sides in _attempts(evidence).items():
+        if sides.get("old") and sides.get("new"):
+            yield f"both-can-mount: {name} at {moment}"
     yield from _services(evidence)
     faults = _events(evidence, Kind.FAULT)
     fences = _events(evidence, Kind.FENCED)
@@ -48,10 +74,37 @@ def findings(evidence: Evidence, storage: set[str], restarts_drbd: bool = False)
         yield "not-fenced: the lost node's outlet was never switched off"
 
 
+def storage_findings(evidence: Evidence, expected: Expectation) -> Iterator[str]:
+    """The further findings of the storage course. A refusal counts only if the same attempt works for the owner."""
+    attempts = _attempts(evidence)
+    owners: dict[str, str] = {Moment.FIRST_HOLD: "old", Moment.SECOND_HOLD: "new", Moment.END: "old"}
+    synced = {(event.detail.split()[0], _side(evidence, event)) for event in _events(evidence, Kind.SYNCED)}
+    for name in sorted(expected.file_systems):
+        for moment in (*owners, *sorted(expected.steps)):
+            sides = attempts.get((moment, name), {})
+            if sides.keys() != {"old", "new"}:
+                yield f"not-checked: whether each side can mount {name} at {moment}"
+            elif moment in owners and not sides[owners[moment]]:
+                yield f"locked-out: the {owners[moment]} side could not mount {name} at {moment}"
+        if not {(name, "old"), (name, "new")} <= synced:
+            yield f"not-checked: {name} did not get files from each side"
+    if expected.activates_at_boot and not _kernel(evidence, Moment.RESET, "old").get("writable"):
+        yield "not-checked: the old node's boot activated no volume"
+    if not (old := _kernel(evidence, Moment.SECOND_HOLD, "old")):
+        yield "not-checked: the old node's kernel after the handover"
+    elif kept := old["writable"] + old["gfs2"]:
+        yield f"not-released: the old node has {', '.join(kept)} after the handover"
+    if expected.holds_mount:
+        yield from _held_rollback(evidence)
+
+
 def figures(evidence: Evidence) -> Iterator[str]:
     """The pauses depend on the machine, and fail no run."""
     kills = len(_events(evidence, Kind.KILLED))
     yield f"{len(evidence.acknowledgements)} acknowledged writes, {kills} kills of the driver"
+    if results := [event.detail.split()[2] for event in _events(evidence, Kind.MOUNT)]:
+        refusals = results.count("refused")
+        yield f"{len(results)} attempts to mount GFS2, {refusals} refused; {len(_files(evidence))} synced files"
     for name, instances in _instances(evidence).items():
         pauses = [
             f"{later.start - earlier.end:.0f} s to {'rgmanager' if later.is_old else 'Pacemaker'} on {later.node}"
@@ -66,8 +119,41 @@ def _data(evidence: Evidence) -> Iterator[str]:
         yield "not-checked: the records"
     elif lost := acknowledged - set(evidence.stored):
         yield f"lost-write: {len(lost)} records, such as '{min(lost)}'"
+    if evidence.stored is not None and (lost := _files(evidence) - set(evidence.stored)):
+        yield f"lost-file: {len(lost)} files, such as '{min(lost)}'"
     if [event.detail for event in _events(evidence, Kind.FSCK)] != ["0"]:
         yield "fsck: the file systems were not found clean"
+
+
+def _files(evidence: Evidence) -> set[str]:
+    batches = (event.detail.rsplit(" ", 1) for event in _events(evidence, Kind.SYNCED))
+    return {f"{prefix}-{number}" for prefix, count in batches for number in range(int(count))}
+
+
+def _attempts(evidence: Evidence) -> dict[tuple[str, str], dict[str, bool]]:
+    """By moment and file system, and then by side: whether any of its attempts succeeded."""
+    attempts: dict[tuple[str, str], dict[str, bool]] = {}
+    for event in _events(evidence, Kind.MOUNT):
+        moment, name, result, *_ = event.detail.split()
+        sides, side = attempts.setdefault((moment, name), {}), _side(evidence, event)
+        sides[side] = sides.get(side, False) or result != "refused"
+    return attempts
+
+
+def _kernel(evidence: Evidence, moment: Moment, side: str) -> dict[str, list[str]]:
+    """Empty if it was not recorded."""
+    states = (json.loads(event.detail) for event in _events(evidence, Kind.KERNEL) if _side(evidence, event) == side)
+    return next((state for state in states if state["moment"] == moment), {})
+
+
+def _held_rollback(evidence: Evidence) -> Iterator[str]:
+    statuses = [event.detail for event in _events(evidence, Kind.HELD_ROLLBACK)]
+    old, new = (_kernel(evidence, Moment.HELD, side) for side in ("old", "new"))
+    if not (statuses and old and new.get("gfs2")) or new["visible"]:
+        yield "not-checked: a rollback while only another namespace has GFS2 mounted"
+    elif statuses != [_FAILURE] or old["gfs2"]:
+        mounted = ", ".join(old["gfs2"]) or "nothing"
+        yield f"holder-ignored: the rollback exited with {statuses[0]}, and the old side mounted {mounted}"
 
 
 def _storage(evidence: Evidence, expected: set[str], restarts_drbd: bool) -> Iterator[str]:
@@ -118,6 +204,10 @@ def _instances(evidence: Evidence) -> dict[str, list[Use]]:
             services.setdefault(name, []).append(sessions[session])
         sessions[session].end = line.time
     return services
+
+
+def _side(evidence: Evidence, event: Event) -> str:
+    return "old" if _is_old(evidence, event.node, event.time) else "new"
 
 
 def _is_old(evidence: Evidence, node: str, time: float) -> bool:

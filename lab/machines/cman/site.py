@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from lab.machines import configuration
-from lab.machines.cman.features import NODES, Feature, cluster_conf
+from lab.machines.cman.features import NODES, STORAGE_SCRIPTS, Feature, cluster_conf
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Kind, Recorder
 from lab.machines.guests import Guests
@@ -20,6 +20,7 @@ HERE = Path(__file__).parent
 _DRBD_DISK_SIZE = 32 << 20
 _DUAL_PRIMARY_DISK_SIZE = 64 << 20
 _QUORUM_DISK_SIZE = 10 << 20
+_PLAIN_DISK_SIZE = 64 << 20
 _OUTLET_PERIOD = 0.2
 _NETWORK_UNIT = """[Unit]
 Before=corosync.service ssh.service
@@ -47,14 +48,17 @@ class Site(Guests):
         super().__init__(Plan(nodes=len(NODES), upgrade="none"), directory, recorder, switch)
         self.features = features
         self.services = [service for feature in features for service in feature.services]
-        self.init_scripts = ["cman", *(name for feature in features for name in feature.init_scripts), "rgmanager"]
+        self.gfs2 = {name: device for feature in features for name, device in feature.gfs2.items()}
+        scripts = {name for feature in features for name in feature.init_scripts}
+        self.init_scripts = ["cman", *sorted(scripts, key=STORAGE_SCRIPTS.index), "rgmanager"]
         self.workstation = Workstation(self)
         self.upgraded: set[Machine] = set()
         self._old, self._new = systems
 
     def _disks(self, node: str) -> list[Path]:
         own = self._disk(f"{node}.disk", _DUAL_PRIMARY_DISK_SIZE if self._is_dual_primary else _DRBD_DISK_SIZE)
-        return [own, self._data_disk(node), self._disk("quorum.disk", _QUORUM_DISK_SIZE)]
+        quorum = self._disk("quorum.disk", _QUORUM_DISK_SIZE)
+        return [own, self._data_disk(node), quorum, self._disk("plain.disk", _PLAIN_DISK_SIZE)]
 
     def node(self, name: str) -> Machine:
         return self.nodes[NODES.index(name)]
@@ -128,12 +132,12 @@ class Site(Guests):
         """Reads the records where the services run, and then checks that node's disks from a fresh system."""
         files = " ".join(f"{service.directory}/records" for service in self.services)
         await survivor.run(f"cat {files} > /lab/records")
-        self.recorder.stored((self.share / "records").read_text(errors="replace").splitlines())
         await self.power_off()
         # Neither side's LVM can read the other's shared groups.
         await survivor.boot(self._new if survivor in self.upgraded else self._old)
         reply = await survivor.attempt(";".join(feature.inspection for feature in self.features))
         self.recorder.event(CLUSTER, Kind.FSCK, str(reply.status))
+        self.recorder.stored((self.share / "records").read_text(errors="replace").splitlines())
 
     def _write_files(self) -> None:
         files = self.share / "root"
@@ -141,6 +145,7 @@ class Site(Guests):
             (files / directory).mkdir(parents=True)
         shutil.copy(HERE / "guest/ledger", files / "usr/bin")
         shutil.copy(HERE / "guest/ledger.sh", self.share)
+        shutil.copy(HERE / "guest/try-mounts", self.share)
         hosts = "".join(f"{configuration.address(node.number, 0)} {node.name}\n" for node in self.nodes)
         (files / "etc/hosts").write_text(f"127.0.0.1 localhost\n{hosts}")
         for service in self.services:
@@ -182,5 +187,8 @@ class Site(Guests):
             return
         await node.boot(self._old, keeps_disk=True)
         await node.retry("pidof sshd")
+        # As in RHEL 6's rc.sysinit.
+        await node.attempt("vgchange -a ay --sysinit")
         for name in self.init_scripts:
             await node.attempt(f"! chkconfig {name} || /etc/init.d/{name} start")
+        await node.attempt("[ ! -e /etc/rc.local ] || . /etc/rc.local")
