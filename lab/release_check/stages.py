@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from lab.bridged import cases as bridged
 from lab.bridged import comparison
 from lab.driver import cases as driver
-from lab.machines.cman.features import FEATURES
+from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS
 from lab.machines.plan import FIXED_SCENARIOS, SEEDED_SCENARIO
 from lab.migration import cases as migration
 from lab.patching.__main__ import CASES as PATCHING_CASES
@@ -98,8 +98,15 @@ def _guests() -> Iterator[Stage]:
         needs = "RINGBRIDGE_DAEMON" if plan.rings > 1 else None
         yield Stage(f"machines-{name}", f"make test-machines SCENARIOS={name}", needs)
     yield Stage(f"machines-{SEEDED_SCENARIO}", f"make test-machines SCENARIOS={SEEDED_SCENARIO}")
-    for name in FEATURES:
-        command = f'python3 -m lab.machines.cman --daemons "$RINGBRIDGE_RHEL6" {name}'
+    cman = "python3 -m lab.machines.cman"
+    rhel6 = f'{cman} --daemons "$RINGBRIDGE_RHEL6"'
+    mounts = f"--mounts --reset --no-ports {' '.join(GFS2_LAYOUTS)}"
+    yield Stage("mounts-control", f"{cman} --control plain-gfs2")
+    yield Stage("mounts", f"{PREPARE}{cman} {mounts}")
+    yield Stage("rhel6-mounts", f"{PREPARE}{rhel6} {mounts}", needs="RINGBRIDGE_RHEL6")
+    for name, feature in FEATURES.items():
+        # A run needs a service.
+        command = f"{rhel6} {name}" + ("" if feature.services else " own-agent")
         yield Stage(f"rhel6-{name}", PREPARE + command, needs="RINGBRIDGE_RHEL6")
 
 
