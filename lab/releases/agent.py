@@ -203,7 +203,7 @@ class Agent:
                 model.remove_relay(self._name)
             case "release":
                 node.owner = None
-            case "claim" | "reload" | "setCIBAside" | "suspendCopying" | "deleteRecordings":
+            case "claim" | "reload" | "setCIBAside" | "suspendCopying" | "deleteRecordings" | "markStale":
                 pass
             case _:
                 raise NotImplementedError(f"{__name__} does not know the request `{request}`")
@@ -294,6 +294,8 @@ def _key(setting: Fields) -> str:
         return f"instance_attributes {fields['node']} standby"
     if kind == "location":
         return location_key(fields["resource"], fields["node"], fields.get("role"))
+    if kind == "staleCopy":
+        return location_key(fields["resource"], fields["node"], "stale")
     if kind == "preference":
         return preference_key(fields["node"])
     if kind == "property":

@@ -71,6 +71,7 @@ class Model:
     def promotion(self) -> str | None:
         """Where the scheduler promotes the database."""
         able = [name for name in self.copies() if location_key(CLONE, name, "Promoted") not in self.state.settings]
+        able = [name for name in able if location_key(CLONE, name, "stale") not in self.state.settings]
         return self.state.primary if self.state.primary in able else next(iter(able), None)
 
     def settle(self) -> None:

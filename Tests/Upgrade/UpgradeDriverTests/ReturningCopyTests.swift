@@ -67,6 +67,18 @@ import UpgradeModel
         )
     }
 
+    @Test func aCopyThatLosesItsPrimaryWhileCatchingUpIsMarkedAgain() throws {
+        let admin = administrator(.pgsqlms)
+        let cluster = admin.cluster
+        var isMarked = false
+        cluster.listener = { if $0.event == .waiting, $0.gate == .next { cluster.nodes[1].active = [] } }
+        cluster.interceptor = { _, request, reply in
+            if case .change(.markStale) = request { isMarked = cluster.nodes[1].active.isEmpty }
+            return reply
+        }
+        #expect(try admin.apply().exitStatus == 1 && isMarked)
+    }
+
     @Test func aBundleNeedsConsent() {
         var plan = administrator(.other).plan
         #expect(plan.findingsOnBundles.isEmpty)

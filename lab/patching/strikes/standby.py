@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
+from lab.cluster.database import TIMEOUT, require
 from lab.cluster.installation import Installation
 from lab.cluster.waiting import wait_until
 from lab.driver.command import Line
@@ -26,6 +27,11 @@ from lab.patching.strikes.judge import Cost
 from lab.patching.strikes.run import PLAN, await_return, clean_up
 
 LAYOUT = replace(POSTGRESQL, nodes=2, token=DEFAULT_TOKEN)
+RARE_MONITOR = """
+cibadmin --query --scope resources | sed '/role="Promoted"/s/interval="[^"]*"/interval="5min"/' |
+    cibadmin --replace --scope resources --xml-pipe
+crm_resource --wait
+"""
 GATE_TIMEOUT = 60
 """In seconds. It outlasts the boot of a fenced node."""
 
@@ -38,9 +44,14 @@ class Crash:
     moment: str
     """The driver's line about the replica's node from which the delay counts, as STEP:STATE."""
     delay: float
+    is_unnoticed: bool = False
+    """No monitor of the primary sees the replica's absence, and the replica is slow to connect again."""
 
     def __str__(self) -> str:
-        return f"corosync crashes {self.delay:g} s after {self.moment} of node{self.replica}"
+        return (
+            f"corosync crashes {self.delay:g} s after {self.moment} of node{self.replica}"
+            + ", unnoticed" * self.is_unnoticed
+        )
 
 
 _CRASHES = (
@@ -50,6 +61,7 @@ _CRASHES = (
     Crash(2, "online:done", 0.5),
     *(Crash(1, "standby:done", delay) for delay in (0.5, 1.5)),
     Crash(1, "online:started", 0),
+    *(Crash(2, "online:done", delay, is_unnoticed=True) for delay in (0, 3)),
 )
 CASES = {f"standby-crash-{number}": crash for number, crash in enumerate(_CRASHES, 1)}
 
@@ -76,12 +88,16 @@ def _attempt(crash: Crash, installation: Installation, directory: Path) -> Resul
     with cluster(Plan(LAYOUT), installation, directory) as (site, _):
         administrator = Administrator(Harm("nothing", LAYOUT), site, directory)
         administrator.prepare()
+        if crash.is_unnoticed:
+            require(site.servers[1].host.run("sh", "-ec", RARE_MONITOR, timeout=TIMEOUT), "change the monitor")
         site.boot_time = faults.BOOT_TIME
         victim = next(node for node in site.servers.values() if node.number != crash.replica)
         timer = threading.Timer(crash.delay, victim.signal, ("corosync", signal.SIGKILL))
 
         def react(line: Line) -> None:
             moment = f"{line.get('step')}:{line.get('state')}"
+            if crash.is_unnoticed and moment == "online:started":
+                site.servers[crash.replica].drop({"output": f"tcp dport {faults.PORT}"})
             if (moment, line.get("node")) == (crash.moment, f"node{crash.replica}") and not timer.ident:
                 timer.start()
 

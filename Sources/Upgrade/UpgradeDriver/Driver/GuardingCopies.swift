@@ -27,10 +27,7 @@ extension Driver {
         for copy in copies {
             guard let service = plan.service(of: copy) else { continue }
             guard options.accepted.contains(.primaryRuns) || isInSync(copy, on: snapshot) else {
-                let isDue = banTimes[copy].map { site.now - $0 >= Self.banRenewal } ?? true
-                // The ban may have expired, or the administrator may have removed it to give the writes up.
-                let hasPrimary = !snapshot.primaries(of: copy.resource).isEmpty
-                if isDue, hasPrimary, make(.set(plan.ban(of: copy))) { banTimes[copy] = site.now }
+                renewBan(of: copy, on: snapshot, through: cibNode)
                 continue
             }
             let promotion = NodeChange.makePromotable(resource: copy.resource, service.kind, node: copy.node)
@@ -54,6 +51,21 @@ extension Driver {
         }
     }
 
+    private func renewBan(of copy: ReturningCopy, on snapshot: ClusterSnapshot, through cibNode: String) {
+        let ban = plan.ban(of: copy)
+        guard snapshot.primaries(of: copy.resource).isEmpty else {
+            let isDue = banTimes[copy].map { site.now - $0 >= Self.banRenewal } ?? true
+            if isDue, site.make(.set(ban), on: [cibNode]).isEmpty { banTimes[copy] = site.now }
+            return
+        }
+        // The agent lifts its mark while a copy still catches up. Set again, it lasts until a primary is back. A ban
+        // that is gone was removed by the administrator, to give the writes up.
+        guard let mark = plan.mark(of: copy),
+            (try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting))?.value != nil
+        else { return }
+        _ = site.make(mark, on: [cibNode])
+    }
+
     private func isInSync(_ returning: ReturningCopy, on snapshot: ClusterSnapshot) -> Bool {
         let primaries = snapshot.answeringPrimaries(of: returning.resource)
         guard !primaries.contains(returning.node) else { return true }
@@ -65,8 +77,8 @@ extension Driver {
         let inCIB = service.application.state(of: copy, in: service, baseline: plan.service(of: returning))
         guard inCIB == .inSync || options.accepted.contains(.replicas) else { return false }
         guard service.application.respondents != .nobody, !options.accepted.contains(.replication) else {
-            // During a transition, the CIB may still have the score from before the standby.
-            return snapshot.transition == nil
+            // While the agent is at work, the CIB may still have the score from before the standby.
+            return snapshot.transition?.contains { $0.resource == returning.resource } != true
         }
         let respondent = service.application.respondents == .primary ? primaries[0] : copy.node
         return (try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer))?.states[copy.node] == .inSync
