@@ -13,8 +13,13 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var uuid: String?
         package var label: String?
 
-        /// What a `DeviceQuery` finds it by; nil for a share.
-        package var identity: String? { uuid ?? (device.hasPrefix("/dev/") ? device : nil) }
+        package var isShare: Bool { !device.hasPrefix("/dev/") }
+
+        /// What a `DeviceQuery` finds it by. A name such as /dev/sdb may be that of another disk on the next node.
+        package var identity: String? {
+            let isStable = device.hasPrefix("/dev/drbd") || device.split(separator: "/").count > 2
+            return uuid ?? (isStable && !isShare ? device : nil)
+        }
 
         /// The device mapper joins the names of group and volume with a hyphen, and doubles their own.
         package var volumeGroup: String? {
@@ -87,7 +92,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
                 gaps.append("the file system at \(mount)")
                 continue
             }
-            if fileSystem.uuid == nil, fileSystem.device.hasPrefix("/dev/") { gaps.append("the UUID of \(mount)") }
+            if fileSystem.uuid == nil, !fileSystem.isShare { gaps.append("the UUID of \(mount)") }
             fileSystems.append(fileSystem)
             privateDirectories = Self.distinct(privateDirectories + directories) { "\($0.uid)" }
             databases = Self.distinct(databases + found, by: \.directory.path)

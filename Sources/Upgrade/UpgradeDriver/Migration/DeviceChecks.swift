@@ -76,7 +76,7 @@ struct DeviceChecks {
         let services = state.services(of: handovers).filter { enabled.contains($0.name) || owners[$0.name] != nil }
         var faults = services.flatMap { service in
             measured.unidentifiedMounts(of: service).map {
-                Self.blindSpot("the device of \($0) is not known, because \(service.name) was not seen with it")
+                Self.blindSpot("no UUID is known for \($0) of \(service.name)")
             }
         }
         let idle = handovers.filter { owner(of: $0) == .old }

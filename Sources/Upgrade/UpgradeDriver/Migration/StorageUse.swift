@@ -41,7 +41,7 @@ extension MigrationState {
     }
 
     func unidentifiedMounts(of service: Migration.Service) -> [String] {
-        let known = fileSystems(of: service).map(\.mount)
+        let known = fileSystems(of: service).filter { $0.isShare || $0.identity != nil }.map(\.mount)
         let shares = Set((service.subjects ?? [:]).values)
         return (service.storage?.mounts ?? []).filter { !known.contains($0) && !shares.contains("netfs \($0)") }
     }

@@ -68,6 +68,10 @@ extension MigrationPlanner {
         if plan.method == .bridge {
             planner.fail("method", "the DLM does not work beside the bridge", remedy: Self.useCutover)
         }
+        if plan.nodes.count == 1, let group = hostStorage.clusteredGroups.min() {
+            let summary = "only an old node can take \(group) from clvmd, and none is left at the handover"
+            planner.fail("storage", summary, remedy: "run `\(Shell.line(["vgchange", "-cn", group]))` first")
+        }
         for (name, survey) in surveys { migration.nodes[name]?.locking = survey.locking }
         let directories = Set(hostStorage.mounts.map(\.directory) + configuredMounts)
         migration.lockUsers = directories.sorted().map(CmanReport.lockUser(at:)) + [CmanReport.volumeDaemon]
