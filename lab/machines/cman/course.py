@@ -136,9 +136,6 @@ class Course:
         for name in _RESETS.get(step, ()):
             await self._site.reset(self._site.node(name))
 
-    def _on_waiting(self, line: dict[str, Any]) -> None:
-        self._site.recorder.event(line.get("node", CLUSTER), Kind.WAITING, line["text"])
-
     async def _fail(self, text: str) -> None:
         if not self._choices.pauses:
             raise StepError(text)
@@ -163,7 +160,7 @@ class Course:
                 fatal.append(line)
                 raise _StopError
             if line.get("event") == "waiting":
-                self._on_waiting(line)
+                recorder.event(line.get("node", CLUSTER), Kind.WAITING, line["text"])
             if line.get("state") != "started":
                 return
             recorder.event(line.get("node", CLUSTER), Kind.NOTE, f"step {line['step']}")

@@ -1,6 +1,5 @@
 """A handover and its rollback, in which both nodes try to mount GFS2 after each step that changes the storage."""
 
-import asyncio
 import json
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -44,8 +43,6 @@ class StorageCourse(Course):
     def __init__(self, site: Site, program: Callable[[], Program], choices: Choices) -> None:
         super().__init__(site, program, choices)
         self._old, self._new = site.nodes
-        self._has_stray_mount = False
-        self._unmounting: asyncio.Task[object] | None = None
 
     async def roll_back(self) -> None:
         site = self._site
@@ -66,7 +63,11 @@ class StorageCourse(Course):
     async def _roll_back_while_held(self) -> None:
         site = self._site
         async with mounts.held(self._new, _PLAIN_DIRECTORY):
-            status, _ = await self._call_to_end("rollback", _PLAN, f"--timeout={_REFUSAL_TIMEOUT}")
+            # The gates before the first stop keep their time, because DRBD may have to reconnect.
+            status, line = await self._call("rollback", _PLAN)
+            if status is None:
+                await self._after_kill(line["step"])
+                status, _ = await self._call_to_end("rollback", _PLAN, f"--timeout={_REFUSAL_TIMEOUT}")
             site.recorder.event(CLUSTER, Kind.HELD_ROLLBACK, str(status))
             await site.on_all(lambda node: mounts.record_kernel(site, node, Moment.HELD))
             await site.on_all(lambda node: mounts.try_on(site, node, Moment.HELD))
@@ -86,16 +87,6 @@ class StorageCourse(Course):
     async def _after_kill(self, step: str) -> None:
         site = self._site
         await mounts.try_all(site, step)
-        # Only the first boot's mount is a stray one: the lock table must prevent any later one.
-        self._has_stray_mount = step == "release-storage" and PLAIN_GFS2 in site.features
         if step == "release-storage":
             await site.reset(self._old)
             await mounts.record_kernel(site, self._old, Moment.RESET)
-
-    def _on_waiting(self, line: dict[str, Any]) -> None:
-        """The administrator unmounts what rc.local has mounted, but only once the driver complains of it."""
-        super()._on_waiting(line)
-        if self._has_stray_mount and "mount" in json.dumps(line.get("seen")):
-            self._has_stray_mount = False
-            self._site.recorder.event(self._old.name, Kind.NOTE, "unmounting what rc.local has mounted")
-            self._unmounting = asyncio.create_task(self._old.attempt(f"umount {_PLAIN_DIRECTORY}"))
