@@ -31,7 +31,9 @@ extension CmanReport {
         hasCmanTool = succeeds()
         hasSystemd = succeeds()
         membership = CmanStatus(output()).membership(nodes: output())
-        services = CmanOutput.services(clustat: output())
+        let clustat = output()
+        services = CmanOutput.services(clustat: clustat)
+        hasClustatFailed = !clustat.contains("</clustat>")
         file = describe(rest.removeFirst().bytes)
         lockUsers = CmanOutput.rows(output()).compactMap { $0.dropFirst().first }.map {
             Self.lockUser(at: $0.replacing("\\040", with: " "))

@@ -57,6 +57,8 @@ package struct CmanReport: Codable, Sendable {
     package var membership: Membership?
     /// By name, such as `service:db`; nil if rgmanager lists none.
     package var services: [String: Service]?
+    /// Whether `clustat -x` has printed no whole document, so that the missing list says nothing.
+    package var hasClustatFailed = false
     package var file: File?
     package var ccsd = CCSD.Answer.notAsked
     /// Whether its fence domain has a node to fence; nil if its tool has failed.

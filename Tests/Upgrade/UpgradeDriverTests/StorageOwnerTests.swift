@@ -110,6 +110,18 @@ import Testing
         #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack)
     }
 
+    @Test func theLastServiceWaitsForAnAnswerOfClustat() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        _ = try cluster.driver().apply()
+        cluster.interceptor = { [unowned cluster] node, request in
+            guard case .query(.observeCman) = request else { return nil }
+            var report = cluster.oldSide.report(of: node)
+            report.hasClustatFailed = report.services == nil
+            return .cman(report)
+        }
+        #expect(try cluster.driver().apply().seen.map(\.check) == [.published] && !cluster.started.contains("web"))
+    }
+
     @Test func aProbeThatMissesTheRunningServiceIsNotTrusted() throws {
         let kernels = Kernels()
         kernels.isBlind = true

@@ -72,8 +72,8 @@ struct StorageNotes {
             + "that table is also its label"
         log.note(.changed, nil, change)
         let task =
-            "while no node has it mounted, run `tunegfs2 -o locktable=\(names.new):NAME DEVICE` for each GFS2, with the "
-            + "NAME that `tunegfs2 -l DEVICE` shows, and check that /sys/fs/gfs2 is still empty on every old node; "
+            "while no node has it mounted, run `tunegfs2 -o locktable=\(names.new):NAME DEVICE` for each GFS2, "
+            + "with the NAME that `tunegfs2 -l` shows, and check that /sys/fs/gfs2 is still empty on every old node; "
             + "a rollback needs \(names.old):NAME again"
         log.note(.task, nil, task, covering: .all)
     }

@@ -2,7 +2,7 @@ import CmanTools
 import Reporting
 import UpgradeModel
 
-/// The file systems that both sides have had mounted at once. It is not in the journal, because `status` finds them too.
+/// The file systems that both sides have had mounted at once. `status` finds them too, but may not write the journal.
 struct DoubleMounts: PlanRecord {
     static let fileName = "double-mounts.json"
 

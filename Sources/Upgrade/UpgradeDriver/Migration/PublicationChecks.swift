@@ -61,7 +61,8 @@ extension MigrationSnapshot {
         let kept = state.oldServices.map(\.name)
         return obstacles(on: state.oldNodes) { report in
             // It gives no list if it has no service, and also if it is too busy.
-            if report.services == nil, report.membership?.isQuorate == true, !removed.isEmpty, !kept.isEmpty {
+            let isUnknown = report.services == nil && (!kept.isEmpty || report.hasClustatFailed)
+            if isUnknown, report.membership?.isQuorate == true, !removed.isEmpty {
                 return [Self.noList]
             }
             return removed.filter { report.services?[$0] != nil }.map {

@@ -68,7 +68,7 @@ struct StorageChecks {
         wrongRoles(of: replicas, on: nodes, ifPrimary: false)
     }
 
-    /// The primaries among `nodes`, whose side must have none. With `peers`, they count only if one of those is primary.
+    /// The primaries among `nodes`, whose side must have none. With `peers`, only beside a primary among those.
     func secondPrimaries(of replicas: [Migration.Replica], on nodes: [String], onlyBeside peers: [String]?)
         -> [Obstacle]
     {

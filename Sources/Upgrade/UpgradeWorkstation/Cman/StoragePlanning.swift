@@ -210,9 +210,9 @@ extension MigrationPlanner {
         }
         if let name = lockTables.first?.new.prefix(while: { $0 != ":" }) {
             lines.append(
-                "The cluster gets the name \(name) (--cluster-name), so that only one side can mount GFS2. The handover "
-                    + "changes the lock table and label of \(Phrase.shortList(lockTables.map(\.old))), and of no GFS2 "
-                    + "that is unmounted now"
+                "The cluster gets the name \(name) (--cluster-name), so that only one side can mount GFS2. "
+                    + "The handover changes the lock table and label of \(Phrase.shortList(lockTables.map(\.old))), "
+                    + "and of no GFS2 that is unmounted now"
             )
         }
         if migration.quorumDiskVotes != nil {
