@@ -36,7 +36,7 @@ import Testing
             Sample(manager: ["<x>", "</x>"].map { String(repeating: $0, count: 70) }.joined()),
             "10: has more than 64 levels"
         ),
-        (.service("<clusterfs name='f' fstype='ocfs2'/>"), "10: <clusterfs> has another file system"),
+        (.service("<clusterfs name='f' fstype='vxfs'/>"), "10: <clusterfs> has another file system"),
         (.service("<drbd name='d'/>"), "10: <drbd> has no resource"),
         (
             .service(

@@ -58,14 +58,30 @@ import Testing
     @Test(arguments: [
         ("/dev/san/www /www gfs2 locktable=a:b", "the option locktable="), ("/dev/sdc /o ocfs2 _netdev", "is OCFS2"),
         ("/www/x /var/www none bind", "is a bind mount of /www/x"), ("/www /b gfs2 rw,bind", "is a bind mount of /www"),
-        ("/dev/san/www /www auto _netdev", "with the type auto"),
+        ("/dev/san/www /www auto _netdev", "with the type auto"), ("/dev/sdc /x gfs2,ext4", "with the type gfs2,ext4"),
+        ("/var/x /www/x none bind", "needs /www"), ("/www/i.img /e ext4 loop", "needs /www"),
+        ("/dev/sdc /db/d gfs2", "its mount point /db/d is on the <fs>"),
     ])
     func aLineOfFstabIsRefusedWithItsCause(line: String, cause: String) {
-        var sample = Sample.service(Self.mount)
+        var sample = Sample.service(Self.mount + "<fs name='d' device='/dev/sdd' mountpoint='/db'/>")
         let entries = HostStorage.entries(in: "/www2 /c none bind\n\(line)")
         sample.request.storage.mounts = entries.filter(\.isGFS)
         sample.request.storage.otherMounts = entries.filter { !$0.isGFS }
         #expect(sample.refusal().contains(cause) && !sample.refusal().contains("/www2"))
+    }
+
+    @Test(arguments: [
+        ("fs", "fstype='ocfs2'", "is OCFS2"), ("clusterfs", "fstype='ocfs2'", "is OCFS2"),
+        ("clusterfs", "fstype='auto'", "if it is GFS2, write"), ("clusterfs", "options='bind'", "is a bind mount"),
+    ])
+    func anElementIsRefusedWithItsCause(element: String, attribute: String, cause: String) {
+        #expect(
+            Sample.service("<\(element) name='w' device='/d' mountpoint='/w' \(attribute)/>").refusal().contains(cause)
+        )
+    }
+
+    @Test func aDeviceHasNeitherQuotesNorAByteOrderMark() {
+        #expect(HostStorage.mounts(in: "\u{FEFF}UUID=\"1-2\" /a gfs2").map(\.device) == ["UUID=1-2"])
     }
 
     @Test func whatTheNodesSetUpAtBootMovesWithAllServices() throws {

@@ -122,6 +122,18 @@ import Testing
         #expect(try cluster.driver().apply().seen.map(\.check) == [.published] && !cluster.started.contains("web"))
     }
 
+    @Test func aBusyFileSystemBesideGFS2OnlyDelaysTheHandover() throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        cluster.plan.migration?.handovers[0].storage = Migration.Storage()
+        cluster.plan.migration?.handovers[0].storage?.hasLocks = true
+        _ = try cluster.driver().apply()
+        kernels.leave(.mount, on: "n2", at: .disableService)
+        #expect(try cluster.driver().apply().seen.map(\.check) == [.devicesReleased])
+        kernels.repair()
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
     @Test func aProbeThatMissesTheRunningServiceIsNotTrusted() throws {
         let kernels = Kernels()
         kernels.isBlind = true

@@ -59,12 +59,12 @@ package struct HostStorage: Sendable, Equatable {
 
     /// `table` has the format of fstab(5).
     package static func entries(in table: String) -> [Mount] {
-        table.split(whereSeparator: \.isNewline).compactMap { line in
+        table.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline).compactMap { line in
             let fields = line.split(whereSeparator: \.isWhitespace).map { String($0.replacing("\\040", with: " ")) }
             guard fields.count > 2, !fields[0].hasPrefix("#") else { return nil }
             let options = fields.dropFirst(3).first?.split(separator: ",") ?? []
             return Mount(
-                device: fields[0],
+                device: fields[0].filter { $0 != "\"" },
                 directory: normal(fields[1]),
                 type: fields[2],
                 options: options.filter { !bootOptions.contains($0) }.map(String.init),

@@ -17,6 +17,11 @@ package enum UnsupportedResource {
             log.refuse(line, "<pvevm> belongs to Proxmox VE", remedy: "follow the upgrade guide of Proxmox VE")
         } else if fileSystem == "gfs" {
             log.refuse(line, "<\(type)> has fstype=\"gfs\", which no current kernel can mount", remedy: gfsProcedure)
+        } else if resource["fstype"] == "ocfs2" {
+            let refusal = StorageRefusal.ocfs2(at: resource["mountpoint"] ?? "<\(type)>")
+            log.refuse(line, refusal.summary, remedy: refusal.remedy)
+        } else if fileSystem != "gfs2", ["auto", "gfs2"].contains(fileSystem.lowercased()) {
+            log.refuse(line, "<\(type)> has fstype=\"\(fileSystem)\"", remedy: "if it is GFS2, write fstype=\"gfs2\"")
         } else if fileSystem != "gfs2" {
             let remedy =
                 "make it an <fs> if only one node mounts it; otherwise remove it, and add a clone to the result"

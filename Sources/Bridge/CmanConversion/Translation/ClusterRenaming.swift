@@ -33,7 +33,7 @@ package struct ClusterRenaming {
     /// The label of GFS2 is its lock table. Nil unless `device` names it by a label that the handover changes.
     package func oldLabel(in device: String) -> String? {
         guard let prefix = Self.labelPrefixes.first(where: device.hasPrefix) else { return nil }
-        let label = String(device.dropFirst(prefix.count).filter { $0 != "\"" })
+        let label = String(device.dropFirst(prefix.count).filter { $0 != "\"" }).replacing("\\x3a", with: ":")
         return label.hasPrefix("\(old):") ? label : nil
     }
 

@@ -45,6 +45,9 @@ struct StorageNotes {
         let unlocking = UnlockedGFS2.option(among: inTable).map { "\($0) in /etc/fstab" }
         if let cause = unlocking ?? UnlockedGFS2.option(among: options) {
             log.refuse(line, "with \(cause), GFS2 at \(directory) \(UnlockedGFS2.problem)", remedy: UnlockedGFS2.remedy)
+        } else if options.split(separator: ",").contains(where: { $0 == "bind" || $0 == "rbind" }) {
+            let refusal = StorageRefusal.bindMount(of: device, at: directory)
+            log.refuse(line, refusal.summary, remedy: refusal.remedy)
         } else if [inTable, options].contains(where: ClusterRenaming.overridesTable) {
             let problem = "with the option locktable=, the disk of \(directory) cannot keep the other side out"
             log.refuse(line, problem, remedy: ClusterRenaming.remedyForOption)

@@ -155,6 +155,7 @@ struct StorageTranslation {
             log.refuse(nil, "/etc/fstab has GFS 1 at \(mount.directory)", remedy: UnsupportedResource.gfsProcedure)
             return nil
         }
+        refuseNesting(of: mount.directory, in: services.flatMap(\.resources), line: nil)
         log.note(.task, nil, "leave \(mount.directory) out of /etc/fstab on upgraded nodes", covering: .all)
         let options = mount.options.isEmpty ? nil : mount.options.joined(separator: ",")
         let agent = agent(for: mount.device, at: mount.directory, options: options)
@@ -225,20 +226,24 @@ struct StorageTranslation {
         }
         // Only exports use the first. The clone stays mounted when a service stops.
         element.accept("fsid", "force_unmount")
-        let outer = service.resources.first {
+        refuseNesting(of: directory, in: service.resources, line: element.line)
+        let agent = agent(for: device, at: directory, options: element.take("options"))
+        return demand(mount: agent, device: device, on: permitted, above: replicas, line: element.line)
+    }
+
+    private func refuseNesting(of directory: String, in resources: [ResourceTree], line: Int?) {
+        let outer = resources.first {
             [.fs, .netfs].contains($0.type) && $0.role == nil
                 && Self.isPath(directory, below: HostStorage.normal($0.source["mountpoint"] ?? directory))
         }
         if let outer {
             log.refuse(
-                element.line,
-                "GFS2 is mounted on all nodes, but its mount point is "
+                line,
+                "GFS2 is mounted on all nodes, but its mount point \(directory) is "
                     + "on the <\(outer.use.name)> in line \(outer.use.line)",
                 remedy: "mount it elsewhere, and put a symbolic link in its place"
             )
         }
-        let agent = agent(for: device, at: directory, options: element.take("options"))
-        return demand(mount: agent, device: device, on: permitted, above: replicas, line: element.line)
     }
 
     private func agent(for device: String, at directory: String, options: String?) -> AgentTranslation.Result {

@@ -57,10 +57,12 @@ extension HandoverChecks {
 
     private func upgradedByMySQL(in index: Int) -> [Obstacle] {
         guard state.journal.changingMySQL.contains(index) || changesMySQL else { return [] }
+        let names = Phrase.shortList((storage.clones + services).filter(\.hasMySQL).map(\.name))
         let text =
-            "a newer MySQL or MariaDB may have opened the data of \(Phrase.shortList(services.map(\.name))), which the "
-            + "old server could then damage: repair the service under Pacemaker and run `crm_resource --cleanup`, or "
-            + "restore data that fits the old server and roll back with --accept \(Check.convertedData.rawValue)"
+            "`mysqld --version` is not known to agree on both sides, so the old server could damage the data of "
+            + "\(names): stay with Pacemaker, and after a failure repair the service and run `crm_resource --cleanup`; "
+            + "or stop the new server, restore that database from a backup, "
+            + "and roll back with --accept \(Check.convertedData.rawValue)"
         return [Obstacle(.resource, text).final]
     }
 }

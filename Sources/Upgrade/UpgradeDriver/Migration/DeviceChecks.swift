@@ -12,11 +12,21 @@ struct DoubleMounts: PlanRecord {
 
 /// Asks the kernels which side has the storage. A manager or an agent only knows about its own mount point.
 struct DeviceChecks {
-    /// How much of the clustered storage a side must have given up.
+    /// How much of the storage a side must have given up.
     enum Extent: Sendable {
-        /// While a volume group belongs to neither side, any boot activates it.
+        /// What stops with the services.
+        case services
+        /// GFS2 too. While a volume group belongs to neither side, any boot activates it.
         case mounts
         case everything
+
+        func includes(_ use: StorageUse) -> Bool {
+            switch self {
+            case .services: use.service != nil
+            case .mounts: use.kind != .clusteredVolume
+            case .everything: true
+            }
+        }
     }
 
     private typealias Reports = [NodeAnswer<DeviceReport>]
@@ -36,7 +46,7 @@ struct DeviceChecks {
                 let isGiver = givers.contains(answer.node)
                 let uses = state.uses(of: index, in: report).filter { use in
                     guard isGiver else { return use.kind == .fileSystem && !isEnabledInRgmanager(index) }
-                    return extent == .everything || use.kind != .clusteredVolume
+                    return extent.includes(use)
                 }
                 let tables = isGiver && extent == .everything ? unchangedTables(of: index, on: side, in: report) : []
                 return uses.map { Obstacle(.resource, "still \($0.text): \($0.remedy)") } + tables

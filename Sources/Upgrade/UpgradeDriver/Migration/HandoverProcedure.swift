@@ -130,7 +130,9 @@ struct HandoverProcedure {
         let unclustering = state.settingClustered(false, in: index)
         if !unclustering.isEmpty { release += state.settingPrimary(true, on: state.oldNodes) + unclustering }
         release += state.settingPrimary(false, on: state.oldNodes)
-        var steps = connecting + [step(.releaseStorage, gates: [gate(.release, released)], actions: release)]
+        // A busy GFS2 makes the services return. They cannot while one of their own file systems is busy.
+        let stopped = gate(.release, released + devicesReleased(by: .old, .services))
+        var steps = connecting + [step(.releaseStorage, gates: [stopped], actions: release)]
         var primaries: [GateDefinition] = []
         if !storage.dualPrimaries.isEmpty {
             primaries = [gate(.trial, [.promoted, .demotedOnOldSide])]

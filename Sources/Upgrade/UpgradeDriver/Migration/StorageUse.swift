@@ -28,7 +28,8 @@ struct StorageUse: Hashable {
 
     var remedy: String {
         guard isMount else { return "end its users, and run `\(Shell.line(["dmsetup", "remove", device ?? ""]))`" }
-        return "unmount \(device ?? "it") at every path, and end any container or process that holds it"
+        let search = device.map { " (`\(Shell.line(["fuser", "-m", $0]))`)" } ?? ""
+        return "unmount \(device ?? "it") at every path, and end any container or process that holds it\(search)"
     }
 }
 
