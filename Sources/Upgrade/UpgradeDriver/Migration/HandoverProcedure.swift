@@ -100,7 +100,7 @@ struct HandoverProcedure {
             let isPending = isReleased && !hasStarted(.restoreService)
             let checks: [CmanCheck] = [.cmanAnswers] + (isPending ? [.stoppedByPacemaker(index)] + inSync : [])
             if storage.hasLocks { steps += restoringStorage(once: checks) }
-            let unused = hasStarted(.restoreService) ? [] : devicesReleased(by: .new, .everything)
+            let unused = devicesReleased(by: .new, .everything)
             steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks + unused)])))
         }
         let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
