@@ -134,6 +134,17 @@ import Testing
         #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
     }
 
+    @Test func aRunningServiceDoesNotExcuseTheMountOfAnother() throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        _ = try cluster.driver().apply()
+        cluster.oldSide.stop("db")
+        kernels.remnants["n2"] = .mount
+        let sides = try #require(cluster.driver().surveyCluster().migration)
+        let seen = DeviceChecks(snapshot: sides, site: cluster).remains(of: 0, on: .new, .mounts)
+        #expect(cluster["n2"].active.contains("app") && seen.contains { $0.text.contains(Remnant.mount.text) })
+    }
+
     @Test func aProbeThatMissesTheRunningServiceIsNotTrusted() throws {
         let kernels = Kernels()
         kernels.isBlind = true

@@ -45,7 +45,7 @@ struct DeviceChecks {
             [answer].obstacles { report in
                 let isGiver = givers.contains(answer.node)
                 let uses = state.uses(of: index, in: report).filter { use in
-                    guard isGiver else { return use.kind == .fileSystem && !isEnabledInRgmanager(index) }
+                    guard isGiver else { return use.kind == .fileSystem && !isEnabledInRgmanager(use.service) }
                     return extent.includes(use)
                 }
                 let tables = isGiver && extent == .everything ? unchangedTables(of: index, on: side, in: report) : []
@@ -138,8 +138,8 @@ struct DeviceChecks {
         return state.journal.released.contains(index) ? .new : .old
     }
 
-    private func isEnabledInRgmanager(_ index: Int) -> Bool {
-        state.services(of: [index]).contains { snapshot.holds(.isEnabled($0.name)) }
+    private func isEnabledInRgmanager(_ service: String?) -> Bool {
+        service.map { snapshot.holds(.isEnabled($0)) } == true
     }
 
     private func intrusions(into index: Int, of sides: [ClusterSide: [String]], _ reports: Reports) -> [Obstacle] {
