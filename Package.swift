@@ -461,6 +461,7 @@ Part.upgrade.module(
     "UpgradeDriver",
     ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeModel", "WireFormat"]
 )
+Part.upgrade.module("ModelClusters", ["Applications", "CmanTools", "UpgradeDriver", "UpgradeModel"])
 Part.upgrade.module(
     "UpgradeAgent",
     [
@@ -509,14 +510,17 @@ Part.upgrade.tests(
 )
 Part.upgrade.tests(
     "UpgradeDriver",
-    ["Applications", "CmanTools", "EngineKit", "Reporting", "TestSupport", "UpgradeDriver", "UpgradeModel"],
+    [
+        "Applications", "CmanTools", "EngineKit", "ModelClusters", "Reporting", "TestSupport", "UpgradeDriver",
+        "UpgradeModel",
+    ],
     exclude: ["Golden"]
 )
 Part.upgrade.tests(
     "UpgradeWorkstation",
     [
         "Applications", "CmanConversion", "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-        "PacemakerPreflight", "Preflight", "Reporting", "TestSupport",
+        "ModelClusters", "PacemakerPreflight", "Preflight", "Reporting", "TestSupport",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
     ]
 )
@@ -531,7 +535,7 @@ Part.command.module(
         "StatusAPI", "WireFormat",
     ]
 )
-Part.command.module("DemoProgram", ["CmanConversion", "DemoCluster", "Reporting", "UpgradeDriver"])
+Part.command.module("DemoProgram", ["CmanConversion", "DemoCluster", "ModelClusters", "Reporting", "UpgradeDriver"])
 // For `make demo`. Each further import delays a new user's first result.
 Part.command.executable(
     "ringbridge-demo",

@@ -1,5 +1,6 @@
 import CmanConversion
 import DemoCluster
+import ModelClusters
 import Reporting
 import UpgradeDriver
 

@@ -1,4 +1,5 @@
 import DemoCluster
+import ModelClusters
 import UpgradeDriver
 
 /// The driver upgrades a Pacemaker cluster. Real nodes would need ssh, systemd and root, so it runs against a model.

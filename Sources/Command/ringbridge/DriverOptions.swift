@@ -77,7 +77,8 @@ struct ServiceOptions: ParsableArguments {
 
 /// The checks that the administrator overrides. Given to `plan`, they apply to all runs.
 struct CheckOverrides: ParsableArguments {
-    private static let acceptable = Check.acceptable.map(\.rawValue).joined(separator: ", ")
+    private static let acceptable = Check.acceptable.map(\.name).joined(separator: ", ")
+    private static let risks = Check.acceptable.map { "\($0): \($0.risk ?? "")" }.joined(separator: "\n")
 
     @Option(
         help: ArgumentHelp(
@@ -87,18 +88,24 @@ struct CheckOverrides: ParsableArguments {
     )
     var allowStop: [String] = []
 
-    @Option(help: ArgumentHelp("Skip a check: \(acceptable); repeatable.", valueName: "check"))
+    @Option(
+        help: ArgumentHelp(
+            "Go on despite one finding, as its message advises; repeatable. Some waivers give up writes.",
+            discussion: "The name of a check alone waives all of its findings. These are the risks:\n\(risks)",
+            valueName: "check:finding"
+        )
+    )
     var accept: [String] = []
 
     @OptionGroup var services: ServiceOptions
 
     @OptionGroup var patience: QueryTimeout
 
-    var accepted: [Check] { accept.compactMap(Check.init) }
+    var accepted: Waivers { Waivers(accept.compactMap(Waiver.init(parsing:))) }
 
     func validate() throws {
-        guard Set(accept).isSubset(of: Check.acceptable.map(\.rawValue)) else {
-            throw ValidationError("--accept takes one of \(Self.acceptable)")
+        guard accepted.all.count == accept.count else {
+            throw ValidationError("--accept takes one of \(Self.acceptable), optionally followed by :FINDING")
         }
     }
 }

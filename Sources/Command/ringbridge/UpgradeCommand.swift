@@ -54,7 +54,10 @@ struct UpgradeCommand: ParsableCommand {
 
         @Flag(
             name: [.long, .customLong("no-way-back")],
-            help: "Also upgrade the last node with the old Pacemaker, or cman. A rollback then needs downtime."
+            help: """
+                Also upgrade the last node with cman or the old Pacemaker. This gives up the rollback: only a restore \
+                of the whole cluster, with downtime, can undo it.
+                """
         )
         var pastPointOfNoReturn = false
 
@@ -77,6 +80,7 @@ struct UpgradeCommand: ParsableCommand {
         @Option(
             help: ArgumentHelp(
                 "Confirm that you have switched this node off: one of two, or any in an upgrade from cman.",
+                discussion: "If it still runs, its services run twice. A rollback needs a lost cman node back.",
                 valueName: "node"
             )
         )
@@ -85,6 +89,7 @@ struct UpgradeCommand: ParsableCommand {
         @Option(
             help: ArgumentHelp(
                 "Switch this lost node off with its fence device: one of two, or any in an upgrade from cman.",
+                discussion: "A rollback needs a lost cman node back.",
                 valueName: "node"
             )
         )

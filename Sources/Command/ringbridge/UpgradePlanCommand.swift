@@ -224,11 +224,11 @@ struct UpgradePlanCommand: ParsableCommand {
         request.encrypts = encrypt
         request.replacesKey = newKey
         request.link = link
-        request.migration.converted = converted
-        request.migration.conversion = try conversion.read()
-        request.migration.newAddresses = try Self.pairs(newAddress, "--new-address")
-        request.migration.spareAddresses = spareAddress
-        request.migration.bridgeHost = bridgeHost
+        request.cman.converted = converted
+        request.cman.conversion = try conversion.read()
+        request.cman.newAddresses = try Self.pairs(newAddress, "--new-address")
+        request.cman.spareAddresses = spareAddress
+        request.cman.bridgeHost = bridgeHost
         request.addresses = try Self.pairs(address, "--address")
         request.destinations = try Self.pairs(sshNode, "--ssh-node")
         let isTerminal = isatty(STDERR_FILENO) == 1

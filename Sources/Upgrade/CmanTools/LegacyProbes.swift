@@ -43,7 +43,7 @@ extension LegacyService.Resource {
         case .script:
             let script = Shell.quoted(value("file"))
             let variables = "OCF_RESKEY_name=\(Shell.quoted(value("name"))) OCF_RESKEY_file=\(script)"
-            return "\(variables) \(script) status; s=$?; [ $s = 0 -o $s -ge 126 ] && exit $s; exit 7"
+            return "\(variables) \(script) status; s=$?; [ $s = 3 ] && exit 7; exit $s"
         case .vm:
             return "if \(Self.lacksLibvirtd); then \(Self.hasNoGuest); fi; "
                 + Self.search("virsh list", "F", Shell.quoted(" \(value("name")) "))

@@ -86,8 +86,8 @@ package final class Agent {
             throw Obstacle(.stepFailed, "the shell answers this: report this bug")
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))
-        case .probeFencing(let running):
-            return .probes(try FenceProbes.run(cib: try CIBTools.query(), on: envelope.node, running: running))
+        case .probeFencing(let running, let cib):
+            return .probes(try FenceProbes.run(cib: cib ?? CIBTools.query(), on: envelope.node, running: running))
         case .readMonitors: return .instances(try CIBTools.passedMonitors())
         case .readBridge: return .bridge(BridgeReport(try StatusClient.ask(NodePaths.bridgeSocket)))
         case .readCIB: return .text(try CIBTools.query())

@@ -47,7 +47,7 @@ struct ResourceFitness {
             // `failedTools` would not do, because it is ignored for a volume group that this side cannot read yet.
             let text =
                 "not checked: \(Self.lockFencer), \(risk), is missing or names no library of Pacemaker: "
-                + "install the DLM's package, or test its fencing and pass --accept validation"
+                + "install the DLM's package, or test its fencing"
             return [Mismatch(.system, text)]
         }
         let installed = Self.libraryDirectories.flatMap { system.paths("\($0)/libstonithd.so.*") }
@@ -69,7 +69,7 @@ struct ResourceFitness {
             !listing.contains(known.uuid)
         else { return [] }
         let text = "its group \(known.volume.group) is another one than the service's, whose UUID is \(known.uuid)"
-        return [Mismatch(.system, "\(text): check its disks")]
+        return [Mismatch(.disk, "\(text): check its disks")]
     }
 
     /// A device's name depends on the order in which the system has found the disks.
@@ -91,7 +91,7 @@ struct ResourceFitness {
         let text =
             "\(device) \(fault) there, and the service's file system has \(uuid): "
             + "check its disks, or run `\(Self.setting("device", to: "-U \(uuid)", of: resource))`"
-        return [Mismatch(.system, text)]
+        return [Mismatch(.disk, text)]
     }
 
     // MARK: Data

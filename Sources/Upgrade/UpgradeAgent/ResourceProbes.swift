@@ -137,9 +137,10 @@ struct ResourceProbes {
     }
 
     private func probe(script path: String) -> ProbeResult {
-        let lsbStopped: ClosedRange<Int32> = 1...3
+        // A script that fails exits with 1 or 2 too.
+        let lsbStopped: Int32 = 3
         let monitor = system.run(["env", path, "status"], true).map {
-            lsbStopped.contains($0.status) ? ProbeResult.notRunning : min($0.status, 1)
+            $0.status == lsbStopped ? ProbeResult.notRunning : min($0.status, 1)
         }
         return ProbeResult(monitor: monitor, validation: nil, isInstalled: FilePaths.isExecutable(path))
     }

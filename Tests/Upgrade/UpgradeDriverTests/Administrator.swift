@@ -1,4 +1,5 @@
 import Applications
+import ModelClusters
 import Testing
 import UpgradeDriver
 

@@ -2,6 +2,7 @@ import Applications
 import TestSupport
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Runs each command that a message advises, as it is printed, in the state that it was printed in.
@@ -104,7 +105,8 @@ extension Administrator {
                 case "--past-point-of-no-return": options.passesPointOfNoReturn = true
                 case "--cancel-rollback": options.cancelsRollback = true
                 case "--limit": options.limit = words.popFirst().flatMap { Int($0) }
-                case "--accept": options.accepted += [words.popFirst().flatMap(Check.init)].compactMap(\.self)
+                case "--accept":
+                    options.accepted.all += [words.popFirst().flatMap(Waiver.init(parsing:))].compactMap(\.self)
                 case "--fence", "--confirm-fenced":
                     options.fencedNode = words.popFirst()
                     options.fences = word == "--fence"

@@ -1,6 +1,7 @@
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// The interruptions that the report derives from Pacemaker's history.

@@ -1,6 +1,7 @@
 import CmanTools
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// A move from cman whose plan has measured the services.
@@ -21,7 +22,7 @@ import Testing
     private func apply(_ cluster: TwoSidedCluster, accepting checks: Check...) throws -> DriverOutcome {
         try cluster.driver {
             $0.timeout = 40
-            $0.accepted = checks
+            $0.accepted = Waivers(whole: checks)
         }.apply()
     }
 
@@ -82,7 +83,9 @@ import Testing
         #expect(outcome.seen.allSatisfy { $0.check == .ports && $0.text.contains("it has no Python") })
         #expect(outcome.exitStatus == 1 && !hasStoppedAService(cluster))
         #expect(
-            try apply(cluster, accepting: .ports).notes.contains("Not checked: whether the services' ports answer.")
+            try apply(cluster, accepting: .ports, .firewall).notes.contains(
+                "Not checked: whether the services' ports answer."
+            )
         )
     }
 
@@ -128,7 +131,10 @@ import Testing
             if node.name == "n2" { result.mismatches = [.init(.data, "postgres has uid 100")] }
         }
         let outcome = try cluster.driver(passing: true).apply()
-        #expect(outcome.seen.map(\.sentence) == ["n2: postgres has uid 100"] && cluster["n2"].units.isEmpty)
+        #expect(
+            outcome.seen.map { $0.sentence.prefix { $0 != ";" } } == ["n2: postgres has uid 100"]
+                && cluster["n2"].units.isEmpty
+        )
     }
 
     @Test(arguments: [false, true]) func onlyAComplaintAboutTheStorageIsExcused(lacksOnlyStorage: Bool) throws {
@@ -146,7 +152,7 @@ import Testing
     @Test(arguments: [(["n1"], false), (["n1", "n2"], true), ([], true)] as [([String], Bool)])
     func onlyAFirewallThatIsStricterThanTheOwnersHolds(blocking: [String], moves: Bool) throws {
         let cluster = try afterFirstNode()
-        cluster.plan.migration?.nodes["n2"]?.addresses = ["192.168.0.2", "10.0.0.2", "10.0.2.1"]
+        cluster.plan.cman?.nodes["n2"]?.addresses = ["192.168.0.2", "10.0.0.2", "10.0.2.1"]
         cluster.interceptor = { [unowned cluster] node, request in
             if case .query(.observe) = request {
                 var report = cluster.report(of: node)
@@ -166,7 +172,7 @@ import Testing
 
     @Test func aFirewallThatCannotBeProbedIsUnknown() throws {
         let cluster = try afterFirstNode()
-        cluster.plan.migration?.nodes["n2"]?.addresses = ["10.0.0.2"]
+        cluster.plan.cman?.nodes["n2"]?.addresses = ["10.0.0.2"]
         cluster.interceptor = { [unowned cluster] node, request in
             if case .query(.observe) = request {
                 var report = cluster.report(of: node)
@@ -201,7 +207,7 @@ import Testing
 
     @Test func theFirstHoldPrintsWhatNoGateChecks() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        cluster.plan.migration?.uncheckedTasks = ["test fencing"]
+        cluster.plan.cman?.uncheckedTasks = ["test fencing"]
         #expect(try cluster.driver().apply().notes.contains("Not checked: test fencing."))
     }
 

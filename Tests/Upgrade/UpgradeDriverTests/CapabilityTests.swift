@@ -1,6 +1,7 @@
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// A node must come back as capable as it left. node1 is patched first.

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Clusters with GFS2, DRBD, a quorum disk, or a service that is tied to one node.
@@ -69,7 +70,7 @@ import UpgradeModel
         let disks = SharedDisks(cluster, replicas: replicas)
         for _ in 0..<2 { _ = try cluster.driver().apply() }
         if isMounted { disks.lingering = ["n1"] } else { disks.hasProbes = false }
-        let outcome = try cluster.driver { $0.accepted = Check.acceptable }.rollBack(nil)
+        let outcome = try cluster.driver { $0.accepted = Waivers(whole: Check.acceptable) }.rollBack(nil)
         #expect(outcome.text.contains(isMounted ? "still has GFS2 www mounted" : "not checked"), "\(outcome.text)")
         #expect(disks.oldMounts.isEmpty && disks.locks == .lvmlockd)
         disks.lingering = []
@@ -103,9 +104,9 @@ import UpgradeModel
 
     @Test func drbdChangesOwnerOnlyWithTwoGoodCopies() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        var storage = Migration.Storage()
+        var storage = CmanPlan.Storage()
         storage.replicas = [.init("r0", clone: "drbd-clone", nodes: cluster.plan.order)]
-        cluster.plan.migration?.handovers[0].storage = storage
+        cluster.plan.cman?.handovers[0].storage = storage
         var isInSync = true
         cluster.interceptor = { _, request in
             guard case .query(.probeByShell(let probes)) = request,
@@ -155,7 +156,7 @@ import UpgradeModel
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster, replicas: .boot)
         disks.replicas?.exposesDisk = true
-        let outcome = try cluster.driver { $0.accepted = accepted }.apply()
+        let outcome = try cluster.driver { $0.accepted = Waivers(whole: accepted) }.apply()
         #expect(outcome.text.contains("global_filter") && cluster["n1"].units.isEmpty)
     }
 
@@ -163,9 +164,9 @@ import UpgradeModel
 
     @Test func theQuorumDiskGoesFirstAndReturnsLast() throws {
         let cluster = TwoSidedCluster(.cutover, size: 3)
-        cluster.plan.migration?.quorumDiskVotes = 2
+        cluster.plan.cman?.quorumDiskVotes = 2
         for name in cluster.plan.order {
-            cluster.plan.migration?.nodes[name]?.quorumDaemon = .init(isEnabledAtBoot: false)
+            cluster.plan.cman?.nodes[name]?.quorumDaemon = .init(isEnabledAtBoot: false)
         }
         var running = Set(cluster.plan.order)
         cluster.interceptor = { [unowned cluster] node, request in
@@ -188,9 +189,9 @@ import UpgradeModel
     @Test func aQuorumDeviceNeedsItsServerAndAHealthyCluster() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let server = Endpoint("192.0.2.9", port: 5403)
-        cluster.plan.migration?.finalRing = .init(name: "final", path: "/file", digest: "")
-        cluster.plan.migration?.startsQuorumDevice = true
-        cluster.plan.migration?.quorumServer = server
+        cluster.plan.cman?.finalRing = .init(name: "final", path: "/file", digest: "")
+        cluster.plan.cman?.startsQuorumDevice = true
+        cluster.plan.cman?.quorumServer = server
         cluster.hostSetup.certificates = .readable
         _ = try upgrade(cluster)
         var answer = PortRound.Answer.refused
@@ -247,7 +248,7 @@ import UpgradeModel
 
     @Test func aReturningNodeThatFindsNoPeerCannotFence() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        cluster.plan.migration?.nodes["n1"]?.scripts = InitScript.allCases
+        cluster.plan.cman?.nodes["n1"]?.scripts = InitScript.allCases
         _ = try cluster.driver().apply()
         var mayFence = false
         cluster.interceptor = { [unowned cluster] node, request in
@@ -265,7 +266,7 @@ import UpgradeModel
 
     @Test func nothingMovesWhileAPlugCannotBeAsked() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        cluster.plan.migration?.checksFencing = true
+        cluster.plan.cman?.checksFencing = true
         var broken = ProbeResult(monitor: nil, validation: nil)
         broken.mismatches = [.init(.system, "the plug of n2 on pdu fails")]
         var mute = broken
@@ -284,7 +285,7 @@ import UpgradeModel
     private func cluster(_ method: UpgradePlan.Method, tyingWebTo node: Int) -> TwoSidedCluster {
         let cluster = TwoSidedCluster(method, size: 3)
         cluster.editServices { if $0.group == "web" { $0.nodes = ["n\(node)"] } }
-        cluster.plan.migration?.handovers[1].position = node
+        cluster.plan.cman?.handovers[1].position = node
         cluster.rebootOldNodes()
         return cluster
     }
@@ -313,7 +314,7 @@ import UpgradeModel
 
     @Test func aServiceThatHasMovedBeforeItsNodeStartsWithIt() throws {
         let cluster = cluster(.cutover, tyingWebTo: 3)
-        cluster.plan.migration?.handovers[1].position = 2
+        cluster.plan.cman?.handovers[1].position = 2
         let outcome = try upgrade(cluster)
         #expect(outcome.outcome == .upgraded && cluster["n3"].active == ["web"], "\(outcome.text)")
     }

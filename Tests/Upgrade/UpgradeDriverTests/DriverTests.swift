@@ -1,5 +1,7 @@
+import ModelClusters
 import Testing
-import UpgradeDriver
+
+@testable import UpgradeDriver
 
 /// Holds, gates and hooks, against the model.
 @Suite struct DriverTests {

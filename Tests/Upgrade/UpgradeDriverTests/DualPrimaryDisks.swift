@@ -2,6 +2,7 @@ import CmanTools
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// DRBD with two primaries below `SharedDisks`. Only a primary can read or write, and one that is in use stays one.
@@ -30,8 +31,8 @@ final class DualPrimaryDisks {
         startsAtBoot = connected
     }
 
-    var replica: Migration.Replica {
-        var replica = Migration.Replica("r0", clone: "drbd-clone", nodes: cluster.plan.order)
+    var replica: CmanPlan.Replica {
+        var replica = CmanPlan.Replica("r0", clone: "drbd-clone", nodes: cluster.plan.order)
         replica.isDualPrimary = true
         return replica
     }

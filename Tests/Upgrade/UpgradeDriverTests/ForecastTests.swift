@@ -2,6 +2,7 @@ import Reporting
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// What `plan` makes of the simulated transitions.

@@ -2,6 +2,7 @@ import Applications
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// node2 has given up the primary and sits out the trial, when the service fails on node1.

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Every check of every gate, as the only guard of its step.
@@ -84,7 +85,7 @@ import UpgradeModel
                 var later: [DriverEvent] = []
                 func restrict() {
                     guard isArmed else { return }
-                    driver?.options.accepted = Check.allCases.filter { $0 != check }
+                    driver?.options.accepted = Waivers(whole: Check.all.filter { $0 != check })
                     driver?.options.passesPointOfNoReturn = false
                     driver?.options.timeout = 2
                 }
@@ -123,15 +124,15 @@ import UpgradeModel
         }
         // The model has no remote nodes, so the next test has that check, and `PortTests` has the ports.
         // A sound run needs none of the others.
-        let ofMigration: [Check] = [
+        let ofCman: [Check] = [
             .published, .validation, .monitored, .cmanAnswers, .cmanHealthy, .clusterConf, .joinedCman, .bridgeSpared,
             .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed, .oneVersion,
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
-            .devicesKnown, .devicesReleased, .oneOwner, .fsck,
+            .devicesKnown, .devicesReleased, .oneOwner, .fsck, .stopKnown, .lockTables,
             .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent,
         ]
         #expect(
-            Set(Check.allCases).subtracting(covered).subtracting(ofMigration) == [
+            Set(Check.all).subtracting(covered).subtracting(ofCman) == [
                 .disconnected, .caughtUp, .lostNode, .follow, .alone, .fencing, .ports, .bundlePromotion,
             ]
         )

@@ -1,6 +1,8 @@
+import ModelClusters
 import TestSupport
 import Testing
-import UpgradeDriver
+
+@testable import UpgradeDriver
 
 /// Every moment of an upgrade, with each thing that can happen then.
 @Suite(.slow) struct InterruptionTests {

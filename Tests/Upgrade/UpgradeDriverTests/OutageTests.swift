@@ -2,6 +2,7 @@ import Applications
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// What `apply` and `status` say while a service is down. node1 goes first, and node2 has the primary.

@@ -1,6 +1,7 @@
 import EngineKit
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Patch runs, and the change window.

@@ -2,6 +2,7 @@ import Reporting
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 @Suite struct PointOfNoReturnTests {

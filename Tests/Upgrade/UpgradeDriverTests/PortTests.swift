@@ -2,6 +2,7 @@ import Applications
 import EngineKit
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Which ports belong to a service, and what their silence means.

@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// The procedure as data. `RINGBRIDGE_UPDATE_GOLDEN=1` rewrites the golden files.

@@ -2,6 +2,7 @@ import CmanTools
 import TestSupport
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Whatever happens while cluster.conf is published, the old nodes end with one version.

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Upgrades of a replicated service. The model notes each promotion of stale data, and each departure of a copy while

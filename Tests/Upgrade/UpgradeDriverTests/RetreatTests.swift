@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Patch runs whose update harms the service.

@@ -3,6 +3,7 @@ import Reporting
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// node1 has the replica, which needs a while to catch up after its standby.
@@ -77,6 +78,24 @@ import UpgradeModel
             return reply
         }
         #expect(try admin.apply().exitStatus == 1 && isMarked)
+    }
+
+    @Test func aRunThatGivesUpMakesTheBanLast() throws {
+        let admin = administrator(.pgsqlms)
+        let ban = admin.plan.ban(of: ReturningCopy(resource: "database", node: "node1")).setting
+        #expect(try admin.driver { $0.syncTimeout = 20 }.apply().exitStatus == 1)
+        #expect(admin.cluster.settings[ban] != nil && admin.cluster.expiring[ban] == nil)
+        #expect(try admin.complete().outcome == .finished && admin.cluster.settings.isEmpty)
+    }
+
+    /// The model's score is always positive, as that of PAF is while a copy catches up.
+    @Test(arguments: [false, true]) func aScoreDoesNotEndTheBan(isSilent: Bool) throws {
+        var admin = administrator(.pgsqlms)
+        admin.plan.accepted = [.replication]
+        admin.cluster.interceptor = { _, _, reply in isSilent && reply.asAnswer != nil ? nil : reply }
+        let outcome = try admin.apply()
+        #expect(outcome.text.contains("--accept caught-up:database@node1"), "\(outcome.text)")
+        #expect(admin.cluster.harm.isEmpty && admin.cluster.serviceNode == "node2")
     }
 
     @Test func aBundleNeedsConsent() {

@@ -2,6 +2,7 @@ import Applications
 import EngineKit
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 @Suite struct SecretsTests {

@@ -1,6 +1,7 @@
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// The database is down from second 104 to 111. Its address follows it from node2 to node1 only at second 120.

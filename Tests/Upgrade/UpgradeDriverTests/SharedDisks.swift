@@ -2,6 +2,7 @@ import CmanTools
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Gives a `TwoSidedCluster` GFS2 on a clustered volume group, which all nodes mount at boot and the first handover
@@ -39,18 +40,18 @@ final class SharedDisks {
         self.replicas = replicas.map { DualPrimaryDisks(cluster, startedBy: $0) }
         oldMounts = Set(cluster.plan.order)
         armed = oldMounts
-        var clone = Migration.Service(name: "\(Self.clone)-clone", group: Self.clone)
+        var clone = CmanPlan.Service(name: "\(Self.clone)-clone", group: Self.clone)
         clone.resources = [Self.clone]
         clone.nodes = cluster.plan.order
-        var storage = Migration.Storage()
+        var storage = CmanPlan.Storage()
         storage.hasLocks = true
         storage.volumeGroups = ["san"]
         storage.clones = [clone]
         storage.lockTables = [LockTable(table, in: "new", on: "/dev/sdb")]
         storage.replicas = self.replicas.map { [$0.replica] } ?? []
-        cluster.plan.migration?.handovers[0].storage = storage
-        cluster.plan.migration?.lockUsers = [CmanReport.lockUser(at: "/www")]
-        for name in cluster.plan.order { cluster.plan.migration?.nodes[name]?.locking = NodeLocking() }
+        cluster.plan.cman?.handovers[0].storage = storage
+        cluster.plan.cman?.lockUsers = [CmanReport.lockUser(at: "/www")]
+        for name in cluster.plan.order { cluster.plan.cman?.nodes[name]?.locking = NodeLocking() }
         cluster.interceptor = { [unowned self] in reply(to: $1, on: $0) }
         cluster.onEntry = { [unowned self] entry in
             // The worst backup is one from before the upgrade.
@@ -146,7 +147,7 @@ final class SharedDisks {
         case .set(let change) where change.setting == .meta(resource: "\(Self.clone)-clone", name: "target-role"):
             isCloneStarted = change.value == "Started"
             hasBeenStarted = true
-            let planned = cluster.plan.migration?.handovers[0].storage?.lockTables?.first
+            let planned = cluster.plan.cman?.handovers[0].storage?.lockTables?.first
             #expect(!isCloneStarted || table == planned?.new ?? table)
         default: break
         }

@@ -2,6 +2,7 @@ import CmanTools
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// What a move from cman has in common with the other methods.
@@ -85,7 +86,7 @@ import UpgradeModel
 
     @Test func theDryRunStartsAServiceThatWasStartedAfterThePlan() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        cluster.plan.migration?.handovers[1].services[0].wasRunning = false
+        cluster.plan.cman?.handovers[1].services[0].wasRunning = false
         #expect(try !cluster.driver().dryRun().text.contains("Stopped"))
     }
 

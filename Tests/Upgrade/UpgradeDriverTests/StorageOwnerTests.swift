@@ -1,6 +1,7 @@
 import CmanTools
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// n1 is upgraded first. service:db has an ordinary file system on a volume of HA-LVM.
@@ -67,7 +68,7 @@ import Testing
     }
 
     private func careless(_ cluster: TwoSidedCluster) -> Driver {
-        cluster.driver { $0.accepted = Check.acceptable.filter { $0 != .fsck } }
+        cluster.driver { $0.accepted = Waivers(whole: Check.acceptable.filter { $0 != .fsck }) }
     }
 
     @Test(arguments: Remnant.allCases, [false, true]) func aHandoverAsksTheOldKernels(
@@ -125,8 +126,8 @@ import Testing
     @Test func aBusyFileSystemBesideGFS2OnlyDelaysTheHandover() throws {
         let kernels = Kernels()
         let cluster = kernels.cluster
-        cluster.plan.migration?.handovers[0].storage = Migration.Storage()
-        cluster.plan.migration?.handovers[0].storage?.hasLocks = true
+        cluster.plan.cman?.handovers[0].storage = CmanPlan.Storage()
+        cluster.plan.cman?.handovers[0].storage?.hasLocks = true
         _ = try cluster.driver().apply()
         kernels.leave(.mount, on: "n2", at: .disableService)
         #expect(try cluster.driver().apply().seen.map(\.check) == [.devicesReleased])
@@ -140,7 +141,7 @@ import Testing
         _ = try cluster.driver().apply()
         cluster.oldSide.stop("db")
         kernels.remnants["n2"] = .mount
-        let sides = try #require(cluster.driver().surveyCluster().migration)
+        let sides = try #require(cluster.driver().surveyCluster().cman)
         let seen = DeviceChecks(snapshot: sides, site: cluster).remains(of: 0, on: .new, .mounts)
         #expect(cluster["n2"].active.contains("app") && seen.contains { $0.text.contains(Remnant.mount.text) })
     }
@@ -202,7 +203,7 @@ import Testing
     @Test func anEarlierPlanKeepsItsNameAndGainsTheProbe() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster)
-        cluster.plan.migration?.handovers[0].storage?.lockTables = nil
+        cluster.plan.cman?.handovers[0].storage?.lockTables = nil
         #expect(try cluster.driver().apply().text.contains("no lock table protects GFS2"))
         #expect(try cluster.driver().apply().reason == .pointOfNoReturn && disks.table == "old:www")
         disks.lingering = ["n1"]

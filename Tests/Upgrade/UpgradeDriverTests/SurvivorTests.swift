@@ -1,6 +1,7 @@
 import Applications
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// node2 has the primary, and stops answering while node1 is out of the cluster.
@@ -15,7 +16,7 @@ import Testing
     {
         try admin.driver { options in
             options.fencedNode = node
-            options.accepted = accepting
+            options.accepted = Waivers(whole: accepting)
         }.apply()
     }
 

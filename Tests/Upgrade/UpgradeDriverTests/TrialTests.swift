@@ -3,6 +3,7 @@ import Reporting
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Patch runs of two nodes, in which node2 has the service and is the last to be updated.
@@ -51,7 +52,7 @@ import UpgradeModel
             admin.cluster.nodes[0].isOn = false
             admin.cluster.bans = ["node2"]
         }
-        #expect(try admin.apply().seen.last?.text.hasSuffix("--accept primary") == true)
+        #expect(try admin.apply().seen.last?.text.hasSuffix("--accept primary:database@node2") == true)
         #expect(admin.cluster.forcedCopies.isEmpty)
         _ = try admin.driver { $0.accepted = [.primaryRuns] }.apply()
         #expect(admin.cluster.forcedCopies == ["node2"])

@@ -1,6 +1,7 @@
 import CmanTools
 import Testing
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 extension TwoSidedCluster {

@@ -1,6 +1,7 @@
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// Nodes that differ from their peers, or from what they were.

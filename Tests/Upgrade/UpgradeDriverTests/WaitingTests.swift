@@ -1,6 +1,7 @@
 import Testing
 import UpgradeModel
 
+@testable import ModelClusters
 @testable import UpgradeDriver
 
 /// How long gates wait, and what the administrator sees meanwhile.

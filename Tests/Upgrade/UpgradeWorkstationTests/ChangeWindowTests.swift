@@ -1,5 +1,6 @@
 import EngineKit
 import Foundation
+import ModelClusters
 import Reporting
 import TestSupport
 import Testing

@@ -50,7 +50,7 @@ import UpgradeDriver
 
     @Test func finishDeletesOnlyWhatStillHasThePlannedValue() {
         let change = CIBChange(.property(name: "no-quorum-policy"), "freeze")
-        let operations = NodeChange.migration(.withdraw(change)).operations
+        let operations = NodeChange.cman(.withdraw(change)).operations
         guard case .stillHas(change)? = operations.first?.condition, operations.count == 1 else {
             Issue.record("\(operations)")
             return
@@ -68,9 +68,9 @@ import UpgradeDriver
 
     @Test func onlyItsOptionsOrItsFileAskForTheBridge() throws {
         let folder = try TemporaryFolder()
-        #expect(!MigrationRequest().asksForBridge && !MigrationRequest(converted: folder.path).asksForBridge)
-        #expect(MigrationRequest(bridgeHost: "root@spare").asksForBridge)
+        #expect(!CmanRequest().asksForBridge && !CmanRequest(converted: folder.path).asksForBridge)
+        #expect(CmanRequest(bridgeHost: "root@spare").asksForBridge)
         try folder.write("bridge.yaml", "")
-        #expect(MigrationRequest(converted: folder.path).asksForBridge)
+        #expect(CmanRequest(converted: folder.path).asksForBridge)
     }
 }

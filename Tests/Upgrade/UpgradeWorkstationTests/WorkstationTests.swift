@@ -1,6 +1,7 @@
 import EngineKit
 import Foundation
 import LinuxRuntime
+import ModelClusters
 import Reporting
 import TestSupport
 import Testing

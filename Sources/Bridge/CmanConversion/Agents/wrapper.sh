@@ -241,7 +241,8 @@ status() {
     case $? in
         0) return $SUCCESS ;;
         126 | 127) return $NOT_INSTALLED ;;
-        *) return $NOT_RUNNING ;;
+        3 | 7) return $NOT_RUNNING ;;
+        *) return $FAILED ;;
     esac
 }
 

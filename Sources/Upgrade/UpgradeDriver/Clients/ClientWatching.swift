@@ -61,7 +61,7 @@ extension Driver {
             return "Not checked: whether the services' ports answer."
         }
         let probed = Set(plan.serviceAddresses.filter { !$0.ports.isEmpty }.map(\.service))
-        let services = Set(plan.serviceAddresses.map(\.service) + (plan.migration?.services.map(\.name) ?? []))
+        let services = Set(plan.serviceAddresses.map(\.service) + (plan.cman?.services.map(\.name) ?? []))
         let others = services.subtracting(probed).sorted()
         guard !others.isEmpty else { return nil }
         return "Not checked: whether clients reach \(Phrase.shortList(others)), for lack of a known port."

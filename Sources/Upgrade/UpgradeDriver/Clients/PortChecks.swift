@@ -23,8 +23,8 @@ struct PortState: Sendable {
         let subject = "\(endpoint.text) of \(address.service)"
         guard let answer else {
             let cause = failure.map { " (\($0.sentence))" } ?? ""
-            let text = "it is unknown whether \(subject) answers\(cause); to go on regardless, pass --accept ports"
-            return Obstacle(Problem(.unknown, text))
+            let text = "it is unknown whether \(subject) answers\(cause)"
+            return Obstacle(Problem(.unknown, text)).offering(.ports, of: endpoint.text, "; to go on regardless, pass")
         }
         guard !isServed else { return nil }
         let observer = view.remote?.node ?? owner

@@ -6,7 +6,11 @@ extension Driver {
     package func apply() throws -> DriverOutcome {
         let upgradedBefore = progress.upgraded.count
         return try drive {
-            if options.abandonsRetreat { return try abandonRetreat() }
+            if options.abandonsRetreat {
+                let remedy = "See `ringbridge upgrade status`."
+                return try method.abandonRetreat()
+                    ?? DriverOutcome(.unusable, "No retreat is under way.", remedy: remedy)
+            }
             if let lost = options.fencedNode, let outcome = try method.proceed(without: lost) { return outcome }
             if progress.isBeingAbandoned { return try conclude(.rollback) }
             try cancelRollback()
@@ -29,7 +33,7 @@ extension Driver {
             if progress.isBeingAbandoned { return try conclude(.rollback) }
             guard method.mayFinish else {
                 var remedy = "Run `ringbridge upgrade apply` or `ringbridge upgrade rollback`."
-                if progress.isRetreating { remedy += "\n\(Self.wayOut)" }
+                if let circumstance = method.circumstance(in: nil) { remedy += "\n\(circumstance)" }
                 return DriverOutcome(.unusable, "The upgrade is not complete.", remedy: remedy)
             }
             try method.prepareConclusion(restarts: restarts)
@@ -50,13 +54,10 @@ extension Driver {
 
     /// The hold before the point of no return is not here: it is the check `consent` of the gates on the way.
     private func hold(before phase: Phase, after count: Int) throws -> DriverOutcome? {
-        // Nothing may delay a handover that has begun, because its services may be down.
-        guard let next = procedure.nextVisit, next.purpose == .upgrade, progress.migration.handover == nil else {
-            return nil
-        }
-        if progress.visit == nil, let hold = try plannedHold(before: phase, of: next.node, after: count) { return hold }
-        guard let chosen = options.node, chosen != next.node.name else { return nil }
-        let summary = "\(next.node.name) is next, not \(chosen)."
+        guard let next = method.nodeAfterHold else { return nil }
+        if progress.visit == nil, let hold = try plannedHold(before: phase, of: next, after: count) { return hold }
+        guard let chosen = options.node, chosen != next.name else { return nil }
+        let summary = "\(next.name) is next, not \(chosen)."
         return DriverOutcome(.unusable, summary, remedy: "Follow the order in plan.json.")
     }
 

@@ -30,8 +30,8 @@ package final class Driver {
         /// The plan's directory, for the commands that the driver advises.
         package var directory: String?
         package var takesOver = false
-        /// The checks that the administrator overrides.
-        package var accepted: [Check] = []
+        /// With those of the plan, once a driver has them.
+        package var accepted: Waivers = []
         /// Resources that may be down while a node is away.
         package var expendable: [String] = []
 
@@ -74,27 +74,18 @@ package final class Driver {
     /// The latest survey's view of the services, and the nodes whose silence has been announced since they answered.
     var lastSnapshot: ClusterSnapshot?
     var silentNodes: Set<String> = []
-    /// The boot ids with which this run has seen the updated nodes in the cluster.
-    var sightings: [String: String] = [:]
-    /// The same just before their Pacemaker started, for a node that is lost before it has joined.
-    var bootsBeforeJoin: [String: String] = [:]
-    /// When this run last set the ban of each returning copy.
-    var banTimes: [ReturningCopy: Double] = [:]
-    /// The result of a retreat during a hook. It ends the run once the visited node is back.
-    var deferredOutcome: DriverOutcome?
+    var fencingProofs = FencingProofs()
     /// False for `plan`, `status` and the dry run, which write nothing.
     private(set) var isDriving = false
     private(set) var progress: UpgradeProgress
     private(set) lazy var method: any UpgradeMethod =
-        plan.migration.map { CmanMethod(self, $0) } ?? PacemakerMethod(self)
+        plan.cman.map { CmanMethod(self, $0) } ?? PacemakerMethod(self)
     private var latest: (survey: ClusterSurvey, arrival: Double)?
 
     package init(_ plan: UpgradePlan, progress: UpgradeProgress, site: any UpgradeSite, options: Options = Options()) {
         var plan = plan
-        // It speaks of what has happened, so it cannot be given in advance.
-        plan.accepted?.removeAll { $0 == .fsck }
         if options.accepted.contains(.servicesHome) { plan.homes = nil }
-        plan.accepted = options.accepted + (plan.accepted ?? [])
+        plan.accepted = Waivers(options.accepted.all + (plan.accepted?.all ?? []).filter { !$0.speaksOfPast })
         self.plan = plan
         self.progress = progress
         self.progress.expireDownloads(at: site.now)
@@ -118,7 +109,7 @@ package final class Driver {
         defer { site.watchSilence(nil) }
         let wasOpen = !progress.hasEnded
         var outcome = try progress.ending.map(finalOutcome) ?? attempt(body, reconnections: Self.reconnections)
-        outcome = completing(outcome)
+        outcome = method.completing(outcome)
         stopWatchingPorts()
         if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }
         if wasOpen {
@@ -134,6 +125,7 @@ package final class Driver {
         do {
             try resolveExpendable()
             try claim()
+            try recordWaivers(options.accepted.all)
             try method.recover()
             return try body()
         } catch let outcome as DriverOutcome {
@@ -182,9 +174,6 @@ package final class Driver {
         plan.hasPacemaker ? observe(probingPorts(after: method.survey(isDuringHook: true))) : nil
     }
 
-    /// A failure from before this run, with every node in service, may have nothing to do with the update.
-    var hasSeenHealth: Bool { lastOpening != nil || progress.visit != nil }
-
     private func observe(_ survey: ClusterSurvey) -> ClusterSnapshot {
         let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
         method.follow(snapshot)
@@ -228,6 +217,7 @@ package final class Driver {
         if [.switchover, .standby, .stop].contains(entry.step), let node = entry.node {
             availability.beginGap(of: node, at: entry.time)
         }
+        if entry.step == .stop, let node = entry.node { fencingProofs.forget(node) }
         if entry.step == .withdraw, let node = entry.suspects?.first { availability.beginGap(of: node, at: entry.time) }
         if entry.step == .recover, let node = progress.nodeInStandby { availability.endGaps(of: node, at: entry.time) }
         try site.record(entry)
@@ -250,15 +240,6 @@ package final class Driver {
         if plan.hasPorts { try site.store(clients) }
         try site.store(outageRecord)
         try method.storeObservations()
-    }
-
-    /// A cleanup or a `failure-timeout` can erase every trace of a promotion from the CIB.
-    func recordPromotions(in snapshot: ClusterSnapshot) throws {
-        let promoted = snapshot.unrecordedPromotions
-        guard !promoted.isEmpty else { return }
-        var entry = JournalEntry(time: site.now, step: .remember, state: .done, node: progress.visit?.node)
-        entry.promoted = promoted
-        try remember(entry)
     }
 
     /// Journals an observation, which is no step to report.
@@ -284,7 +265,7 @@ package final class Driver {
 
     private func stepFailure(_ obstacles: [Obstacle]) -> any Error {
         let snapshot = latest.map { ClusterSnapshot(plan: plan, progress: progress, survey: $0.survey) }
-        let outcome = failure(at: nil, procedure.currentVisit?.node, obstacles, on: snapshot)
+        let outcome = failure(at: nil, progress.visit.flatMap { plan[$0.node] }, obstacles, on: snapshot)
         return obstacles.allSatisfy { $0.isOf(.unreachable) } ? LostConnection(outcome: outcome) : outcome
     }
 }

@@ -30,11 +30,11 @@ struct GateWait {
         syncTimeout = limit ?? driver.options.syncTimeout
         self.driver = driver
         self.gate = gate
-        checks = gate.checks.filter { !driver.options.accepted.contains($0) }
+        checks = gate.checks.filter { !driver.options.accepted.skips($0) }
         timer = GateTimer(start: driver.site.now, timeout: limit ?? driver.options.timeout)
         timer.duration = gate.duration == nil ? 0 : driver.options.settle
         // The steps up to the standby share a gate, and need not repeat its probes within seconds.
-        if let last = driver.lastOpening, last.gate == gate { probedAt = last.probedAt }
+        if let last = driver.lastOpening, last.gate.repeats(gate) { probedAt = last.probedAt }
     }
 
     /// Returns the snapshot on which the gate opened, or on which its own or the step's condition no longer held.
@@ -42,13 +42,12 @@ struct GateWait {
         while true {
             driver.yieldToMove(from: gate.node)
             let snapshot = driver.surveyCluster()
-            try driver.recordPromotions(in: snapshot)
-            if try driver.tendReturningCopies(on: snapshot) {
+            if try driver.method.tend(snapshot) {
                 // Pacemaker may react to the end of a ban.
                 driver.sleep(Self.pollInterval.lowerBound)
                 continue
             }
-            let harm = !retreats ? [] : driver.hasSeenHealth ? snapshot.harm : snapshot.lostNodes
+            let harm = retreats ? driver.method.harm(in: snapshot) : []
             guard harm.isEmpty else { throw driver.failure(at: gate.name, gate.node, harm, on: snapshot) }
             guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {
                 return snapshot
@@ -58,21 +57,27 @@ struct GateWait {
             if gate.duration == .trial { timer.notePlacement(snapshot.instances) }
             let isDue = timer.remaining(at: snapshot.survey.time) <= 0
             if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
+                evaluation.fencingProofs = driver.fencingProofs
                 obstacles = probeObstacles(evaluation)
+                driver.fencingProofs = evaluation.fencingProofs
+                if obstacles.isEmpty { try driver.recordWaivers(of: evaluation.waived) }
                 probedAt = site.now
                 for (resource, times) in evaluation.commits { driver.availability.note(times, of: resource) }
                 // The cluster may have changed during a slow probe.
                 if obstacles.isEmpty, !driver.hasFreshSurvey { continue }
             }
             timer.note(obstacles, at: site.now)
-            if obstacles.isEmpty, isDue { return open(on: snapshot) }
+            if obstacles.isEmpty, isDue {
+                try driver.recordWaivers(of: evaluation.waived)
+                return open(on: snapshot)
+            }
             if !obstacles.isEmpty { try handle(obstacles, on: snapshot) }
             report(obstacles, on: snapshot)
             var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
             if retreats { backoff = min(backoff, snapshot.survey.time + Self.watchInterval - site.now) }
             if gate.isUrgent {
                 let lacksOnlyScores = !obstacles.isEmpty && obstacles.allSatisfy { $0.check == .replicas }
-                if lacksOnlyScores { driver.updateScores(on: snapshot) }
+                if lacksOnlyScores { driver.method.updateScores(on: snapshot) }
                 backoff = min(backoff, Self.urgentInterval)
             }
             if obstacles.isEmpty { backoff = min(backoff, timer.remaining(at: site.now)) }
@@ -137,7 +142,7 @@ struct GateWait {
             probedAt: probedAt
         )
         var event = DriverEvent(event: .gate, time: site.now, node: gate.node?.name, text: "", gate: gate.name)
-        event.checks = checks
+        event.checks = checks.filter { !driver.options.accepted.contains($0) }
         site.report(event)
         return snapshot
     }

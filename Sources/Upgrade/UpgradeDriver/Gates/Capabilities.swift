@@ -167,7 +167,7 @@ extension GateEvaluation {
     }
 
     private func loss(_ text: String, of node: UpgradePlan.Node, _ check: Check) -> Obstacle {
-        Obstacle(.wrongSystem, node: node.name, "\(text); to override this, pass --accept \(check.rawValue)")
+        Obstacle(.wrongSystem, node: node.name, text).offering(check)
             .lasting(Self.capabilityTimeout)
     }
 }

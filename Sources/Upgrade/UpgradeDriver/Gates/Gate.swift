@@ -35,19 +35,7 @@ struct GateDefinition: Sendable, Equatable {
         case cluster
         case node(UpgradePlan.Node, VisitPurpose)
         case stage(Int)
-    }
-
-    /// A check, with the meaning that its name has in the gate's method.
-    enum Test: Sendable, Equatable {
-        case pacemaker(Check)
-        case cman(CmanCheck)
-
-        var name: Check {
-            switch self {
-            case .pacemaker(let check): check
-            case .cman(let check): check.name
-            }
-        }
+        case members([UpgradePlan.Node])
     }
 
     /// For how long the checks must keep passing.
@@ -58,7 +46,7 @@ struct GateDefinition: Sendable, Equatable {
     }
 
     var name: Gate
-    var tests: [Test]
+    var checks: [Check]
     var subject: Subject
     var condition: Condition?
     var duration: Duration?
@@ -69,20 +57,19 @@ struct GateDefinition: Sendable, Equatable {
 
     init(name: Gate, checks: [Check], subject: Subject, condition: Condition? = nil, duration: Duration? = nil) {
         self.name = name
-        tests = checks.map(Test.pacemaker)
+        self.checks = checks
         self.subject = subject
         self.condition = condition
         self.duration = duration
     }
 
-    init(_ name: Gate, _ checks: [CmanCheck], subject: Subject = .cluster, duration: Duration? = nil) {
-        self.name = name
-        tests = checks.map(Test.cman)
-        self.subject = subject
-        self.duration = duration
+    init(_ name: Gate, _ checks: [Check], subject: Subject = .cluster, duration: Duration? = nil) {
+        self.init(name: name, checks: checks, subject: subject, duration: duration)
     }
 
-    var checks: [Check] { tests.map(\.name) }
+    /// The variants of a check are equal, but ask different questions.
+    func repeats(_ other: GateDefinition) -> Bool { self == other && checks.elementsEqual(other.checks) { $0 === $1 } }
+
     var node: UpgradePlan.Node? { if case .node(let node, _) = subject { node } else { nil } }
     var isForRollback: Bool { if case .node(_, .rollback) = subject { true } else { false } }
 }

@@ -14,8 +14,15 @@ extension GateEvaluation {
             usesDLM: usesDLM,
             openedByDriver: opened
         )
-        guard faults.isEmpty else { return faults.map { incomplete(node, $0, .firewall) } }
-        guard usesDLM, let peer = peers.last(where: { snapshot.survey[$0.name] != nil }) else { return [] }
+        let obstacles = faults.map { incomplete(node, $0, .firewall) }
+        guard usesDLM, obstacles.allSatisfy(options.accepted.covers) else { return obstacles }
+        return try obstacles + closedDLMPort(of: node)
+    }
+
+    private func closedDLMPort(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        guard let peer = snapshot.plan.peers(of: node).last(where: { snapshot.survey[$0.name] != nil }) else {
+            return []
+        }
         guard let address = node.addresses.first else {
             let text =
                 "the plan lacks its ring address, so the DLM's port \(Self.dlmPort) cannot be probed: test it"
@@ -32,7 +39,7 @@ extension GateEvaluation {
             [answer].obstacles { setup in
                 let ports = udpPorts[answer.node] ?? []
                 return setup.faults(comparedTo: nil, usesDLM: usesDLM, openedByDriver: [], udpPorts: ports)
-                    .map { Self.incomplete($0, .firewall) }
+                    .map { Self.incomplete(answer.node, $0, .firewall) }
             }
         }
     }
@@ -69,12 +76,12 @@ extension GateEvaluation {
     }
 
     private func incomplete(_ node: UpgradePlan.Node, _ text: String, _ check: Check) -> Obstacle {
-        Self.incomplete(text, check).on(node.name)
+        Self.incomplete(node.name, text, check)
     }
 
-    private static func incomplete(_ text: String, _ check: Check) -> Obstacle {
+    private static func incomplete(_ node: String, _ text: String, _ check: Check) -> Obstacle {
         // After a boot, ssh can be up before firewalld answers.
         let bootGrace = 20.0
-        return Obstacle(.wrongSystem, "\(text); to override this, pass --accept \(check.rawValue)").lasting(bootGrace)
+        return Obstacle(.wrongSystem, node: node, text).offering(check).lasting(bootGrace)
     }
 }

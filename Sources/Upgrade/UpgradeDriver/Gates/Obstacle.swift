@@ -43,7 +43,7 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     }
 
     private enum CodingKeys: CodingKey {
-        case kind, node, text, check
+        case kind, node, text, check, waiver
     }
 
     package var kind: Kind
@@ -53,6 +53,8 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     package var text: String
     /// The check that has found it.
     package var check: Check?
+    /// The waiver of this finding alone.
+    package var waiver: Waiver?
     /// For how many seconds it may last; nil for as long as the gate waits.
     var timeout: Double?
     /// The resource whose start it waits for. Each has its own `timeout`.
@@ -92,6 +94,9 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     package func isOf(_ kind: DriverKind) -> Bool { self.kind == .driver(kind) }
 
     func isOf(problem kinds: Problem.Kind...) -> Bool { kinds.contains { kind == .cluster($0) } }
+
+    /// Whether a node or a tool has given no answer.
+    var isMissingAnswer: Bool { isOf(.unreachable) || isOf(.hostKey) || isOf(.stepFailed) || isOf(problem: .unknown) }
 
     /// Whether any switchover shows it.
     var isPartOfTransition: Bool {

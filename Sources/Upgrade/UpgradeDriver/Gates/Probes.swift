@@ -83,21 +83,17 @@ extension GateEvaluation {
     }
 
     /// A check that a new Pacemaker runs with its own tools.
-    func preflight(_ check: Check, for node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func preflight() throws(Obstacle) -> [Obstacle] {
+        guard let check = current else { throw misplacedCheck }
         let answers = if let examinations { examinations } else { try examine(for: node) }
         examinations = answers
-        let override = Check.acceptable.contains(check) ? "; to override this, pass --accept \(check.rawValue)" : ""
         return answers.obstacles { verdicts in
             switch verdicts[check] {
-            case .passed: []
+            case .passed: return []
             case .failed(let texts), .unknown(let texts):
-                [
-                    Obstacle(
-                        .preflight,
-                        "\(check.rawValue): " + Secrets.masked(texts.joined(separator: "; ")) + override
-                    ).final
-                ]
-            case nil: [Obstacle(.preflight, "\(check.rawValue): no result; run `ringbridge check` there").final]
+                let fault = Obstacle(.preflight, "\(check): " + Secrets.masked(texts.joined(separator: "; "))).final
+                return [check.risk == nil ? fault : fault.offering(check)]
+            case nil: return [Obstacle(.preflight, "\(check): no result; run `ringbridge check` there").final]
             }
         }
     }

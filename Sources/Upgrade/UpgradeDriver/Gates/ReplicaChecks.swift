@@ -16,12 +16,17 @@ extension GateEvaluation {
                 service.isInBundle
                 ? snapshot.progress.visit?.hasStarted(.standby) == true
                 : departed.contains { [service.resource, service.replicaResource].contains($0.resource) }
-            return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy)
+            return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy).map {
+                refusalToPromote($0, service) ?? obstacle($0)
+            }
         }
-        guard faults.isEmpty else { return faults.map(obstacle) }
+        guard faults.isEmpty else { return faults }
         return snapshot.progress.returningCopies.filter { $0.node != leavingNode && snapshot.runs($0) }.map { copy in
             let state = "\(copy.resource) on \(copy.node) cannot be promoted yet"
-            var ban = Obstacle(.ban, node: copy.node, "\(state): a run lifts its ban once it is in sync")
+            let remedy =
+                "a run lifts its ban once it is seen in sync; "
+                + "if only you can verify that, pass \(copy.waiver(of: .caughtUp).option)"
+            var ban = Obstacle(.ban, node: copy.node, "\(state): \(remedy)")
             ban.passingState = state
             return ban
         }
@@ -49,9 +54,10 @@ extension GateEvaluation {
                     let faults = service.faults(in: value, from: answer.node, leaving: leavingNode)
                     obstacles += faults.map { obstacle($0, in: service) }
                 case .failure(let failure):
-                    let remedy = "fix that, or rely on the CIB and a healthy hook with --accept replication"
-                    let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): \(remedy)"
-                    obstacles.append(limited(Obstacle(Problem(.replica, text), node: answer.node)))
+                    let lead = ", or rely on the CIB and a healthy hook with"
+                    let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): fix that"
+                    let silence = limited(Obstacle(Problem(.replica, text), node: answer.node))
+                    obstacles.append(silence.offering(.replication, of: service.resource, lead))
                 }
             }
         }
@@ -124,13 +130,19 @@ extension GateEvaluation {
         return Obstacle(Problem(.replica, fault.summary), node: fault.node).lasting(CutOffPrimary.timeout)
     }
 
-    private func obstacle(_ fault: ReplicaFault) -> Obstacle {
-        if gate.name == .retreat, fault.lacksPrimary, snapshot.transition == nil, let failed = gate.node?.name {
-            let text =
-                "\(fault.summary), because its agent takes the other copies for stale: "
-                + "recover \(failed), or give up the writes that they lack with --accept primary"
-            return limited(Obstacle(Problem(.replica, text)))
+    private func refusalToPromote(_ fault: ReplicaFault, _ service: ReplicatedService) -> Obstacle? {
+        guard gate.name == .retreat, fault.lacksPrimary, snapshot.transition == nil, let failed = gate.node?.name else {
+            return nil
         }
+        let refuge = Procedure(plan: snapshot.plan, progress: snapshot.progress, hooks: []).refuge
+        let waiver = refuge.map { ReturningCopy(resource: service.resource, node: $0.name).waiver(of: .primaryRuns) }
+        let text =
+            "\(fault.summary), because its agent takes the other copies for stale: "
+            + "recover \(failed), or give up the writes that they lack with \((waiver ?? Waiver(.primaryRuns)).option)"
+        return limited(Obstacle(Problem(.replica, text)))
+    }
+
+    private func obstacle(_ fault: ReplicaFault) -> Obstacle {
         var obstacle = Obstacle(Problem(.replica, fault.text), node: fault.node)
         obstacle.passingState = fault.summary
         obstacle.progress = fault.isCatchingUp ? fault.summary : nil

@@ -18,8 +18,13 @@ extension ClusterSnapshot {
             let writes = since.map { "the writes since \(clock($0))" } ?? "its last writes"
             let text =
                 "\(service.resource) has no primary, and the copy on \(node.name) may lack \(writes): "
-                + "\(recovery), or give those writes up with --accept primary"
-            let obstacle = Obstacle(Problem(.replica, text), node: node.name)
+                + recovery
+            let copy = ReturningCopy(resource: service.resource, node: node.name)
+            let obstacle = Obstacle(Problem(.replica, text), node: node.name).offering(
+                .primaryRuns,
+                of: copy.name,
+                ", or give those writes up with"
+            )
             return progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle
         }
     }
@@ -41,8 +46,12 @@ extension ClusterSnapshot {
         return plan.fragileCopies(on: node).filter { wouldFollowUpdate($0.resource) }.map { service in
             let text =
                 "its copy of \(service.resource) stays stopped, because a newer primary might replace it with data "
-                + "that it cannot read: if that cannot happen, pass --accept follow"
-            return Obstacle(Problem(.replica, text), node: node.name).final
+                + "that it cannot read"
+            return Obstacle(Problem(.replica, text), node: node.name).final.offering(
+                .follow,
+                of: service.resource,
+                ": if that cannot happen, pass"
+            )
         }
     }
 

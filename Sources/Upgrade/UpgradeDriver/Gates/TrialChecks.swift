@@ -152,9 +152,13 @@ extension ClusterSnapshot {
         let unverifiable = plan.singlePrimaries(for: node).filter { $0.kind.application.respondents == .nobody }
         return unverifiable.filter { !primaries(of: $0.resource).contains(node.name) }.map { service in
             let text =
-                "Ringbridge cannot tell whether its copy of \(service.resource) has caught up: "
-                + "verify that, then pass --accept caught-up"
-            return Obstacle(Problem(.replica, text), node: node.name).final
+                "Ringbridge cannot tell whether its copy of \(service.resource) has caught up"
+            let copy = ReturningCopy(resource: service.resource, node: node.name)
+            return Obstacle(Problem(.replica, text), node: node.name).final.offering(
+                .caughtUp,
+                of: copy.name,
+                ": verify that, then pass"
+            )
         }
     }
 

@@ -24,7 +24,7 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
-    /// The node's shell answers these seven, without the agent. The probes are those of `Migration.Service`.
+    /// The node's shell answers these seven, without the agent. The probes are those of `CmanPlan.Service`.
     case observeCman
     case probeByShell([String: String])
     case readFacts(ServiceStorage)
@@ -34,7 +34,7 @@ package enum NodeQuery: Codable, Sendable {
     case probePorts([PortTarget])
     case probeGroups(GroupProbe)
     /// Validates each fence device, and asks for its plugs. Those of the nodes in `running` must be on.
-    case probeFencing(running: [String])
+    case probeFencing(running: [String], cib: String?)
     /// The instances whose recurring monitor has passed.
     case readMonitors
     case readBridge
@@ -93,7 +93,7 @@ package enum NodeChange: Codable, Sendable {
     case claim(takesOver: Bool)
     case set(CIBChange)
     case shell(ShellChange)
-    case migration(MigrationChange)
+    case cman(CmanChange)
     /// Stops the cluster stack, and keeps it from starting at boot.
     case stop
     case write([UpgradePlan.File])

@@ -36,7 +36,7 @@ package enum CIBSetting: Codable, Sendable, Hashable {
     }
 
     /// The node that it keeps a resource or its promoted role from, if it is a location constraint.
-    var bannedNode: String? { if case .location(_, let node, _) = self { node } else { nil } }
+    package var bannedNode: String? { if case .location(_, let node, _) = self { node } else { nil } }
 }
 
 /// A setting with its value, or without one.
@@ -44,7 +44,7 @@ package struct CIBChange: Codable, Sendable, Hashable {
     package var setting: CIBSetting
     package var value: String?
     /// Whether a constraint expires, in case the driver dies.
-    var expires: Bool?
+    package var expires: Bool?
     /// For how many seconds longer than a switchover it lasts.
     package var extraLifetime: Double?
 

@@ -23,7 +23,7 @@ extension NodeChange {
         switch self {
         case .claim: []
         case .shell(let change): change.commands(content: []).map { Operation(.shell($0.text)) }
-        case .migration(let change): change.operations
+        case .cman(let change): change.operations
         case .set(let change): Self.setting(change)
         case .stop: Self.stoppingStack
         case .write(let files):
@@ -76,7 +76,7 @@ extension NodeChange {
     private static func setting(_ change: CIBChange) -> [Operation] {
         guard change.expires != true else { return [Operation(.setExpiring(change), if: .differs(change))] }
         let plain = Operation(.run(change.command), if: .differs(change))
-        guard case .location(_, _, .some) = change.setting, change.value != nil else { return [plain] }
+        guard change.setting.placement?.role != nil, change.value != nil else { return [plain] }
         return [Operation(.run(change.replacementCommand), if: .expires(change.setting)), plain]
     }
 

@@ -138,7 +138,7 @@ package struct ClusterSurvey: Sendable {
     /// When they were asked for, in seconds since 1970.
     var time = 0.0
     package var reports: [String: NodeReport] = [:]
-    /// In a migration, the old nodes and the bridges.
+    /// In a move from cman, the old nodes and the bridges.
     var cman: [String: CmanReport] = [:]
     var bridges: [String: BridgeReport] = [:]
     var silentBridges: [String: Obstacle] = [:]

@@ -7,6 +7,8 @@ package struct ProbeResult: Codable, Sendable, Equatable {
             case system
             /// A conversion of the data could end it.
             case data
+            /// The node would use another disk.
+            case disk
         }
 
         package var kind: Kind
@@ -61,17 +63,21 @@ package struct ProbeResult: Codable, Sendable, Equatable {
     /// Many an agent gives an error without the cluster, so only an answer that was sound `before` can get worse.
     func regression(of resource: String, since before: ProbeResult) -> String? {
         func text(_ status: Int32?) -> String { status.map { "exits with \($0)" } ?? "gives no answer" }
-        if let cause = bootStarts?.first, before.bootStarts?.isEmpty == true { return "since the update, \(cause)" }
-        if before.monitor == Self.notRunning, monitor != Self.notRunning {
-            guard isActive else {
-                return "the probe of \(resource) \(text(monitor)) since the update\(quotedReason): repair its agent"
-            }
-            return "\(resource) is active outside the cluster, so Pacemaker would restart it: stop and disable it"
+        var faults = before.bootStarts?.isEmpty == true ? (bootStarts ?? []).map { "since the update, \($0)" } : []
+        if before.monitor == Self.notRunning, isActive {
+            faults.append(
+                "\(resource) is active outside the cluster, so Pacemaker would restart it: stop and disable it"
+            )
+        } else if before.monitor == Self.notRunning, monitor != Self.notRunning {
+            faults.append("the probe of \(resource) \(text(monitor)) since the update\(quotedReason): repair its agent")
         }
-        guard before.validation == Self.success, validation != Self.success else {
-            return before.failedTools == nil ? uncheckedParts(of: resource).first : nil
+        if before.validation == Self.success, validation != Self.success {
+            faults.append(
+                "the validation of \(resource) \(text(validation))\(quotedReason), and passed before the update: "
+                    + "restore what it needs"
+            )
         }
-        return "the validation of \(resource) \(text(validation))\(quotedReason), and passed before the update: "
-            + "restore what it needs"
+        if before.failedTools == nil { faults += uncheckedParts(of: resource) }
+        return faults.isEmpty ? nil : faults.joined(separator: "; ")
     }
 }

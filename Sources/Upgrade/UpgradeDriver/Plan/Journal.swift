@@ -29,6 +29,8 @@ package struct JournalEntry: Codable, Sendable {
     var returningCopies: [ReturningCopy]?
     /// With `retreat`, `withdraw`, `readmit` and `trust`: the updated nodes that have failed, or failed a service.
     var suspects: [String]?
+    /// With `remember`.
+    var waivers: [WaiverRecord]?
     /// With `lose`.
     var loss: NodeLoss?
     /// With `trial`: the services that have proved themselves.

@@ -142,7 +142,12 @@ package struct UpgradePlan: Codable, Sendable {
     /// Nil if the systems stay as they are.
     package var system: SystemChange?
     package var relay: Relay?
-    package var migration: Migration?
+    package var cman: CmanPlan? {
+        get { migration }
+        set { migration = newValue }
+    }
+    /// Its key in plan.json.
+    private var migration: CmanPlan?
     /// For `reload`, the present configuration and then each later one. For `relay`, one for each node with a `newID`.
     package var stages: [Stage] = []
     /// Changes to the CIB that let the old one of two nodes win a fence race.
@@ -173,7 +178,7 @@ package struct UpgradePlan: Codable, Sendable {
     package var setups: [String: HostSetup]?
     /// `--allow-stop` and `--accept` of `plan`.
     package var expendable: [String]?
-    package var accepted: [Check]?
+    package var accepted: Waivers?
 
     // A plan of release c602605 has none of the rest.
 
@@ -208,6 +213,8 @@ package struct UpgradePlan: Codable, Sendable {
 
     /// Replaces the driver's own limits on the start of a resource, and on the silence of a port after it.
     package var startLimit: Double? { startTimeout.map(Double.init) }
+
+    package func accepts(_ waiver: Waiver) -> Bool { accepted?.covers(waiver) == true }
 
     package var isPatchRun: Bool { system?.patchReboot != nil }
     package var skipsIdleNodes: Bool { isPatchRun && system?.reboot != .always }
@@ -246,7 +253,7 @@ package struct UpgradePlan: Codable, Sendable {
     /// Every file that the plan's directory must hold.
     package var files: Set<File> {
         Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? []))
-            .union(migration?.files ?? [])
+            .union(cman?.files ?? [])
     }
 
     /// Whether it has what the driver relies on. A file may have been edited.
@@ -254,7 +261,7 @@ package struct UpgradePlan: Codable, Sendable {
         let stageCount = method == .reload ? max(stages.count, 2) : nodes.count { $0.newID != nil }
         guard !clusterNodes.isEmpty, Set(order).count == nodes.count, order == nodes.map(\.name) else { return false }
         guard stages.count == stageCount, (relay != nil) == (method == .relay) else { return false }
-        guard migration.map({ method.leavesCman && $0.isConsistent(with: order) }) ?? !method.leavesCman else {
+        guard cman.map({ method.leavesCman && $0.isConsistent(with: order) }) ?? !method.leavesCman else {
             return false
         }
         // They become arguments on the nodes.

@@ -35,8 +35,9 @@ package struct UpgradeProgress: Sendable {
     private(set) var halfRenumbered: String?
     private(set) var settings: [CIBChange] = []
     private(set) var returningCopies: [ReturningCopy] = []
+    private(set) var waivers: [WaiverRecord] = []
     private(set) var csyncNodes: [String]?
-    private(set) var migration = MigrationProgress()
+    private(set) var cman = CmanProgress()
     /// The stage of a reload that was last written, and the one that was last verified.
     private(set) var writtenStage = 0
     private(set) var verifiedStage = 0
@@ -120,8 +121,9 @@ package struct UpgradeProgress: Sendable {
     }
 
     mutating func add(_ entry: JournalEntry) {
-        migration.add(entry)
+        cman.add(entry)
         losses.add(entry)
+        waivers += entry.waivers ?? []
         returningCopies = entry.returningCopies ?? returningCopies
         if [.begin, .stop, .retreat].contains(entry.step) {
             hasAbandonedRetreat = entry.step == .retreat && entry.state == .failed

@@ -5,7 +5,7 @@ import UpgradeModel
 /// A condition on a step or a gate holds when its answer is unknown, so that no gate is skipped for lack of an answer.
 enum Condition: Sendable, Equatable {
     case isMember
-    case migration(MigrationCondition)
+    case cman(CmanCondition)
     case isLastOldMember
     case runsResourceManager
     /// Before a rollback. Nothing is lost by bringing back a node that is already out, whatever else is wrong.
@@ -43,7 +43,7 @@ enum Condition: Sendable, Equatable {
     var text: String {
         switch self {
         case .isMember, .runsResourceManager, .isNotYetOut: "the node is in the cluster"
-        case .migration(let condition): condition.text
+        case .cman(let condition): condition.text
         case .isLastOldMember: "every other node has a newer Pacemaker"
         case .stackRuns: "the cluster stack still runs"
         case .answeredAtBegin: "the node could be reached"
@@ -81,7 +81,7 @@ extension ClusterSnapshot {
         case .isPrimary(let resources, let name):
             let isThere = instances?.contains { $0.isPromoted && $0.node == name && resources.contains($0.resource) }
             return isThere != false && node.map(hasLeft) != true
-        case .migration(let condition): return migration?.holds(condition) == true
+        case .cman(let condition): return cman?.holds(condition) == true
         case .hasBans: return !progress.constraints.isEmpty
         case .primaryIsAway: return !strays(primaries: true).isEmpty
         case .isAway(let resource, let name):
@@ -146,7 +146,7 @@ extension ClusterSnapshot {
             }
             guard condition == .hasServicesToMove else { return !servicesOnTrial(beside: node).isEmpty }
             return !progress.updated.isEmpty && (instances == nil || !movableServices(on: node).isEmpty)
-        case .migration, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,
+        case .cman, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,
             .lacksPrimary, .isInService, .noFurtherHarm, .hasNoPrimary, .wouldFollowUpdate, .wouldNotFollowUpdate:
             return holds(condition, for: node)
         }

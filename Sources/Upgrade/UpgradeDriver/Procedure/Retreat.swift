@@ -5,6 +5,12 @@ import Applications
 extension Procedure {
     private var suspects: [UpgradePlan.Node] { progress.retreatingFrom.compactMap { plan[$0] } }
 
+    /// The unchanged node whose copies `--accept primary` promotes.
+    var refuge: UpgradePlan.Node? {
+        if progress.nodeInStandby != nil, progress.visit?.isInService == false { return currentVisit?.node }
+        return plan.clusterNodes.last { !progress.updated.contains($0.name) }
+    }
+
     /// Returns the unchanged node from standby, if it is there, and ends the promotions that fail.
     var recall: [Step] {
         guard progress.nodeInStandby != nil, progress.visit?.isInService == false, let visit = currentVisit,
@@ -13,7 +19,6 @@ extension Procedure {
             // What has kept the services away from the unchanged nodes would now hinder a failover.
             let holding = progress.constraints.filter { $0.bannedNode.map(progress.updated.contains) != true }
             let bans = suspects.flatMap { node in plan.switchable(on: node).map { promotionBan($0, from: node.name) } }
-            let refuge = plan.clusterNodes.last { !progress.updated.contains($0.name) }
             let promotions = refuge.map { visit($0, .upgrade).promotionOfStaleCopies } ?? []
             let actions = holding.map(Action.restore) + bans + promotions
             return actions.isEmpty ? [] : [Step(.steer, actions: actions, completedBy: [])]
@@ -72,7 +77,7 @@ extension Procedure {
     var readmission: [Step] {
         plan.nodes.filter { progress.withdrawn.contains($0.name) }.map { node in
             var gate = visit(node, .upgrade).onlineGate
-            gate.tests.insert(.pacemaker(.clusterRecovered), at: 0)
+            gate.checks.insert(.clusterRecovered, at: 0)
             let online = Action.restore(.standby(node: node.name))
             var step = Step(
                 .readmit,

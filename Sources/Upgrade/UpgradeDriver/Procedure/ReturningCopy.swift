@@ -6,6 +6,11 @@ import Reporting
 struct ReturningCopy: Codable, Sendable, Hashable {
     var resource: String
     var node: String
+
+    /// In a waiver.
+    var name: String { "\(resource)@\(node)" }
+
+    func waiver(of check: Check) -> Waiver { Waiver(check, of: name) }
 }
 
 extension UpgradePlan {
@@ -41,10 +46,11 @@ extension UpgradePlan {
         replicated.filter { $0.isInBundle && $0.copies.count(where: \.isPrimary) == 1 }.map { service in
             let summary =
                 "\(service.resource) is in a bundle, so a returning copy could be promoted before it has caught up"
-            guard accepted?.contains(.bundlePromotion) != true else {
+            let waiver = Waiver(.bundlePromotion, of: service.resource)
+            guard !accepts(waiver) else {
                 return Finding(.warning, about: "replicas", summary)
             }
-            let remedy = "if its agent prevents that, or you accept the risk, pass --accept bundle-promotion"
+            let remedy = "if its agent prevents that, or you accept the risk, pass \(waiver.option)"
             return Finding(.critical, about: "replicas", summary, remedy: remedy)
         }
     }

@@ -8,7 +8,7 @@ extension UpgradePlan {
             return .cannotFollow(reason: "no constraint moves the primary of a bundle")
         }
         let known = service.kind.application.olderReplica
-        return known == .unknown && accepted?.contains(.follow) == true ? .follows : known
+        return known == .unknown && accepts(Waiver(.follow, of: service.resource)) ? .follows : known
     }
 
     /// The services whose copy on `node` must not start beside a newer primary.
@@ -33,7 +33,8 @@ extension UpgradePlan {
                 "so the unchanged node waits in standby during the trial, and \(service.resource) cannot fail over"
             guard case .cannotFollow(let reason) = olderReplica(of: service) else {
                 let summary = "an updated primary might damage an older copy of \(service.resource), \(cost)"
-                let remedy = "if the old version can replicate from the new one, pass --accept follow"
+                let waiver = Waiver(.follow, of: service.resource)
+                let remedy = "if the old version can replicate from the new one, pass \(waiver.option)"
                 return .warn(summary, remedy: remedy, about: "trial")
             }
             let summary = "an older copy of \(service.resource) cannot follow an updated primary (\(reason)), \(cost)"
@@ -73,8 +74,10 @@ extension VisitProcedure {
 
     /// With `--accept primary`: whatever the agents have noted about this node's copies no longer counts.
     var promotionOfStaleCopies: [Action] {
-        guard plan.accepted?.contains(.primaryRuns) == true else { return [] }
-        return plan.switchable(on: node).map { service in
+        let givenUp = plan.switchable(on: node).filter {
+            plan.accepts(ReturningCopy(resource: $0.resource, node: node.name).waiver(of: .primaryRuns))
+        }
+        return givenUp.map { service in
             let change = NodeChange.makePromotable(resource: service.resource, service.kind, node: node.name)
             return .when(.hasNoPrimary(service.resource), .send(change, to: .node(node)))
         }

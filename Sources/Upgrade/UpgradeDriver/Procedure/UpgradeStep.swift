@@ -25,7 +25,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     case retreat, steer, recall, resync, withdraw, recover, readmit, lose, trust
     // A reload's steps.
     case write, reload, verify
-    // A migration's steps.
+    // The steps of a move from cman.
     case publish, republish, relocate, include, exclude, validate
     case lowerQuorum = "lower-quorum"
     case removeNode = "remove-node"

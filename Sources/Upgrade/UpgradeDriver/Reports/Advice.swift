@@ -120,7 +120,7 @@ extension UpgradeProgress {
     /// The state in which an interrupted driver leaves the cluster, and how to go on.
     package func interruptionNotice(hooks: Set<Hook>) -> String {
         let resume = "Repeat the command to continue"
-        guard migration.handover == nil else {
+        guard cman.handover == nil else {
             return "A handover is not complete, and its services may be down. \(resume)."
         }
         guard !isRetreating else { return "The retreat is not complete, and a service may be down. \(resume)." }

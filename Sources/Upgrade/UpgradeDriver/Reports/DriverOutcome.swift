@@ -76,6 +76,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     /// Nil until all nodes are upgraded.
     package var packageDifferences: [PackageDifference]?
     package var notes: [String] = []
+    /// Those of all runs; nil if there are none.
+    var waivers: [WaiverRecord]?
 
     package init(_ outcome: Kind, _ summary: String, node: String? = nil, remedy: String? = nil) {
         self.outcome = outcome

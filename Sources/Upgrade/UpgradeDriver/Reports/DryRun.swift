@@ -34,9 +34,9 @@ package struct DryRun: Encodable, Sendable {
             if step.step == .end { lines.append("") }
             if holdsAfterFirstNode, index == firstUpgrade { lines += ["`apply` holds here, for your tests.", ""] }
         }
-        let checks = Set(steps.flatMap(\.gates).flatMap(\.checks)).sorted { $0.rawValue < $1.rawValue }
+        let checks = Set(steps.flatMap(\.gates).flatMap(\.checks)).sorted { $0.name < $1.name }
         if !checks.isEmpty {
-            lines += [""] + TextTable.lines([["check", "passes when"]] + checks.map { [$0.rawValue, $0.requirement] })
+            lines += [""] + TextTable.lines([["check", "passes when"]] + checks.map { [$0.name, $0.requirement] })
         }
         return (lines + [""]).joined(separator: "\n")
     }
@@ -56,7 +56,7 @@ extension Driver {
                 steps: steps,
                 holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty,
                 finishingSteps: method.finishingSteps,
-                mayFenceEarly: hasFenceRace
+                mayFenceEarly: method.hasFenceRace
             )
         } catch let lost as LostConnection {
             throw lost.outcome

@@ -9,7 +9,7 @@ package struct StepListing: Encodable, Sendable {
         var condition: String?
         var duration: GateDefinition.Duration?
 
-        init(_ definition: GateDefinition, accepted: [Check]) {
+        init(_ definition: GateDefinition, accepted: Waivers) {
             gate = definition.name
             checks = definition.checks.filter { !accepted.contains($0) }
             condition = definition.condition?.text
@@ -18,7 +18,7 @@ package struct StepListing: Encodable, Sendable {
 
         var text: String {
             let time = duration.map { $0 == .trial ? ", for --settle and a monitor interval" : ", for --settle" } ?? ""
-            let names = checks.map(\.rawValue).joined(separator: ", ")
+            let names = checks.map(\.name).joined(separator: ", ")
             return "gate \(gate.rawValue)\(time): \(names)\(suffix(condition))"
         }
     }
@@ -53,7 +53,7 @@ package struct StepListing: Encodable, Sendable {
     /// The gates and the commands, in the order in which they come.
     package private(set) var details: [String] = []
 
-    init(_ step: Step, in plan: UpgradePlan, accepted: [Check] = []) {
+    init(_ step: Step, in plan: UpgradePlan, accepted: Waivers = []) {
         self.step = step.id
         node = step.node?.name
         purpose = step.purpose

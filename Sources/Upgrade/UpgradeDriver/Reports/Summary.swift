@@ -11,7 +11,8 @@ extension Driver {
         outcome.skipped = plan.order.filter(progress.skipped.contains)
         method.addNotes(to: &outcome)
         if outcome.exitStatus == 0, let noteOnPorts { outcome.notes.append(noteOnPorts) }
-        outcome.notes += warnings
+        outcome.notes += warnings + fencingProofs.notes + notesOnWaivers
+        if !progress.waivers.isEmpty { outcome.waivers = progress.waivers }
     }
 
     /// A rollback withdraws the reminder to keep a node's new address, and a node that is back needs no keeping off.
@@ -30,7 +31,7 @@ extension Driver {
     /// The applications' obstacles to the first gate of any node.
     package func replicaObstacles() -> [Obstacle] {
         let snapshot = surveyCluster()
-        let checks = [Check.replication, .replicas].filter { !options.accepted.contains($0) }
+        let checks = [Check.replication, .replicas]
         let holders = plan.nodes.filter { node in plan.replicated.contains { $0.primary == node.name } }
         let gates =
             [GateDefinition(name: .next, checks: checks, subject: .cluster)]

@@ -186,7 +186,7 @@ extension Driver {
 
     /// The journal lacks a rollback whose first gate has not opened.
     private func isRefusedRollback(_ current: StepStatus) -> Bool {
-        if current.step == .handBack { return progress.migration.handover == nil }
+        if current.step == .handBack { return progress.cman.handover == nil }
         guard current.step == .begin, let node = current.node, current.state == .failed else { return false }
         return progress.visit?.node == node || progress.upgraded.contains(node) && !progress.hasStarted(.detach)
     }
@@ -196,9 +196,7 @@ extension Driver {
         guard !progress.isBeingAbandoned, current.map(isRefusedRollback) != true else {
             return "`ringbridge upgrade rollback`"
         }
-        if snapshot?.survey.losses.isEmpty == false, !progress.isRetreating, progress.visit?.purpose != .rollback {
-            return Self.commandAfterLoss
-        }
+        if let command = snapshot.flatMap(method.commandAfterHarm) { return command }
         guard let phase = method.nextPhase, !progress.hasStarted(.detach) else { return "`ringbridge upgrade finish`" }
         guard case .visit(let node, let purpose) = phase else {
             return "`ringbridge upgrade apply`, for \(method.nextTask)"

@@ -5,7 +5,7 @@ import UpgradeAgent
 import UpgradeDriver
 
 /// Keeps the agents that each new system gets from the driver, while the old systems still exist.
-extension MigrationPlanner {
+extension CmanPlanner {
     /// `installer` is that of the conversion.
     func planAgents(installer: String?, for resources: [ConfiguredResource]) throws {
         var scripts: [(name: String, text: String)] = []
@@ -14,7 +14,7 @@ extension MigrationPlanner {
         }
         if let installer { scripts.append((ClusterConversion.File.agents.rawValue, installer)) }
         guard !scripts.isEmpty else { return }
-        migration.agents = try scripts.map { name, text in
+        cman.agents = try scripts.map { name, text in
             try planner.directory.store(
                 Array(text.utf8),
                 as: name,

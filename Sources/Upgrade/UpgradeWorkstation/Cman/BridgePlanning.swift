@@ -11,7 +11,7 @@ import WireFormat
 import YAMLReading
 
 /// The addresses, hosts and files of the bridge.
-extension MigrationPlanner {
+extension CmanPlanner {
     /// The bridge and its standby.
     private static let hostCount = 2
 
@@ -25,16 +25,16 @@ extension MigrationPlanner {
             planner.fail("addresses", summary, remedy: "remove totem.secondInterface")
         }
         // The new systems may have other names for their interfaces.
-        planAddresses(ring, interface: request.migration.bridgeHost == nil ? root["totem"]?["interface"]?.text : nil)
-        guard !planner.hasFailed, let old = migration.nodes[plan.order[0]]?.oldAddress,
-            let new = migration.nodes[plan.order[0]]?.newAddress
+        planAddresses(ring, interface: request.cman.bridgeHost == nil ? root["totem"]?["interface"]?.text : nil)
+        guard !planner.hasFailed, let old = cman.nodes[plan.order[0]]?.oldAddress,
+            let new = cman.nodes[plan.order[0]]?.newAddress
         else { return }
         let interface = root["legacy"]?["interface"]?.text ?? new.interface
         planHosts(like: old, interface: interface)
         guard !planner.hasFailed else { return }
         settings.set(["legacy", "interface"], to: interface)
         settings.set(["totem", "interface"], to: root["totem"]?["interface"]?.text ?? new.interface)
-        for (name, node) in migration.nodes {
+        for (name, node) in cman.nodes {
             settings.set(["legacy", "addresses", name], to: node.oldAddress?.host ?? "")
         }
         if root["addressHook"] == nil { settings.set(["manageAddresses"], to: "true") }
@@ -45,18 +45,18 @@ extension MigrationPlanner {
 
         settings.set(["legacy", "clusterConf"], to: NodePaths.bridgeClusterConf)
         settings.set(["totem", "corosyncConf"], to: NodePaths.bridgeCorosyncConf)
-        for (role, host) in zip(["first", "second"], migration.bridgeHosts) {
+        for (role, host) in zip(["first", "second"], cman.bridgeHosts) {
             guard let address = host.spareAddress else { continue }
             settings.set(["standby", role, "name"], to: host.name)
             settings.set(["standby", role, "address"], to: address.host)
             settings.set(["standby", "keyFile"], to: NodePaths.bridgeKey)
         }
-        let hasStandby = migration.bridgeHosts.count == Self.hostCount
-        migration.ports?.bridge = [conf.port] + (hasStandby ? [StandbySettings.defaultPort] : [])
+        let hasStandby = cman.bridgeHosts.count == Self.hostCount
+        cman.ports?.bridge = [conf.port] + (hasStandby ? [StandbySettings.defaultPort] : [])
         try storeFinalRing(ConfigurationEdit.removingKnetMTU(UpgradeCautions.safeKnetMTU, from: ringText, ring))
         // The bridge has copies of its own, so that /etc/corosync of a separate host stays as it is.
         let ownRing = ConfigurationEdit.settingKeyFile(NodePaths.bridgeKey, in: ringText, ring)
-        migration.bridgeFiles = try [
+        cman.bridgeFiles = try [
             planner.directory.store(key, as: "authkey", for: NodePaths.bridgeKey, isSecret: true),
             planner.directory.store(Array(ownRing.utf8), as: "bridge-corosync.conf", for: NodePaths.bridgeCorosyncConf),
             planner.directory.store(Array(settings.text.utf8), as: "bridge.yaml", for: NodePaths.bridgeConfiguration),
@@ -66,7 +66,7 @@ extension MigrationPlanner {
     private func planAddresses(_ ring: CorosyncConf, interface: String?) {
         for node in ring.nodes {
             let given =
-                request.migration.newAddresses[node.name]?.split(separator: "/").map(String.init) ?? [node.address]
+                request.cman.newAddresses[node.name]?.split(separator: "/").map(String.init) ?? [node.address]
             guard let old = hosts[node.name]?.clusterAddress else {
                 let remedy = "compare `cman_tool status` with `ip addr` there"
                 planner.fail("addresses", "the cluster address of \(node.name) is unknown", remedy: remedy)
@@ -80,38 +80,38 @@ extension MigrationPlanner {
                 planner.fail("addresses", "the new address of \(node.name) is not valid", remedy: remedy)
                 continue
             }
-            migration.nodes[node.name]?.oldAddress = old
-            migration.nodes[node.name]?.newAddress = .init(
+            cman.nodes[node.name]?.oldAddress = old
+            cman.nodes[node.name]?.newAddress = .init(
                 "\(address)",
                 prefixLength: length,
                 interface: interface ?? old.interface
             )
         }
         for address in document.services.flatMap(\.resources).compactMap(\.address) {
-            let isCutOff = migration.nodes.values.contains {
+            let isCutOff = cman.nodes.values.contains {
                 $0.oldAddress?.hasInSubnet(address) == true && $0.newAddress?.hasInSubnet(address) == false
             }
             guard isCutOff else { continue }
             let summary = "the service address \(address) is in a subnet that the nodes leave"
             let remedy =
                 "choose new addresses in that subnet, or give IPaddr2 a nic and a cidr_netmask with --converted"
-            let severity: Finding.Severity = request.migration.converted == nil ? .critical : .warning
+            let severity: Finding.Severity = request.cman.converted == nil ? .critical : .warning
             planner.findings.append(Finding(severity, about: "addresses", summary, remedy: remedy))
         }
     }
 
     private func planHosts(like old: InterfaceAddress, interface: String) {
-        let spares = request.migration.spareAddresses
-        if let host = request.migration.bridgeHost, spares.isEmpty {
-            migration.bridgeHosts = [Migration.BridgeHost(host, spareAddress: nil)]
+        let spares = request.cman.spareAddresses
+        if let host = request.cman.bridgeHost, spares.isEmpty {
+            cman.bridgeHosts = [CmanPlan.BridgeHost(host, spareAddress: nil)]
             do { _ = try planner.site.ask(.observe(paths: [], links: false), on: host, for: \.asReport) } catch {
                 planner.findings.append(Finding(.critical, about: "bridge", error.sentence))
             }
-        } else if request.migration.bridgeHost == nil, spares.count == Self.hostCount,
+        } else if request.cman.bridgeHost == nil, spares.count == Self.hostCount,
             spares.allSatisfy(old.hasInSubnet)
         {
-            migration.bridgeHosts = zip(plan.order, spares).map {
-                Migration.BridgeHost($0, spareAddress: .init($1, prefixLength: old.prefixLength, interface: interface))
+            cman.bridgeHosts = zip(plan.order, spares).map {
+                CmanPlan.BridgeHost($0, spareAddress: .init($1, prefixLength: old.prefixLength, interface: interface))
             }
         } else {
             planner.fail(
@@ -122,7 +122,7 @@ extension MigrationPlanner {
         }
         var taken = Set(hosts.values.flatMap(\.addresses).map(\.host))
         taken.formUnion(document.services.flatMap(\.resources).compactMap(\.address))
-        for address in plan.order.compactMap({ migration.nodes[$0]?.newAddress?.host }) + spares
+        for address in plan.order.compactMap({ cman.nodes[$0]?.newAddress?.host }) + spares
         where !taken.insert(address).inserted {
             planner.fail("addresses", "\(address) is in use, or is given twice", remedy: "choose an unused address")
         }
@@ -131,7 +131,7 @@ extension MigrationPlanner {
     /// Runs the bridge's own checks on copies that refer to each other in the plan's directory.
     private func check(_ original: YAMLValue, ringText: String, _ ring: CorosyncConf) throws {
         let directory = planner.directory
-        var revision = ClusterConfRevision(version: migration.version)
+        var revision = ClusterConfRevision(version: cman.version)
         revision.isBridged = true
         var settings = original
         settings.set(["legacy", "clusterConf"], to: "bridge-cluster.conf")

@@ -11,12 +11,12 @@ import UpgradeDriver
 import WireFormat
 
 /// Makes the files of the new side from a conversion, which may be the administrator's.
-extension MigrationPlanner {
+extension CmanPlanner {
     private static let keyBytes = 256
     static let storageAgents: Set = ["Filesystem", "LVM-activate", "LVM"]
 
     func convert() throws {
-        let files = try request.migration.converted == nil ? ownConversion() : editedConversion()
+        let files = try request.cman.converted == nil ? ownConversion() : editedConversion()
         guard !planner.hasFailed, let ringText = files[.corosyncConf], let cibText = files[.cib] else { return }
         let ring = try CorosyncConf(text: ringText, file: path(of: .corosyncConf))
         let key = Planner.randomBytes(Self.keyBytes)
@@ -28,12 +28,12 @@ extension MigrationPlanner {
 
     /// For messages.
     func path(of file: ClusterConversion.File) -> String {
-        guard let directory = request.migration.converted else { return file.rawValue }
+        guard let directory = request.cman.converted else { return file.rawValue }
         return directory + (directory.hasSuffix("/") ? "" : "/") + file.rawValue
     }
 
     private var conversionRequest: ConversionRequest {
-        var conversion = request.migration.conversion
+        var conversion = request.cman.conversion
         conversion.storage = hostStorage
         conversion.isDriven = true
         return conversion
@@ -45,7 +45,7 @@ extension MigrationPlanner {
             planner.fail("files", "the method bridge needs \(path(of: .bridge))", remedy: remedy)
             return [:]
         }
-        guard request.migration.conversion == ConversionRequest() else {
+        guard request.cman.conversion == ConversionRequest() else {
             planner.fail(
                 "options",
                 "--wrap, --fencing, --cluster-name and --qdevice have no effect with --converted",
@@ -56,7 +56,7 @@ extension MigrationPlanner {
         let tasks =
             (try? ClusterConversion(text: document.text, file: NodePaths.clusterConf, request: conversionRequest))?
             .uncheckedTasks
-        migration.uncheckedTasks = tasks ?? ["the tasks in the report of your own conversion"]
+        cman.uncheckedTasks = tasks ?? ["the tasks in the report of your own conversion"]
         var needed: [ClusterConversion.File] = [.corosyncConf, .cib] + (plan.method == .bridge ? [.bridge] : [])
         if access(path(of: .agents), F_OK) == 0 { needed.append(.agents) }
         return try Dictionary(uniqueKeysWithValues: needed.map { ($0, try ConfigurationFile.text(of: path(of: $0))) })
@@ -65,7 +65,7 @@ extension MigrationPlanner {
     private func ownConversion() throws -> [ClusterConversion.File: String] {
         var addresses: [String: IPAddress] = [:]
         for name in plan.order where plan.method == .bridge {
-            addresses[name] = request.migration.newAddresses[name].flatMap {
+            addresses[name] = request.cman.newAddresses[name].flatMap {
                 IPAddress(String($0.prefix { $0 != "/" }))
             }
             guard addresses[name] == nil else { continue }
@@ -90,7 +90,7 @@ extension MigrationPlanner {
                 summary,
                 remedy: "`apply` installs the files and the key, and starts the services"
             )
-            migration.uncheckedTasks = conversion.uncheckedTasks
+            cman.uncheckedTasks = conversion.uncheckedTasks
             return conversion.files
         } catch let error as ConfigurationError {
             let remedy = "run `ringbridge convert` on an edited copy, and pass the completed result with --converted"
@@ -108,12 +108,12 @@ extension MigrationPlanner {
         _ = try BridgedCIB(text: text, source: file)
         let exclusions = plan.nodes.map { PacemakerExclusion(id: $0.id, name: $0.name) }
         for exclusion in exclusions {
-            migration.nodes[exclusion.name]?.exclusion = exclusion.addition
-            migration.nodes[exclusion.name]?.inclusion = exclusion.removal
+            cman.nodes[exclusion.name]?.exclusion = exclusion.addition
+            cman.nodes[exclusion.name]?.inclusion = exclusion.removal
         }
         cib.children = [try Self.excludingAllButFirst(exclusions, in: safeguarded(configuration))]
         let result = cib.indentedText()
-        migration.cib = try planner.directory.store(
+        cman.cib = try planner.directory.store(
             Array(result.utf8),
             as: "cib.xml",
             for: NodePaths.convertedCIB,
@@ -128,8 +128,9 @@ extension MigrationPlanner {
         planner.findings += checks.findings.map { finding in
             guard finding.subject == "properties", finding.severity == .critical else { return finding }
             var finding = finding
-            finding.remedy = "configure fencing in cluster.conf or with --converted, or pass --accept fencing"
-            if request.accepted.contains(.fencing) { finding.severity = .warning }
+            let waiver = Waiver(.fencing, saying: finding.summary)
+            finding.remedy = "configure fencing in cluster.conf or with --converted, or pass \(waiver.option)"
+            if request.accepted.covers(waiver) { finding.severity = .warning }
             return finding
         }
         let groups = Dictionary(grouping: configuration.elements("resources", "group")) {
@@ -138,10 +139,10 @@ extension MigrationPlanner {
         let all = ConfiguredResource.all(in: configuration, on: "")
         let resources = Dictionary(all.map { ($0.id, $0) }) { first, _ in first }
         planLockTables(of: cluster, mountedBy: all)
-        migration.handovers = schedule.handovers.map { handover in
+        cman.handovers = schedule.handovers.map { handover in
             let storage = storage(of: handover, in: configuration)
             var followsStorage = storage != nil
-            let services = handover.services.compactMap { legacy -> Migration.Service? in
+            let services = handover.services.compactMap { legacy -> CmanPlan.Service? in
                 guard var service = service(legacy, groups[legacy.name] ?? [], followsStorage: &followsStorage) else {
                     return nil
                 }
@@ -153,17 +154,17 @@ extension MigrationPlanner {
                 if !hidden.isEmpty { service.hiddenVolumes = hidden.map(\.id) }
                 return service
             }
-            var planned = Migration.Handover(services, position: handover.position)
+            var planned = CmanPlan.Handover(services, position: handover.position)
             planned.storage = storage
             return planned
         }
         try planAgents(installer: installer, for: all)
-        migration.checksFencing = true
-        let clones = migration.handovers.flatMap { $0.storage?.clones ?? [] }
-        let hidden = (clones + migration.services).flatMap { $0.hiddenVolumes ?? [] }
+        cman.checksFencing = true
+        let clones = cman.handovers.flatMap { $0.storage?.clones ?? [] }
+        let hidden = (clones + cman.services).flatMap { $0.hiddenVolumes ?? [] }
         if !hidden.isEmpty {
             let task = "the volume groups of \(Phrase.list(hidden)), which the new side can read only in the handover"
-            migration.uncheckedTasks?.append(task)
+            cman.uncheckedTasks?.append(task)
         }
         guard let confirming = all.first(where: { $0.type == "fence_confirm" }) else { return }
         let summary =
@@ -182,7 +183,7 @@ extension MigrationPlanner {
         guard !safeguards.changes.isEmpty else { return configuration }
         // A cluster of two goes on needing its delay.
         let isTemporary = isBridged || plan.nodes.count > 2
-        if isTemporary { migration.temporarySettings = safeguards.changes }
+        if isTemporary { cman.temporarySettings = safeguards.changes }
         let effect =
             isBridged
             ? "no-quorum-policy is freeze, so that Pacemaker keeps its services running without the bridge's votes"
@@ -212,7 +213,7 @@ extension MigrationPlanner {
         return configuration
     }
 
-    private func service(_ legacy: LegacyService, _ groups: [CIBElement], followsStorage: inout Bool) -> Migration
+    private func service(_ legacy: LegacyService, _ groups: [CIBElement], followsStorage: inout Bool) -> CmanPlan
         .Service?
     {
         guard groups.count == 1, let id = groups[0]["id"], !groups[0].elements("primitive").isEmpty else {
@@ -220,7 +221,7 @@ extension MigrationPlanner {
             planner.fail("services", "\(path(of: .cib)) has no group for \(legacy.name)", remedy: remedy)
             return nil
         }
-        var service = Migration.Service(name: legacy.name, group: id)
+        var service = CmanPlan.Service(name: legacy.name, group: id)
         service.nodes = legacy.nodes
         service.wasRunning = owner(of: legacy.name) != nil
         service.probes = legacy.probes(besides: hostStorage)

@@ -7,20 +7,20 @@ import UpgradeAgent
 import UpgradeDriver
 
 /// Plans the move of DRBD, which replicates across the sides.
-extension MigrationPlanner {
+extension CmanPlanner {
     /// After `planLocks`.
     func planReplicas() {
         var primaries: [String: [String]] = [:]
         for name in plan.order {
             for resource in surveys[name]?.primaries ?? [] { primaries[resource, default: []].append(name) }
         }
-        if migration.lockUsers != nil {
+        if cman.lockUsers != nil {
             hostStorage.dualPrimaries = primaries.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }
                 .map { .init($0.key, nodes: $0.value) }
         }
         // Any other resource has to go on replicating after a reboot.
         for name in plan.order where !hostStorage.dualPrimaries.contains(where: { $0.nodes?.contains(name) == true }) {
-            migration.nodes[name]?.locking?.enabledAtBoot.removeAll { $0 == .drbd }
+            cman.nodes[name]?.locking?.enabledAtBoot.removeAll { $0 == .drbd }
         }
         let readable = surveys.values.flatMap(\.replicatedGroups)
         if let group = readable.sorted().first(where: { group in readable.count { $0 == group } == 1 }) {
@@ -50,7 +50,7 @@ extension MigrationPlanner {
     }
 
     private var hasLocksOnReplica: Bool {
-        guard migration.lockUsers != nil else { return false }
+        guard cman.lockUsers != nil else { return false }
         let devices = surveys.values.flatMap(\.mounted).map(\.device) + hostStorage.mounts.map(\.device)
         let neighbours = document.services.filter(\.needsLocks).flatMap(\.resources)
         return neighbours.contains { [.replica, .replicaScript].contains($0.storageRole) }
@@ -94,7 +94,7 @@ extension MigrationPlanner {
     // MARK: The CIB
 
     /// The resources of DRBD that move with `handover`.
-    func replicas(of handover: HandoverSchedule.Handover, among clones: [CIBElement]) -> [Migration.Replica] {
+    func replicas(of handover: HandoverSchedule.Handover, among clones: [CIBElement]) -> [CmanPlan.Replica] {
         var nodes: [String: [String]] = [:]
         for service in handover.services {
             for resource in service.resources where resource.storageRole == .replica {
@@ -119,7 +119,7 @@ extension MigrationPlanner {
                 planner.fail("storage", summary, remedy: remedy)
                 return nil
             }
-            var replica = Migration.Replica(resource, clone: id, nodes: nodes)
+            var replica = CmanPlan.Replica(resource, clone: id, nodes: nodes)
             if isDualPrimary { replica.isDualPrimary = true }
             return replica
         }

@@ -6,7 +6,7 @@ import Reporting
 import UpgradeDriver
 
 /// Makes a corosync.conf for each size of the ring.
-extension MigrationPlanner {
+extension CmanPlanner {
     func planRings(_ text: String, _ ring: CorosyncConf, key: [UInt8]) throws {
         let file = path(of: .corosyncConf)
         let listed = Set(ring.nodes.map { "\($0.name) (\($0.id))" })
@@ -22,10 +22,10 @@ extension MigrationPlanner {
             let remedy = "add the device after `finish`, or pass --method cutover"
             planner.fail("quorum", "the bridge does not work with a quorum device", remedy: remedy)
         }
-        planner.findings += ring.findingsOnExpectedVotes(isKept: isBridged || migration.finalRing != nil)
-        migration.ports = Migration.Ports(ring: ConfigurationEdit.links(of: ring).map { ring.port &+ UInt16($0) })
+        planner.findings += ring.findingsOnExpectedVotes(isKept: isBridged || cman.finalRing != nil)
+        cman.ports = CmanPlan.Ports(ring: ConfigurationEdit.links(of: ring).map { ring.port &+ UInt16($0) })
         let keyFile = try planner.directory.store(key, as: "authkey", for: ring.keyPath, isSecret: true)
-        migration.rings = try (1...plan.nodes.count).map { count in
+        cman.rings = try (1...plan.nodes.count).map { count in
             let ids = Set(plan.nodes.prefix(isBridged ? .max : count).map(\.id))
             let isFinal = ids.count == plan.nodes.count && (isBridged || FinalQuorum(ring) == .plain)
             let bytes = Array((isFinal ? text : ConfigurationEdit.keeping(ids, in: text, ring)).utf8)
@@ -36,7 +36,7 @@ extension MigrationPlanner {
 
     func storeFinalRing(_ text: String) throws {
         let path = UpgradePlan.configurationPath
-        migration.finalRing = try planner.directory.store(Array(text.utf8), as: "corosync-final.conf", for: path)
+        cman.finalRing = try planner.directory.store(Array(text.utf8), as: "corosync-final.conf", for: path)
     }
 
     private func planFinalQuorum(_ text: String, _ ring: CorosyncConf) throws {
@@ -45,8 +45,8 @@ extension MigrationPlanner {
         case .equalVotes: planner.note("quorum", "all nodes have the same votes, so each gets one")
         case .reloadable:
             try storeFinalRing(text)
-            migration.startsQuorumDevice = ring.quorumDevice == nil ? nil : true
-            migration.quorumServer = ring.quorumServer
+            cman.startsQuorumDevice = ring.quorumDevice == nil ? nil : true
+            cman.quorumServer = ring.quorumServer
             let change = ring.quorumDevice == nil ? "applies the configured votes" : "adds the quorum device"
             planner.note("quorum", "each upgraded node has one vote until `finish`, which \(change)")
         case .needsRestart:

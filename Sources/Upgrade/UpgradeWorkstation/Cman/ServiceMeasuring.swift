@@ -8,7 +8,7 @@ import UpgradeDriver
 import WireFormat
 
 /// Measures each running service while rgmanager still has its storage mounted.
-extension MigrationPlanner {
+extension CmanPlanner {
     /// For how many seconds a start may run. After a clean stop, these agents need a few; any other may need minutes.
     private static let promptAgents: Set = ["IPaddr2", "LVM-activate", "Filesystem", "apache", "pgsql", "exportfs"]
     private static let promptStart = 25.0
@@ -19,7 +19,7 @@ extension MigrationPlanner {
     private static let addressSleep = 10
 
     /// Adds what the configuration of both sides says about the service's storage and its start.
-    static func describe(_ service: inout Migration.Service, _ legacy: LegacyService, _ members: [ConfiguredResource]) {
+    static func describe(_ service: inout CmanPlan.Service, _ legacy: LegacyService, _ members: [ConfiguredResource]) {
         var storage = ServiceStorage()
         for resource in legacy.resources {
             if resource.type == .lvm, let group = resource["vg_name"] {
@@ -62,8 +62,8 @@ extension MigrationPlanner {
     }
 
     func measureServices() {
-        for (index, handover) in migration.handovers.enumerated() {
-            migration.handovers[index].services = handover.services.map(measured)
+        for (index, handover) in cman.handovers.enumerated() {
+            cman.handovers[index].services = handover.services.map(measured)
         }
         refuseHiddenSharing()
         let tenants = document.services.compactMap(tenant)
@@ -81,11 +81,11 @@ extension MigrationPlanner {
     /// What was measured, and what follows from it for the pause and the rollback.
     var measurementOutlook: [String] {
         let legacy = Dictionary(document.services.map { ($0.name, $0) }) { first, _ in first }
-        let lines = migration.services.filter(\.wasRunning).flatMap { service in
+        let lines = cman.services.filter(\.wasRunning).flatMap { service in
             let lines = [legacy[service.name].flatMap(sleep), limits(of: service), conversion(of: service)]
             return lines.compactMap(\.self).map { "\(service.name): \($0)." }
         }
-        let databases = (migration.handovers.flatMap { $0.storage?.clones ?? [] } + migration.services).filter(
+        let databases = (cman.handovers.flatMap { $0.storage?.clones ?? [] } + cman.services).filter(
             \.hasMySQL
         )
         let warning =
@@ -94,7 +94,7 @@ extension MigrationPlanner {
         return lines + databases.map { "\($0.name): \(warning)." }
     }
 
-    private func measured(_ planned: Migration.Service) -> Migration.Service {
+    private func measured(_ planned: CmanPlan.Service) -> CmanPlan.Service {
         guard let storage = planned.storage, !storage.isEmpty else { return planned }
         guard let owner = owner(of: planned.name) else {
             planner.note("storage", "not measured: the storage of \(planned.name), which does not run")
@@ -147,9 +147,9 @@ extension MigrationPlanner {
 
     /// cluster.conf can name one file system by a label in one service, and by its device in another.
     private func refuseHiddenSharing() {
-        let managed = Set(migration.services.flatMap { $0.storage?.volumes ?? [] }.map(\.group))
+        let managed = Set(cman.services.flatMap { $0.storage?.volumes ?? [] }.map(\.group))
         var users: [String: (handover: Int, service: String)] = [:]
-        for (index, handover) in migration.handovers.enumerated() {
+        for (index, handover) in cman.handovers.enumerated() {
             for service in handover.services {
                 let fileSystems = service.facts?.fileSystems ?? []
                 let groups = (service.storage?.volumes ?? []).map(\.group) + fileSystems.compactMap(\.volumeGroup)
@@ -171,7 +171,7 @@ extension MigrationPlanner {
         var tenant = PortAttribution.Tenant(service.name, on: [owner])
         let instances = service.resources.map { "\($0.use.name):\($0.name ?? "")" }
         tenant.aliases = Set(instances + [service.name, String(service.name.drop { $0 != ":" }.dropFirst())])
-        tenant.mounts = Set(migration.services.first { $0.name == service.name }?.storage?.mounts ?? [])
+        tenant.mounts = Set(cman.services.first { $0.name == service.name }?.storage?.mounts ?? [])
         tenant.since = first.report.services?[service.name]?.since
         tenant.servesNFS = service.resources.contains { [.nfsexport, .nfsserver].contains($0.type) }
         return tenant
@@ -184,7 +184,7 @@ extension MigrationPlanner {
         return "each stop in rgmanager includes \(seconds) s of sleep for \(Phrase.list(addresses.map(\.label)))"
     }
 
-    private func limits(of service: Migration.Service) -> String? {
+    private func limits(of service: CmanPlan.Service) -> String? {
         let limits = service.resources.compactMap { name in
             (plan.startLimit ?? service.startLimits?[name]).map { (name: name, seconds: $0) }
         }
@@ -195,7 +195,7 @@ extension MigrationPlanner {
             "returns to rgmanager if the start of a resource takes more than \(elapsedTime(shortest))\(exception ?? "")"
     }
 
-    private func conversion(of service: Migration.Service) -> String? {
+    private func conversion(of service: CmanPlan.Service) -> String? {
         guard let database = service.facts?.databases.first else { return nil }
         guard planner.site.hooks.contains(.convertData) else {
             guard database.kind == .postgresql, let version = database.version else { return nil }

@@ -7,7 +7,7 @@ import UpgradeAgent
 import UpgradeDriver
 
 /// Plans the move of GFS2 and clvmd, and the removal of a quorum disk.
-extension MigrationPlanner {
+extension CmanPlanner {
     private static let useCutover = "pass --method cutover"
 
     /// Finds what cluster.conf does not show.
@@ -72,9 +72,9 @@ extension MigrationPlanner {
             let summary = "only an old node can take \(group) from clvmd, and none is left at the handover"
             planner.fail("storage", summary, remedy: "run `\(Shell.line(["vgchange", "-cn", group]))` first")
         }
-        for (name, survey) in surveys { migration.nodes[name]?.locking = survey.locking }
+        for (name, survey) in surveys { cman.nodes[name]?.locking = survey.locking }
         let directories = Set(hostStorage.mounts.map(\.directory) + configuredMounts)
-        migration.lockUsers = directories.sorted().map(CmanReport.lockUser(at:)) + [CmanReport.volumeDaemon]
+        cman.lockUsers = directories.sorted().map(CmanReport.lockUser(at:)) + [CmanReport.volumeDaemon]
     }
 
     private func planQuorumDisk() {
@@ -95,8 +95,8 @@ extension MigrationPlanner {
                 remedy: "give the disk at most \(Phrase.count(own - 1, "vote")), and set expected_votes to the new sum"
             )
         }
-        migration.quorumDiskVotes = max(total - own, 0)
-        for (name, survey) in surveys { migration.nodes[name]?.quorumDaemon = survey.quorumDisk }
+        cman.quorumDiskVotes = max(total - own, 0)
+        for (name, survey) in surveys { cman.nodes[name]?.quorumDaemon = survey.quorumDisk }
     }
 
     /// The name and the mounts may be those of the administrator's own conversion.
@@ -128,9 +128,9 @@ extension MigrationPlanner {
     // MARK: The CIB
 
     /// The clones that must move with `handover`; nil if there are none.
-    func storage(of handover: HandoverSchedule.Handover, in configuration: CIBElement) -> Migration.Storage? {
+    func storage(of handover: HandoverSchedule.Handover, in configuration: CIBElement) -> CmanPlan.Storage? {
         let clones = configuration.elements("resources", "clone")
-        var storage = Migration.Storage()
+        var storage = CmanPlan.Storage()
         storage.replicas = replicas(of: handover, among: clones)
         guard handover.hasLocks else { return storage.replicas.isEmpty ? nil : storage }
         storage.hasLocks = true
@@ -156,7 +156,7 @@ extension MigrationPlanner {
         return storage
     }
 
-    private func clone(_ element: CIBElement, in configuration: CIBElement) -> Migration.Service? {
+    private func clone(_ element: CIBElement, in configuration: CIBElement) -> CmanPlan.Service? {
         let id = element["id"] ?? ""
         let roles = element.descendants("nvpair").filter { $0["name"] == "target-role" }
         guard let group = element.elements("group").first?["id"], roles.isEmpty else {
@@ -165,7 +165,7 @@ extension MigrationPlanner {
             return nil
         }
         let members = ConfiguredResource.all(in: element, on: "")
-        var clone = Migration.Service(name: id, group: group)
+        var clone = CmanPlan.Service(name: id, group: group)
         clone.resources = members.map(\.id)
         clone.nodes = nodes(of: id, in: configuration)
         clone.hiddenVolumes = members.filter { $0.type == "LVM-activate" }.map(\.id)
@@ -197,7 +197,7 @@ extension MigrationPlanner {
 
     /// Sentences without their full stop.
     var storageOutlook: [String] {
-        var lines = migration.handovers.flatMap { handover -> [String] in
+        var lines = cman.handovers.flatMap { handover -> [String] in
             guard let storage = handover.storage else { return [] }
             let users = handover.services.isEmpty ? "" : ", with \(Phrase.shortList(handover.services.map(\.name)))"
             let stop =
@@ -215,7 +215,7 @@ extension MigrationPlanner {
                     + "and of no GFS2 that is unmounted now"
             )
         }
-        if migration.quorumDiskVotes != nil {
+        if cman.quorumDiskVotes != nil {
             lines.append(
                 "The quorum disk and its heuristics stop before the first node leaves, and a rollback restores them"
             )

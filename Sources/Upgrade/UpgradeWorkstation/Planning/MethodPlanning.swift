@@ -127,9 +127,10 @@ extension Planner {
     /// Without fencing, the method `rolling` is as safe as patching by hand. The relay's guard needs it.
     static func fencingFinding(_ finding: Finding, for plan: UpgradePlan) -> Finding {
         guard finding.severity == .critical, plan.method == .rolling else { return finding }
-        let isAccepted = plan.accepted?.contains(.fencing) == true
+        let waiver = Waiver(.fencing, saying: finding.summary)
+        let isAccepted = plan.accepts(waiver)
         let override = isAccepted ? "you have overridden this with" : "to override this, pass"
-        let remedy = [finding.remedy, "\(override) --accept fencing"].compactMap(\.self).joined(separator: "; ")
+        let remedy = [finding.remedy, "\(override) \(waiver.option)"].compactMap(\.self).joined(separator: "; ")
         return Finding(
             isAccepted ? .warning : .critical,
             about: finding.subject,

@@ -37,11 +37,11 @@ package final class Planner {
         package var order: [String] = []
         package var failsBack = false
         package var expendable: [String] = []
-        package var accepted: [Check] = []
+        package var accepted: Waivers = []
         package var queryTimeout: UInt16?
         package var startTimeout: UInt16?
         package var ports = PortCorrections()
-        package var migration = MigrationRequest()
+        package var cman = CmanRequest()
 
         package init() {}
 
@@ -114,11 +114,11 @@ package final class Planner {
     /// Writes plan.json unless a check fails. Throws if the first node cannot be asked.
     package func run() throws -> Result {
         progress("asking \(request.ssh)")
-        if request.method?.leavesCman == true { return try planMigration() }
+        if request.method?.leavesCman == true { return try planCman() }
         let answer = site.ask(.observe(paths: [], links: false), on: [request.ssh], for: \.asReport)[0].result
-        if case .failure(let obstacle) = answer, obstacle.isOf(.cman) { return try planMigration() }
+        if case .failure(let obstacle) = answer, obstacle.isOf(.cman) { return try planCman() }
         let first = try answer.mapError(PlanningFailure.init).get().observed
-        if request.migration != MigrationRequest() {
+        if request.cman != CmanRequest() {
             fail("options", "\(request.ssh) does not run cman", remedy: "omit the options for a cman cluster")
         }
         guard first.corosync.value != nil else {

@@ -31,7 +31,7 @@ package final class Workstation: UpgradeSite {
     private var sessions: [String: SSHSession] = [:]
     private var shells: [String: SSHSession] = [:]
     private let portWatcher = PortWatcher()
-    private var migration: Migration?
+    private var cman: CmanPlan?
     private var answerLifetime = UpgradePlan.usualAnswerLifetime
     private var clusterConf: PlannedClusterConf?
 
@@ -60,10 +60,10 @@ package final class Workstation: UpgradeSite {
     /// `plan` builds its plan while it uses this.
     func learn(_ plan: UpgradePlan) {
         for node in plan.nodes { nodes[node.name] = node }
-        migration = plan.migration
+        cman = plan.cman
         answerLifetime = plan.answerLifetime
         // `PlanDirectory.plan` has verified the file.
-        clusterConf = plan.migration.flatMap {
+        clusterConf = plan.cman.flatMap {
             try? PlannedClusterConf(directory.content(of: $0.clusterConf), nodes: plan.nodes)
         }
         hooks = Set(Hooks.expected(by: plan))
@@ -84,7 +84,7 @@ package final class Workstation: UpgradeSite {
     package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
         let names = Array(Set(names))
         // A lost node must not delay the retreat. In a move from cman, an old sshd may be too slow for this.
-        let isUrgent = if case .query = request { silenceListener != nil && migration == nil } else { false }
+        let isUrgent = if case .query = request { silenceListener != nil && cman == nil } else { false }
         let peers = sessions
         for peer in peers.values { peer.isReportedLost.withLock { $0 = false } }
         let jobs = names.map { name -> @Sendable () -> AgentProtocol.Response in
@@ -166,7 +166,7 @@ package final class Workstation: UpgradeSite {
             owner: owner,
             clusterConf: clusterConf
         )
-        agent.generation = migration?.generation
+        agent.generation = cman?.generation
         return agent
     }
 
@@ -189,7 +189,7 @@ package final class Workstation: UpgradeSite {
 
     /// Beside the bridge, a node has its old address until the driver swaps it.
     private func addresses(of name: String) -> [String] {
-        let own = migration?.nodes[name]
+        let own = cman?.nodes[name]
         return (nodes[name]?.addresses ?? []) + [own?.newAddress?.host, own?.oldAddress?.host].compactMap(\.self)
     }
 

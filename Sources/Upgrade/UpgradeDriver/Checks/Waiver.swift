@@ -1,0 +1,130 @@
+import Reporting
+
+/// A value of `--accept`: `CHECK:FINDING` for one finding, or `CHECK` for all findings of a check.
+package struct Waiver: Codable, Sendable, Hashable {
+    package let check: Check
+    package let finding: String?
+
+    package init(_ check: Check, of finding: String? = nil) {
+        self.check = check
+        self.finding = finding
+    }
+
+    /// For a finding that only its words identify. Digits in parentheses are left out, because a tool's message there
+    /// may have the time or a process id.
+    package init(_ check: Check, saying text: String, on node: String? = nil) {
+        // FNV-1a, because Swift's own hashes differ between runs.
+        let prime: UInt32 = 16_777_619
+        var digest: UInt32 = 2_166_136_261
+        var depth = 0
+        for character in text {
+            if character == "(" { depth += 1 }
+            if character == ")" { depth -= 1 }
+            if depth > 0, character.isNumber { continue }
+            for byte in character.utf8 { digest = (digest ^ UInt32(byte)) &* prime }
+        }
+        self.init(check, of: String(digest, radix: 16) + (node.map { "@\($0)" } ?? ""))
+    }
+
+    /// Nil unless `text` names a check that may be waived. An empty finding must not stand for all.
+    package init?(parsing text: String) {
+        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        guard let check = Check.named(parts[0]), check.risk != nil, parts.last != "" else { return nil }
+        self.init(check, of: parts.dropFirst().first.map(String.init))
+    }
+
+    package init(from decoder: any Decoder) throws {
+        let text = try String(from: decoder)
+        guard let waiver = Waiver(parsing: text) else {
+            throw DecodingError.dataCorrupted(
+                .init(codingPath: decoder.codingPath, debugDescription: "\(text) cannot be waived")
+            )
+        }
+        self = waiver
+    }
+
+    package func encode(to encoder: any Encoder) throws { try text.encode(to: encoder) }
+
+    package var text: String { check.name + (finding.map { ":\($0)" } ?? "") }
+    package var option: String { "--accept \(Shell.word(text))" }
+    /// Such a waiver cannot be given in advance, and is used up at once.
+    package var speaksOfPast: Bool { [.fsck, .lostNode].contains(check) }
+}
+
+/// All that the administrator has accepted.
+package struct Waivers: Codable, Sendable, ExpressibleByArrayLiteral {
+    package var all: [Waiver]
+
+    package init(_ all: [Waiver]) { self.all = all }
+    package init(whole checks: [Check]) { all = checks.map { Waiver($0) } }
+    package init(arrayLiteral checks: Check...) { self.init(whole: checks) }
+    package init(from decoder: any Decoder) throws { all = try [Waiver](from: decoder) }
+    package func encode(to encoder: any Encoder) throws { try all.encode(to: encoder) }
+
+    /// Whether all findings of `check` are waived.
+    package func contains(_ check: Check) -> Bool { all.contains(Waiver(check)) }
+    package func covers(_ waiver: Waiver) -> Bool { contains(waiver.check) || all.contains(waiver) }
+
+    func covers(_ obstacle: Obstacle) -> Bool {
+        obstacle.check.map(contains) == true || obstacle.waiver.map(all.contains) == true
+    }
+
+    /// Whether nothing that `check` could find would count.
+    func skips(_ check: Check) -> Bool { contains(check) && check.parts.allSatisfy(contains) }
+
+    /// Removes the waivers of `check`, and returns them.
+    mutating func take(_ check: Check) -> Waivers {
+        defer { all.removeAll { $0.check == check } }
+        return Waivers(all.filter { $0.check == check })
+    }
+}
+
+/// A waiver in the journal and in the report.
+struct WaiverRecord: Codable, Sendable {
+    var time: Double
+    var waiver: Waiver
+    /// What it has let through a gate; nil in the record of the run that was given it.
+    var finding: String?
+}
+
+extension Obstacle {
+    /// Advises the waiver of this finding alone, so its node must be set. A check that offers one has to go on looking
+    /// after it, or the waiver would hide further findings.
+    func offering(_ check: Check, of finding: String? = nil, _ lead: String = "; to override this, pass") -> Obstacle {
+        let waiver = finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, on: node)
+        var obstacle = found(by: check)
+        obstacle.waiver = waiver
+        obstacle.text += "\(lead) \(waiver.option)"
+        return obstacle
+    }
+
+    func found(by check: Check) -> Obstacle {
+        var obstacle = self
+        obstacle.check = check
+        return obstacle
+    }
+}
+
+extension Driver {
+    /// Journals the waivers that were `given`, and the `findings` that they have let through, each once.
+    func recordWaivers(_ given: [Waiver] = [], of findings: [Obstacle] = []) throws {
+        var records = given.map { WaiverRecord(time: site.now, waiver: $0) }
+        for obstacle in findings {
+            let waiver = options.accepted.all.first { Waivers([$0]).covers(obstacle) }
+            if let waiver { records.append(WaiverRecord(time: site.now, waiver: waiver, finding: obstacle.sentence)) }
+        }
+        records.removeAll { new in progress.waivers.contains { $0.waiver == new.waiver && $0.finding == new.finding } }
+        guard !records.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+        entry.waivers = records
+        try remember(entry)
+    }
+
+    var notesOnWaivers: [String] {
+        let used = Set(progress.waivers.filter { $0.finding != nil }.map(\.waiver))
+        return progress.waivers.filter { $0.finding != nil || !used.contains($0.waiver) }.map { record in
+            let detail = record.finding.map { "\($0)." } ?? "The risk: \(record.waiver.check.risk ?? "")"
+            return "Accepted at \(site.clock(record.time)): \(record.waiver.text). \(detail)"
+        }
+    }
+}

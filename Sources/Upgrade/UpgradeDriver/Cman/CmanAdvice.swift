@@ -1,0 +1,111 @@
+import Reporting
+
+extension CmanMethod: MethodAdvice {
+    var nextTask: String {
+        services(ofStage: state.nextHandover).map { "the handover of \($0)" } ?? state.nextNode?.name ?? "the end"
+    }
+
+    func services(ofStage stage: Int?) -> String? {
+        guard let stage, cman.handovers.indices.contains(stage) else { return nil }
+        return cman.handovers[stage].names
+    }
+
+    var warningOfNextRun: String? {
+        let state = state
+        let later = cman.handovers.indices.filter { !state.journal.released.contains($0) }
+        guard !later.isEmpty else { return nil }
+        let storage = later.contains { state.storage(of: $0).hasLocks } ? ["the clustered storage"] : []
+        return
+            "Unless you limit it, "
+            + "that run hands over \(Phrase.shortList(state.services(of: later).map(\.name) + storage))."
+    }
+
+    func trial(of first: String, before next: UpgradePlan.Node) -> (advice: String, notes: [String])? {
+        let advice =
+            "Check \(first) and its CIB. Do not start a service there yourself, and do not mount its storage.\n"
+        var tasks = (cman.uncheckedTasks ?? []).map { "Not checked: \($0)." }
+        if cman.lockHandover.map({ state.storage(of: $0).lockTables == nil }) == true {
+            tasks.append(
+                "This plan of an earlier release keeps the cluster's name, so no lock table protects GFS2. "
+                    + "To gain that, roll back and plan again."
+            )
+        }
+        // What the first new system lacks, the others will lack too.
+        let sides = sides(of: driver.surveyCluster())
+        let fencing = GateEvaluation(GateDefinition(.handover, []), on: sides.cluster, site: site, options: options)
+        var obstacles = fencing.obstacles(to: cman.checksFencing == true ? [.newSideFences] : [])
+        driver.fencingProofs = fencing.fencingProofs
+        obstacles += cman.handovers.indices.flatMap {
+            HandoverChecks(of: $0, on: sides, site: site, accepted: options.accepted).invalidOnNewNodes()
+        }.filter { !options.accepted.covers($0) }
+        return (advice, tasks + obstacles.map { "This will stop a handover. \($0.sentence)." })
+    }
+
+    // MARK: The point of no return
+
+    func needsConsent(toStop node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool {
+        node == plan.nodes.last && !state.isPastPointOfNoReturn
+    }
+
+    func pointOfNoReturn(at node: UpgradePlan.Node, on snapshot: ClusterSnapshot) -> DriverOutcome {
+        let later = cman.handovers.filter { $0.position == plan.nodes.count }.map(\.names)
+        let exception = later.isEmpty ? "" : " but \(Phrase.list(later))"
+        guard plan.nodes.count > 1 else {
+            let summary = "\(node.name) is the only node, so its stop ends the rollback, and stops every service."
+            let remedy = "Back it up, then run \(DriverOutcome.commandOfConsent)."
+            return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
+        }
+        let summary =
+            "Pacemaker has all services\(exception). "
+            + "\(node.name) is the last node with cman, so its stop ends the rollback."
+        let remedy = "Test every service, then run \(DriverOutcome.commandOfConsent)."
+        return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
+    }
+
+    func circumstance(in snapshot: ClusterSnapshot?) -> String? { nil }
+
+    // MARK: Failures
+
+    func adviceForLostNode(among obstacles: [Obstacle], on snapshot: ClusterSnapshot?) -> String? {
+        let state = state
+        let silent = (state.isPastPointOfNoReturn ? [] : state.oldNodes + state.newNodes).filter { node in
+            obstacles.contains { $0.isOf(.unreachable) && $0.node == node.name }
+        }
+        let lines = silent.map { node in
+            let name = Shell.word(node.name)
+            let canFence = state.newNodes.contains { !silent.contains($0) }
+            return "If \(node.name) is lost, \(canFence ? "run `ringbridge upgrade apply --fence \(name)`, or " : "")"
+                + "switch it off and run `ringbridge upgrade apply --confirm-fenced \(name)`. Keep it off."
+        }
+        return lines.isEmpty ? nil : lines.joined(separator: "\n")
+    }
+
+    /// A rollback begins only if the old side is whole.
+    func mayRollBack(_ node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool {
+        !state.isPastPointOfNoReturn && snapshot.map { sides(of: $0).membership(of: state.oldNodes).isEmpty } != false
+    }
+
+    /// A handover fails with no node away.
+    var undoesFailures: Bool { false }
+
+    var oldStack: String { "cman or rgmanager, not even at boot" }
+
+    func addressChange(of node: UpgradePlan.Node) -> String? { cman[node].swap }
+
+    // MARK: The end of a run
+
+    func addNotes(to outcome: inout DriverOutcome) {
+        if !outcome.interruptions.isEmpty { outcome.notes.append("Clients need their own time to reconnect.") }
+        guard outcome.outcome == .upgraded, !cman.services.isEmpty else { return }
+        outcome.notes.append("Not checked: a failover. Move each service to each node that has not run it yet.")
+    }
+
+    var requestToFinish: String? { "Run `ringbridge upgrade finish` to remove what the upgrade has installed." }
+
+    var remainingTasks: [String] {
+        guard plan.method == .bridge else { return [] }
+        let names = "Point the node names at the new addresses in DNS or /etc/hosts."
+        guard cman.finalRing == nil else { return [names] }
+        return [names, "Only the bridge needed `knet_mtu: 1280`: remove it from corosync.conf on each node."]
+    }
+}

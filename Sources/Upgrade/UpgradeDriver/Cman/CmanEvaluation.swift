@@ -1,0 +1,76 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// What the checks look at while the cluster has two sides.
+extension GateEvaluation {
+    var sides: CmanSnapshot {
+        get throws(Obstacle) {
+            guard let sides = snapshot.cman else { throw misplacedCheck }
+            return sides
+        }
+    }
+
+    var oldSide: [UpgradePlan.Node] { get throws { try sides.state.oldNodes + (gate.isForRollback ? returned : []) } }
+    var newSide: [UpgradePlan.Node] { get throws { try sides.state.newNodes + (gate.isForRollback ? [] : returned) } }
+
+    /// Those that the gate names, or else the old side.
+    var members: [UpgradePlan.Node] {
+        get throws { if case .members(let nodes) = gate.subject { nodes } else { try oldSide } }
+    }
+
+    /// The gate's handover, or else all that have storage.
+    var handovers: [Int] {
+        get throws {
+            if case .stage(let index) = gate.subject { [index] } else { try sides.state.handoversWithStorage }
+        }
+    }
+
+    var handover: HandoverChecks {
+        get throws { try HandoverChecks(of: stageIndex, on: sides, site: site, accepted: options.accepted) }
+    }
+
+    var sharedStorage: StorageChecks { get throws { try StorageChecks(snapshot: sides, site: site) } }
+    var devices: DeviceChecks { get throws { try DeviceChecks(snapshot: sides, site: site) } }
+
+    /// At the last gate of its visit, a node belongs to a side again.
+    private var returned: [UpgradePlan.Node] { gate.name == .next ? [gate.node].compactMap(\.self) : [] }
+
+    func oldSideFaults() throws -> [Obstacle] {
+        let faults = try sides.cmanHealth(of: oldSide)
+        // A gate asks its probes only after the other checks, and a double mount must be recorded while it lasts.
+        let hasLocks = try oldSide.contains { snapshot.survey.cman[$0.name]?.lockUsers.isEmpty == false }
+        guard hasLocks, try !sides.state.mayOldSideLock else { return faults }
+        return try faults + devices.intrusions()
+    }
+
+    func sideFaults() throws -> [Obstacle] {
+        try sides.pacemakerHealth(of: newSide) + sides.doubleOwners()
+            + sides.bridgeHealth(between: oldSide, and: newSide)
+    }
+
+    func outagesOnEitherSide() throws -> [Obstacle] {
+        let rescued = gate.name == .handover ? try sides.state.servicesAwaitingRescue.map(\.name) : []
+        return try sides.outages(expendable: options.expendable + rescued)
+    }
+
+    /// A node that joins can get a service as soon as its Pacemaker runs, so it is asked with a peer's CIB.
+    func fenceFaultsOfNewSide() throws -> [Obstacle] {
+        let running = try (oldSide + newSide).map(\.name)
+        guard gate.name == .corosync else { return try fenceFaults(on: newSide.map(\.name), against: running) }
+        guard let peer = try newSide.last else { return [] }
+        let cib = try site.ask(.readCIB, on: peer.name, for: \.asText)
+        return try fenceFaults(on: [node.name], against: running + [node.name], cib: cib)
+    }
+
+    func missingConsent() throws -> [Obstacle] {
+        guard !options.passesPointOfNoReturn, try !sides.state.isPastPointOfNoReturn else { return [] }
+        let text = "is the last node with cman: pass --past-point-of-no-return"
+        return [Obstacle(.pointOfNoReturn, node: try node.name, text).final]
+    }
+
+    func replicaLag() throws -> [Obstacle] {
+        let state = try sides.state
+        return try sharedStorage.lag(of: handovers.flatMap { state.storage(of: $0).replicas }, on: oldSide + newSide)
+    }
+}

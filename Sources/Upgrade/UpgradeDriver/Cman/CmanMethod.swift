@@ -1,0 +1,193 @@
+import CmanTools
+import Reporting
+
+/// The methods `bridge` and `cutover`, which move the nodes and services from cman and rgmanager to Pacemaker.
+final class CmanMethod: MethodProcedure {
+    unowned let driver: Driver
+    let cman: CmanPlan
+    var history: ServiceHistory
+    /// Otherwise a return to rgmanager ends the run, because it follows a failure.
+    private var isRollingBack = false
+
+    init(_ driver: Driver, _ cman: CmanPlan) {
+        self.driver = driver
+        self.cman = cman
+        history = driver.site.load()
+    }
+
+    var plan: UpgradePlan { driver.plan }
+    var progress: UpgradeProgress { driver.progress }
+    var site: any UpgradeSite { driver.site }
+    var options: Driver.Options { driver.options }
+    var state: CmanState { CmanState(plan: plan, cman: cman, progress: progress) }
+
+    func sides(of snapshot: ClusterSnapshot) -> CmanSnapshot { CmanSnapshot(snapshot, cman) }
+
+    func claim(takesOver: Bool) -> NodeChange { .shell(.claim(takesOver: takesOver)) }
+
+    /// A node that has rebooted during an interrupted publication cannot rejoin, and every gate would wait for it.
+    func recover() throws {
+        try confirmRepairs()
+        try updateFencedNodes()
+        guard progress.hasStarted(.publish), !state.oldNodes.isEmpty,
+            let repair = Republication(sides(of: driver.surveyCluster()))
+        else { return }
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+        entry.configVersion = repair.latestVersion
+        try driver.record(entry)
+        try driver.run([repair.step(in: state)])
+    }
+
+    private func confirmRepairs() throws {
+        var mounts: DoubleMounts = site.load()
+        let accepted = driver.options.accepted.take(.fsck)
+        let repaired = mounts.times.keys.sorted().filter { accepted.covers(Waiver(.fsck, saying: $0)) }
+        guard !repaired.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .confirmRepair, state: .done)
+        entry.warnings = repaired.map { "Both sides had \($0) mounted, and you have confirmed its check." }
+        try driver.record(entry, entry.step.title)
+        for subject in repaired { mounts.times[subject] = nil }
+        try site.store(mounts)
+    }
+
+    func resume() throws {
+        guard let name = progress.cman.fencedNodes.intersection(progress.upgraded).min() else { return }
+        let remedy = "Run `ringbridge upgrade rollback` to return the services to rgmanager, or start \(name) again."
+        throw DriverOutcome.held(.alone, "The upgraded node \(name) is fenced.", node: name, remedy: remedy)
+    }
+
+    // MARK: Phases
+
+    var nextPhase: Phase? { state.nextPhase }
+    /// Nothing may delay a handover that has begun, because its services may be down.
+    var nodeAfterHold: UpgradePlan.Node? { state.journal.handover == nil ? state.nextNode : nil }
+
+    func run(_ phase: Phase) throws {
+        switch phase {
+        case .handover(let index):
+            do { try runSteps(of: phase) } catch let failure as DriverOutcome
+                where failure.hasFailedTrial || hasFailedOnStorage(failure)
+            {
+                throw state.oldNodes.isEmpty ? failure : try handBack(index, after: failure)
+            }
+        case .handBack(let index) where !isRollingBack && !options.cancelsRollback:
+            throw try handBack(index, after: DriverOutcome(.failed, "An earlier handover was being undone."))
+        default: try runSteps(of: phase)
+        }
+    }
+
+    func perform(_ action: Action, of step: Step, observed: () -> ClusterSnapshot) throws {
+        switch action {
+        case .convertData:
+            guard let sides = observed().cman, let index = step.stage else { return }
+            let handover = HandoverChecks(of: index, on: sides, site: site, accepted: options.accepted)
+            let run = HookRun(name: progress.cman.conversionRun, services: handover.services.map(\.name))
+            try driver.call(.convertData, for: driver.require { try handover.storageNode() }, run: run, in: step)
+        case .measureStorage:
+            guard let sides = observed().cman, let index = step.stage else { return }
+            var entry = DeviceChecks(snapshot: sides, site: site).measurement(of: index)
+            entry.changesMySQL = HandoverChecks(of: index, on: sides, site: site, accepted: []).changesMySQL
+            try driver.remember(entry)
+        default: preconditionFailure("\(plan.method) has no action \(action)")
+        }
+    }
+
+    func remainingSteps(on snapshot: ClusterSnapshot, isExact: Bool) -> [Step] {
+        sides(of: snapshot).projection(hooks: site.hooks)
+    }
+
+    private func runSteps(of phase: Phase) throws {
+        if case .handBack = phase, site.state(ofRun: state.journal.conversionRun) == .running {
+            let text = "the hook \(Hook.convertData.rawValue) is still running, and needs the storage: wait for it"
+            throw driver.failure(at: nil, nil, [Obstacle(.hookRunning, text)])
+        }
+        func steps() -> [Step] { state.steps(of: phase, hooks: site.hooks) }
+        for id in steps().map(\.id) { try driver.run(steps().filter { $0.id == id }) }
+    }
+
+    private func handBack(_ index: Int, after failure: DriverOutcome) throws -> DriverOutcome {
+        let failedStep = driver.currentStep
+        do { try runSteps(of: .handBack(index)) } catch var second as DriverOutcome {
+            second.seen = (failure.seen + second.seen).distinct
+            return second
+        }
+        driver.currentStep = failedStep
+        var outcome = failure
+        let handover = cman.handovers[index]
+        let stranded = handover.services.filter { !state.hasOldNode($0) }.map(\.name)
+        let owner =
+            stranded.isEmpty
+            ? "rgmanager has \(handover.names) again" : "No old node may run \(Phrase.shortList(stranded))"
+        outcome.remedy = "\(owner). Fix the cause, then run `ringbridge upgrade apply`."
+        return outcome
+    }
+
+    /// The services are down by then, and a busy mount may last.
+    private func hasFailedOnStorage(_ failure: DriverOutcome) -> Bool {
+        [.connectReplicas, .releaseStorage, .changeLockTables, .shareVolumes].contains(driver.currentStep?.step)
+            && failure.seen.contains { $0.isOf(.stepFailed) }
+    }
+
+    // MARK: The end
+
+    /// The last gate of the last node has seen every service.
+    func verify() {}
+
+    var finishingSteps: [UpgradeStep] { [.retire, .write, .restore] }
+
+    var mayFinish: Bool { nextPhase == nil }
+
+    func prepareConclusion(restarts: Bool) {}
+
+    // MARK: The rollback
+
+    func refusal(ofRollback name: String?) -> DriverOutcome? {
+        guard !state.isPastPointOfNoReturn else {
+            var outcome = DriverOutcome(.failed, "The point of no return has passed: no node runs cman any more.")
+            outcome.gate = .pointOfNoReturn
+            return outcome
+        }
+        guard let name, progress.upgraded.contains(name), let latest = state.visited ?? state.upgradedNodes.last,
+            latest.name != name
+        else { return nil }
+        return DriverOutcome(.unusable, "\(latest.name) was upgraded after \(name).", remedy: "Roll it back first.")
+    }
+
+    func beginRollback(of name: String?) throws {
+        isRollingBack = true
+        try driver.visitToRollBack(for: name)
+    }
+
+    func rollbackPhase(of name: String?) throws -> Phase? {
+        if let name, state.visited?.name != name, !progress.upgraded.contains(name) { return nil }
+        let lost = state.journal.fencedNodes.subtracting(progress.changedSystems)
+        guard lost.isEmpty else {
+            let summary = "A rollback needs \(Phrase.list(lost.sorted()))."
+            throw DriverOutcome(.failed, summary, remedy: Self.returnOfFencedNode)
+        }
+        return state.rollbackPhase
+    }
+
+    /// Each phase of the rollback ends with a gate.
+    func verifyRollback() {}
+
+    /// From `add-node` on, cman may expect the node.
+    func canCancel(_ visit: Visit) -> Bool { !visit.hasStarted(.addNode) }
+
+    func hasKeptSystem(since visit: Visit) throws -> Bool {
+        // The upgrade then goes on with the gate that examines the system.
+        guard state.journal.stagedNodes.contains(visit.node) else { return true }
+        let report = try driver.require { try site.ask(.observeCman, on: visit.node, for: \.asCman) }
+        return report.hasSystemd && !report.hasCmanTool
+    }
+
+    func returnToService() throws {
+        guard let node = state.visited else { return }
+        try driver.run(state.visit(node, .upgrade, hooks: site.hooks).cancellation)
+    }
+}
+
+extension DriverOutcome {
+    /// Whether the services of a handover have to return to rgmanager.
+    fileprivate var hasFailedTrial: Bool { gate == .trial || seen.contains { $0.isOf(.hookFailed) } }
+}

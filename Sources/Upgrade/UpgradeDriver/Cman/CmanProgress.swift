@@ -1,0 +1,116 @@
+import CmanTools
+
+/// What the journal says about a move from cman, beyond the visits.
+struct CmanProgress: Sendable {
+    /// A handover that is under way, in either direction.
+    struct Handover: Sendable {
+        /// Its index in the plan.
+        var index: Int
+        var started: Set<UpgradeStep> = []
+        var done: Set<UpgradeStep> = []
+
+        var isReturning: Bool { started.contains(.handBack) }
+    }
+
+    /// Each attempt of these gives cluster.conf a new version, because cman refuses one that it already has.
+    private static let publishingSteps: Set<UpgradeStep> = [
+        .publish, .republish, .removeNode, .addNode, .removeService, .restoreService, .restore,
+    ]
+
+    private(set) var handover: Handover?
+    /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
+    private(set) var removed: Set<Int> = []
+    private(set) var released: Set<Int> = []
+    /// The handovers whose services may have written to data that the hook `convert-data` has converted.
+    private(set) var converted: Set<Int> = []
+    /// The handovers that began with another server of MySQL on the new side.
+    private(set) var changingMySQL: Set<Int> = []
+    /// By service, as a handover has measured them.
+    private(set) var fileSystems: [String: [ServiceFacts.FileSystem]] = [:]
+    /// How many handovers have begun.
+    private var attempts = 0
+    /// By handover, the services that were enabled when it began.
+    private(set) var enabled: [Int: [String]] = [:]
+    /// The nodes whose cman may have stopped, and those that may have a corosync.conf.
+    private(set) var stoppedNodes: Set<String> = []
+    private(set) var stagedNodes: Set<String> = []
+    private(set) var removedNodes: Set<String> = []
+    private(set) var joiningNode: String?
+    /// The nodes that the administrator has switched off.
+    private(set) var fencedNodes: Set<String> = []
+    /// The publication that has begun, and not ended.
+    private var openPublication: UpgradeStep?
+    private var observedVersion: Int?
+    private var laterVersions = 0
+
+    /// Whether clients wait while only the old nodes have work to do.
+    var isInPause: Bool {
+        guard let handover, !handover.isReturning else { return false }
+        return handover.done.contains(.disableService) && !released.contains(handover.index)
+    }
+
+    /// The handover whose services have left some copies of cluster.conf, but perhaps not all.
+    var unfinishedRemoval: Int? {
+        handover.flatMap { $0.done.contains(.removeService) || released.contains($0.index) ? nil : $0.index }
+    }
+
+    /// Names the run of the hook `convert-data` in the present handover.
+    var conversionRun: String { "handover-\(attempts)-\(Hook.convertData.rawValue)" }
+
+    var isPublishing: Bool { openPublication != nil }
+    var isRepublishing: Bool { openPublication == .republish }
+
+    /// The latest `config_version` that any node may have.
+    func version(after original: Int) -> Int { (observedVersion ?? original) + laterVersions }
+
+    mutating func add(_ entry: JournalEntry) {
+        if let version = entry.configVersion {
+            observedVersion = version
+            laterVersions = 0
+        }
+        if Self.publishingSteps.contains(entry.step) {
+            if entry.state == .started { laterVersions += 1 }
+            openPublication = entry.state == .started ? entry.step : nil
+        }
+        if let node = entry.node { add(entry, of: node) } else if let index = entry.stage { add(entry, to: index) }
+    }
+
+    private mutating func add(_ entry: JournalEntry, of node: String) {
+        switch entry.step {
+        case .stop: stoppedNodes.insert(node)
+        case .stage: stagedNodes.insert(node)
+        case .removeNode: removedNodes.insert(node)
+        case .addNode: if removedNodes.remove(node) != nil { joiningNode = node }
+        case .publish: joiningNode = nil
+        case .confirmFencing: fencedNodes.insert(node)
+        case .upgradeSystem, .restoreSystem, .updateFenced: if entry.state == .done { fencedNodes.remove(node) }
+        case .begin where entry.purpose == .upgrade:
+            stoppedNodes.remove(node)
+            stagedNodes.remove(node)
+        default: break
+        }
+    }
+
+    private mutating func add(_ entry: JournalEntry, to index: Int) {
+        if handover == nil, entry.step == .validate || entry.step == .handBack { handover = Handover(index: index) }
+        handover?.started.insert(entry.step)
+        if entry.state == .done { handover?.done.insert(entry.step) }
+        if let services = entry.services { enabled[index] = services }
+        fileSystems.merge(entry.fileSystems ?? [:]) { _, new in new }
+        if entry.changesMySQL == true { changingMySQL.insert(index) }
+        switch (entry.step, entry.state) {
+        case (.removeService, _): removed.insert(index)
+        case (.validate, .done): attempts += 1
+        case (.startService, _): released.insert(index)
+        case (.startApplication, _): converted.insert(index)
+        case (.restoreService, _), (.republish, _): removed.remove(index)
+        case (.monitorService, .done): handover = nil
+        case (.verifyService, .done):
+            released.remove(index)
+            converted.remove(index)
+            changingMySQL.remove(index)
+            handover = nil
+        default: break
+        }
+    }
+}

@@ -1,0 +1,240 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// The file systems that both sides have had mounted at once. `status` finds them too, but may not write the journal.
+struct DoubleMounts: PlanRecord {
+    static let fileName = "double-mounts.json"
+
+    /// By file system, when that was first seen.
+    var times: [String: Double] = [:]
+}
+
+/// Asks the kernels which side has the storage. A manager or an agent only knows about its own mount point.
+struct DeviceChecks {
+    /// How much of the storage a side must have given up.
+    enum Extent: Sendable {
+        /// What stops with the services.
+        case services
+        /// GFS2 too. While a volume group belongs to neither side, any boot activates it.
+        case mounts
+        case everything
+
+        func includes(_ use: StorageUse) -> Bool {
+            switch self {
+            case .services: use.service != nil
+            case .mounts: use.kind != .clusteredVolume
+            case .everything: true
+            }
+        }
+    }
+
+    private typealias Reports = [NodeAnswer<DeviceReport>]
+
+    let snapshot: CmanSnapshot
+    let site: any UpgradeSite
+
+    private var state: CmanState { snapshot.state }
+
+    /// Why `side` may still use the storage of a handover.
+    func remains(of index: Int, on side: ClusterSide, _ extent: Extent) -> [Obstacle] {
+        let givers = state.nodes(of: side).map(\.name)
+        // rgmanager knows nothing of a mount that has outlasted its stop, and could start the service on another node.
+        let reports = ask(about: [index], on: givers + (side == .new ? state.oldNodes.map(\.name) : []))
+        let found = reports.flatMap { answer in
+            [answer].obstacles { report in
+                let isGiver = givers.contains(answer.node)
+                let uses = state.uses(of: index, in: report).filter { use in
+                    guard isGiver else { return use.kind == .fileSystem && !isEnabledInRgmanager(use.service) }
+                    return extent.includes(use)
+                }
+                let tables = isGiver && extent == .everything ? unchangedTables(of: index, on: side, in: report) : []
+                return uses.map { Obstacle(.resource, "still \($0.text): \($0.remedy)") } + tables
+            }
+        }
+        let primaries = StorageChecks(snapshot: snapshot, site: site)
+            .primaries(of: state.storage(of: index).singlePrimaries, on: state.nodes(of: side))
+        let double = found.isEmpty ? unrepairedFileSystems : intrusions()
+        return found.map { $0.lasting(HandoverChecks.lag) } + primaries + double
+    }
+
+    /// What a side uses although the other has it. Other checks object to a silent node. The system of `excused` is
+    /// about to be replaced.
+    func intrusions(besides excused: UpgradePlan.Node? = nil) -> [Obstacle] {
+        let visit = state.progress.visit
+        let joining = visit?.purpose == .upgrade && visit?.hasDone(.stage) == true ? state.visited : nil
+        let returning = visit?.hasDone(.startCman) == true ? state.visited : nil
+        func present(_ side: ClusterSide) -> [String] {
+            let all = state.nodes(of: side) + [side == .new ? joining : returning].compactMap(\.self)
+            return all.filter { $0 != excused && snapshot.survey.failures[$0.name] == nil }.map(\.name)
+        }
+        let sides: [ClusterSide: [String]] = [.old: present(.old), .new: present(.new)]
+        let handovers = state.handoversWithStorage.filter { index in
+            owner(of: index).map { sides[$0.other]?.isEmpty == false } ?? true
+        }
+        let reports = ask(about: handovers, on: present(.old) + present(.new))
+        let found = handovers.flatMap { intrusions(into: $0, of: sides, reports) }
+        return reports.obstacles { _ in [] } + found + unrepairedFileSystems
+    }
+
+    /// Shows before anything stops that the probe sees each file system where it is mounted, and nowhere else.
+    func blindSpots(of handovers: [Int]) -> [Obstacle] {
+        var measured = state
+        for index in handovers { measured.progress.add(measurement(of: index)) }
+        let enabled = state.enabledServices
+        let owners = snapshot.owners
+        let services = state.services(of: handovers).filter { enabled.contains($0.name) || owners[$0.name] != nil }
+        var faults = services.flatMap { service in
+            measured.unidentifiedMounts(of: service).map {
+                Self.blindSpot("no UUID is known for \($0) of \(service.name)", at: $0)
+            }
+        }
+        let idle = handovers.filter { owner(of: $0) == .old }
+        let reports = ask(measured.deviceQuery(for: idle), on: (state.oldNodes + state.newNodes).map(\.name))
+        for answer in reports {
+            faults += [answer].obstacles { report in
+                let local = services.filter { owners[$0.name] == answer.node }
+                let unseen = local.flatMap(measured.fileSystems).filter { own in
+                    own.identity != nil && !report.fileSystems.contains { $0.isBusy && $0.name == own.identity }
+                }
+                let uses = idle.flatMap { measured.uses(of: $0, in: report) }.filter { $0.service != nil }
+                let expected = uses.filter { use in local.contains { $0.name == use.service } }.map(\.device)
+                return unseen.map {
+                    Self.blindSpot("its kernel does not show \($0.device) as in use by \($0.mount)", at: $0.mount)
+                }
+                    + uses.filter { !expected.contains($0.device) }.map {
+                        Obstacle(.resource, "\($0.text) without its service: \($0.remedy)").lasting(HandoverChecks.lag)
+                            .found(by: .oneOwner)
+                    }
+            }
+        }
+        return faults.contains(where: \.isMissingAnswer)
+            ? faults : faults + idle.flatMap { unreachableTables(of: $0, reports) }
+    }
+
+    /// The file systems of the running services, which may have changed or been stopped at `plan`.
+    func measurement(of index: Int) -> JournalEntry {
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+        entry.stage = index
+        var measured: [String: [ServiceFacts.FileSystem]] = [:]
+        let checks = SystemChecks(snapshot: snapshot, site: site, accepted: [])
+        for service in state.services(of: [index]) {
+            guard let owner = snapshot.owners[service.name], let facts = try? checks.facts(of: service, on: owner)
+            else { continue }
+            var mounts: Set<String> = []
+            let bestFirst =
+                facts.fileSystems.filter { $0.uuid != nil } + state.fileSystems(of: service) + facts.fileSystems
+            measured[service.name] = bestFirst.filter { mounts.insert($0.mount).inserted }
+        }
+        entry.fileSystems = measured
+        return entry
+    }
+
+    // MARK: Two owners
+
+    /// Nil from the stop of the services until the end of their handover, whose own gates decide.
+    private func owner(of index: Int) -> ClusterSide? {
+        if let current = state.journal.handover, current.index == index,
+            !current.started.isDisjoint(with: [.disableService, .handBack])
+        {
+            return current.started.contains(.startService) && !current.isReturning ? .new : nil
+        }
+        return state.journal.released.contains(index) ? .new : .old
+    }
+
+    private func isEnabledInRgmanager(_ service: String?) -> Bool {
+        service.map { snapshot.holds(.isEnabled($0)) } == true
+    }
+
+    private func intrusions(into index: Int, of sides: [ClusterSide: [String]], _ reports: Reports) -> [Obstacle] {
+        func uses(on side: ClusterSide) -> [(node: String, use: StorageUse)] {
+            reports.filter { sides[side, default: []].contains($0.node) }.flatMap { answer in
+                state.uses(of: index, in: (try? answer.result.get()) ?? DeviceReport()).map { (answer.node, $0) }
+            }
+        }
+        func mounts(on side: ClusterSide) -> Set<String> {
+            Set(uses(on: side).map(\.use).filter(\.isMount).map(\.subject))
+        }
+        let double = mounts(on: .old).intersection(mounts(on: .new))
+        let owner = owner(of: index)
+        let intruder = owner?.other ?? (state.journal.handover?.isReturning == true ? .new : .old)
+        let wrong = uses(on: intruder).filter { owner != nil || double.contains($0.use.subject) }.map { node, use in
+            Obstacle(.twoOwners, node: node, "\(use.text), although the other side has it: \(use.remedy)").final
+        }
+        let roles = StorageChecks(snapshot: snapshot, site: site).secondPrimaries(
+            of: state.storage(of: index).replicas,
+            on: sides[intruder, default: []],
+            onlyBeside: owner == nil ? sides[intruder.other] : nil
+        )
+        return wrong + roles + record(double)
+    }
+
+    private func record(_ double: Set<String>) -> [Obstacle] {
+        var record: DoubleMounts = site.load()
+        guard !double.isSubset(of: record.times.keys) else { return [] }
+        for subject in double where record.times[subject] == nil { record.times[subject] = site.now }
+        do { try site.store(record) } catch {
+            return [Obstacle(.twoOwners, "the double mount cannot be recorded (\(error)): run fsck anyway").final]
+        }
+        return []
+    }
+
+    private var unrepairedFileSystems: [Obstacle] {
+        (site.load() as DoubleMounts).times.sorted { $0.key < $1.key }.map { subject, time in
+            let text =
+                "\(subject) was mounted on both sides at \(site.clock(time)), and may be damaged: stop its users, "
+                + "unmount it on every node, run fsck on it, start them again, and pass "
+                + Waiver(.fsck, saying: subject).option
+            return Obstacle(.twoOwners, text).final
+        }
+    }
+
+    // MARK: Lock tables
+
+    /// The other side may have written to a copy of the disk.
+    private func unchangedTables(of index: Int, on side: ClusterSide, in report: DeviceReport) -> [Obstacle] {
+        let seen = Set(report.gfs2.map(\.name))
+        return (state.storage(of: index).lockTables ?? []).compactMap { table in
+            let own = side == .old ? table.old : table.new
+            guard seen.intersection([table.old, table.new]) == [own] else { return nil }
+            return Obstacle(.resource, "still finds the lock table \(own): check that both sides have the same disk")
+        }
+    }
+
+    /// Each side must be able to write them. It can read neither clustered volumes nor DRBD before it has them.
+    private func unreachableTables(of index: Int, _ reports: Reports) -> [Obstacle] {
+        let storage = state.storage(of: index)
+        guard let tables = storage.lockTables, !tables.isEmpty else { return [] }
+        let early = state.plan.order.prefix(state.cman.handovers[index].position)
+        let sides = [true, false].map { isNew in reports.filter { early.contains($0.node) == isNew } }
+        let plain = tables.filter { $0.volume == nil && !$0.device.hasPrefix("/dev/drbd") }
+        let missing = plain.flatMap { table in
+            let blind = sides.filter { side in
+                !side.isEmpty && !side.contains { (try? $0.result.get())?.gfs2.map(\.name).contains(table.old) == true }
+            }
+            let text = "has no disk with the lock table \(table.old): connect or activate it"
+            return blind.map { Obstacle(.resource, node: $0[0].node, text).lasting(HandoverChecks.lag) }
+        }
+        return (missing + StorageChecks(snapshot: snapshot, site: site).missingTableTools()).map {
+            $0.found(by: .lockTables)
+        }
+    }
+
+    // MARK: Helpers
+
+    private static func blindSpot(_ cause: String, at mount: String) -> Obstacle {
+        Obstacle(.resource, cause).lasting(HandoverChecks.lag).offering(
+            .devicesKnown,
+            of: mount,
+            ": check yourself that only one node has it mounted, and pass"
+        )
+    }
+
+    private func ask(about handovers: [Int], on nodes: [String]) -> Reports {
+        ask(state.deviceQuery(for: handovers), on: nodes)
+    }
+
+    private func ask(_ query: DeviceQuery, on nodes: [String]) -> Reports {
+        query.isEmpty ? [] : site.ask(.readDevices(query), on: nodes, for: \.asDevices)
+    }
+}

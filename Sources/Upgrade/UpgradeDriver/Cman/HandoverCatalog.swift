@@ -1,0 +1,198 @@
+/// The checks of the services and the storage that change sides.
+extension Check {
+    static let ofHandovers: [Check] = [
+        .validation, .inactive, .tags, .data, .stoppedByRgmanager, .stopKnown, .mounted, .monitored, .convertedData,
+        .stoppedByPacemaker, .startedByRgmanager, .devicesKnown, .lockTables, .devicesReleased, .oneOwner, .fsck,
+        .storageReleased, .oldNodesPresent, .disksHidden,
+    ]
+
+    // MARK: Before the services stop
+
+    package static let validation = Check(
+        "validation",
+        requires: "the resources answer correctly on both sides",
+        remedy: "Correct the new system or the resource",
+        risk: "A service is stopped, and then fails to start on the new system.",
+        phase: .probe
+    )
+
+    package static let inactive = Check(
+        "inactive",
+        requires: "nothing of a service is active on the node, or would start there at boot",
+        remedy: "Stop and disable it on the new system",
+        risk: "Can destroy data: a service or its storage is active on two nodes.",
+        phase: .probe
+    )
+
+    static let fitToJoin = inactive.variant(parts: [.validation, .data, .firewall, .devicesKnown]) {
+        try SystemChecks(snapshot: $0.sides, site: $0.site, accepted: $0.options.accepted).harm(from: $0.node)
+    }
+
+    static let fitToTakeOver = validation.variant(parts: [
+        .stoppedByRgmanager, .stopKnown, .inactive, .data, .firewall, .devicesKnown,
+    ]) { try $0.handover.disagreements() + $0.handover.invalidOnNewNodes() }
+
+    static let placeable = takeover.variant { try $0.handover.unplaced() }
+
+    package static let tags = Check(
+        "tags",
+        requires: "each volume has the tag of the node that uses it",
+        remedy: "Add the tag again",
+        risk: "rgmanager stops the service at its next status check.",
+        phase: .probe
+    ) { try HandoverChecks(snapshot: $0.sides, site: $0.site, services: $0.sides.state.oldServices).missingTags() }
+
+    package static let data = Check(
+        "data",
+        requires: "the new system can use the data",
+        remedy: "Make the new system fit the data",
+        risk: "An application cannot read its data, or starts with an empty directory.",
+        phase: .probe
+    ) { try $0.handover.unusableData() }
+
+    // MARK: While they move
+
+    static let stoppedByRgmanager = Check(
+        "stopped-by-rgmanager",
+        requires: "no resource is active on an old node without rgmanager",
+        remedy: "Stop the resource on the old node",
+        phase: .probe
+    ) { try $0.handover.activeOnOldNodes() }
+
+    /// The checks that probe the resources report its findings.
+    package static let stopKnown = Check(
+        "stop-known",
+        requires: "each script, agent and tool says whether its resource has stopped",
+        remedy: "Repair the script or the tool",
+        risk: "Can destroy data: a resource that may still run is started on the other side."
+    )
+
+    static let mounted = Check(
+        "mounted",
+        requires: "Pacemaker has started the storage",
+        remedy: "Repair the storage on the new system",
+        phase: .dependent
+    ) { try $0.handover.unmounted() }
+
+    static let monitored = Check(
+        "monitored",
+        requires: "Pacemaker has started and monitored each resource",
+        remedy: "Repair the service on the new system",
+        phase: .dependent
+    ) { try $0.handover.unmonitored() }
+
+    static let portsOnTrial = ports.variant { try $0.snapshot.silentPorts(onTrial: $0.handover.has) }
+
+    static let servingAfterHandover = serving.variant {
+        try $0.ask(.serving, about: $0.handover.owners).map { $0.lasting(HandoverChecks.servingTime) }
+    }
+
+    // MARK: The way back
+
+    package static let convertedData = Check(
+        "converted-data",
+        requires: "no service has started on converted data, or with a newer MySQL",
+        remedy: "Repair the service under Pacemaker",
+        risk: "Gives up the writes since the conversion, or lets an old server damage upgraded data."
+    ) { try $0.handover.writesToConvertedData(in: $0.stageIndex) }
+
+    static let stoppedByPacemaker = Check(
+        "stopped-by-pacemaker",
+        requires: "no resource is active on an upgraded node",
+        remedy: "Stop the resource on the upgraded node",
+        phase: .probe
+    ) { try $0.handover.activeOnNewNodes() }
+
+    static let startedByRgmanager = Check(
+        "started-by-rgmanager",
+        requires: "rgmanager runs the services, and their resources are active",
+        remedy: "Fix what rgmanager's log reports",
+        phase: .probe
+    ) { try $0.handover.notStartedByRgmanager() }
+
+    static let portsAfterReturn = ports.variant {
+        try $0.snapshot.survey.ports.filter($0.handover.has).compactMap(\.obstacle)
+    }
+
+    // MARK: Storage
+
+    package static let devicesKnown = Check(
+        "devices-known",
+        requires: "the kernels show each file system as in use by its service, and nowhere else",
+        remedy: "Give the file system a UUID, and check the node's disks",
+        risk: "Can destroy data: no kernel confirms which disk has the file system, and that only one node has it "
+            + "mounted.",
+        phase: .probe,
+        parts: [.oneOwner, .lockTables]
+    ) { try $0.devices.blindSpots(of: $0.handovers) }
+
+    package static let lockTables = Check(
+        "lock-tables",
+        requires: "both sides can reach and change the lock tables of GFS2",
+        remedy: "Install gfs2-utils, and connect the disks",
+        risk: "The handover of GFS2 stops half way, with its services down."
+    )
+
+    static let devicesReleased = Check(
+        "devices-released",
+        requires: "the kernels of the side that gives the storage up no longer use it",
+        remedy: "End whatever still uses the device",
+        phase: .probe
+    )
+
+    static func released(by side: ClusterSide, _ extent: DeviceChecks.Extent) -> Check {
+        devicesReleased.variant { try $0.devices.remains(of: $0.stageIndex, on: side, extent) }
+    }
+
+    static let oneOwner = Check(
+        "one-owner",
+        requires: "no side has a mount, a volume or a primary of DRBD that belongs to the other",
+        remedy: "Release the storage on the wrong side",
+        phase: .probe
+    ) { try $0.devices.intrusions(besides: $0.gate.isForRollback && $0.gate.name == .leave ? $0.gate.node : nil) }
+
+    /// Accepting it is the administrator's word that a double mount has been repaired.
+    package static let fsck = Check(
+        "fsck",
+        requires: "no file system needs a check after a double mount",
+        remedy: "Run fsck",
+        risk: "Can destroy data: a damaged file system stays in use, unless you have checked it."
+    )
+
+    static let storageReleased = Check(
+        "storage-released",
+        requires: "no old node runs clvmd, or would mount GFS2 after a reboot",
+        remedy: "Stop clvmd, and disable GFS2 in /etc/fstab",
+        phase: .probe
+    ) { try $0.sharedStorage.locksOnOldNodes() }
+
+    package static let oldNodesPresent = Check(
+        "old-nodes-present",
+        requires: "no old node is fenced",
+        remedy: "Boot the fenced node without cman",
+        risk: "Can destroy data: the fenced node may use the storage if it boots its old system."
+    ) { try $0.sharedStorage.fencedOldNodes() }
+
+    // MARK: DRBD
+
+    static let disksHidden = Check(
+        "disks-hidden",
+        requires: "LVM cannot use the disk below DRBD",
+        remedy: "Reject the disk in lvm.conf",
+        phase: .probe
+    ) { try $0.sharedStorage.exposedDisks(on: $0.node) }
+
+    static let replicasInSync = replication.variant { try $0.replicaLag() }
+
+    static let promoted = mounted.variant {
+        try $0.sharedStorage.secondaries(of: $0.sides.state.cman.dualPrimaries, on: $0.newSide)
+    }
+
+    static let demotedOnOldSide = storageReleased.variant {
+        try $0.sharedStorage.primaries(of: $0.sides.state.cman.dualPrimaries, on: $0.oldSide)
+    }
+
+    static let demotedOnNewSide = stoppedByPacemaker.variant {
+        try $0.sharedStorage.primaries(of: $0.sides.state.cman.dualPrimaries, on: $0.newSide)
+    }
+}

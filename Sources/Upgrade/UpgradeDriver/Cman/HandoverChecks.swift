@@ -1,0 +1,267 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// The checks of the services of one handover. They ask the resources, because a manager can be wrong about them.
+struct HandoverChecks {
+    /// For how many seconds a resource may disagree with its manager.
+    static let lag = 15.0
+    /// For how many seconds a service that has started may refuse its clients.
+    static let servingTime = 60.0
+
+    let snapshot: CmanSnapshot
+    let site: any UpgradeSite
+    let services: [CmanPlan.Service]
+    var accepted: Waivers = []
+    /// Whether the hook `convert-data` will run before the applications start.
+    var convertsData = false
+    var storage = CmanPlan.Storage()
+
+    /// Each resource must be active on its owner and nowhere else, which also shows that its probe can be trusted.
+    func disagreements() -> [Obstacle] {
+        probeOldNodes(for: services) { service, node in snapshot.oldOwner(of: service.name) == node }
+    }
+
+    /// In a rollback, a service that rgmanager has already started is where it belongs.
+    func activeOnOldNodes() -> [Obstacle] {
+        let silence = snapshot.obstacles(on: state.oldNodes)
+        guard silence.isEmpty else { return silence }
+        guard state.journal.handover?.isReturning != true else { return disagreements() }
+        let restarted = services.filter { snapshot.holds(.isEnabled($0.name)) }.map {
+            Obstacle(.cman, "rgmanager has not kept \($0.name) disabled: repeat the command").lasting(Self.lag)
+        }
+        return restarted.isEmpty ? probeOldNodes(for: services) { _, _ in false } : restarted
+    }
+
+    func notStartedByRgmanager() -> [Obstacle] {
+        let names = state.enabledServices
+        let stopped = services.filter {
+            names.contains($0.name) && state.hasOldNode($0) && snapshot.oldOwner(of: $0.name) == nil
+        }
+        guard !stopped.isEmpty else { return disagreements() }
+        return stopped.map { Obstacle(.outage, "rgmanager has not started \($0.name): read its log") }
+    }
+
+    /// The facts are measured again, because the administrator may have corrected the data or a setting since `plan`.
+    func invalidOnNewNodes() -> [Obstacle] {
+        let checks = SystemChecks(snapshot: snapshot, site: site, accepted: accepted)
+        return (storage.clones + services).flatMap { service -> [Obstacle] in
+            do throws(Obstacle) {
+                let facts = try checks.facts(of: service, on: snapshot.oldOwner(of: service.name))
+                return checks.unfitness(of: newNodes(for: service), for: service, with: facts).filter {
+                    !convertsData || $0.check != .data || $0.isMissingAnswer
+                }
+            } catch { return [error] }
+        }
+    }
+
+    func missingTags() -> [Obstacle] {
+        services.flatMap { service -> [Obstacle] in
+            guard !service.taggedVolumes.isEmpty, let owner = snapshot.oldOwner(of: service.name) else { return [] }
+            var storage = ServiceStorage()
+            storage.volumes = service.taggedVolumes
+            return site.ask(.readFacts(storage), on: [owner], for: \.asFacts).obstacles { facts in
+                let unread = facts.gaps.map { Obstacle(Problem(.unknown, "`lvs` gives no tags for \($0): check LVM")) }
+                return unread
+                    + facts.volumes.filter { !$0.tags.contains(owner) }.map(\.volume).map { volume in
+                        let command = Shell.line([
+                            volume.name == nil ? "vgchange" : "lvchange", "--addtag", owner, volume.path,
+                        ])
+                        let text =
+                            "\(volume.path) has lost its tag, so rgmanager will stop \(service.name): run `\(command)`"
+                        return Obstacle(.resource, text).final
+                    }
+            }
+        }
+    }
+
+    /// Whether the scheduler would start all resources, and stop no other for them.
+    func unplaced() throws(Obstacle) -> [Obstacle] {
+        let ids = storage.replicas.map(\.clone) + storage.clones.map(\.name) + enabled.map(\.group)
+        let changes = ids.map { PlannedChange(CIBChange(.meta(resource: $0, name: "target-role"), "Started")) }
+        let node = try snapshot.cluster.cibNode(besides: nil)
+        let transitions = try site.ask(.simulate([changes]), on: node) { $0.asSimulation(count: 1) }[0]
+        let before = (snapshot.cluster.instances ?? []).filter { !$0.isFenceDevice }
+        var after = before
+        for operations in transitions { after.apply(operations, like: before) }
+        let missing = Set((startingClones + enabled).flatMap(\.resources) + before.resources).subtracting(
+            after.resources
+        ).sorted()
+        guard !missing.isEmpty else { return [] }
+        // Pacemaker remembers a probe that has found no agent.
+        let remedy = "if you have just installed it, run `crm_resource --cleanup`; otherwise check its constraints"
+        let text = "Pacemaker would not run \(Phrase.commaList(missing)): \(remedy)"
+        return [Obstacle(.preflight, text).lasting(Self.lag)]
+    }
+
+    /// A failure counts even if Pacemaker has recovered from it.
+    func unmonitored() throws(Obstacle) -> [Obstacle] {
+        let unstarted = try unstarted(\.resources)
+        guard unstarted.isEmpty, let peer = snapshot.cluster.nodesWithDC().first else { return unstarted }
+        let owners = snapshot.owners
+        let passed = Set(try site.ask(.readMonitors, on: peer.node.name, for: \.asInstances))
+        return enabled.flatMap { service in
+            service.resources.filter { !passed.contains(ResourceInstance($0, on: owners[service.name] ?? "")) }.map {
+                Obstacle(.notMoved, "no monitor of \($0) has passed yet")
+            }
+        }
+    }
+
+    /// The first of each service's `resources` that does not run yet. A start has its own limit, because the timeout
+    /// in the CIB has to allow for the worst case.
+    func unstarted(_ resources: (CmanPlan.Service) -> [String]) throws(Obstacle) -> [Obstacle] {
+        let cluster = snapshot.cluster
+        guard let peer = cluster.nodesWithDC().first else { throw cluster.noDC }
+        guard peer.pacemaker.failures.isEmpty else {
+            let text = "\(Phrase.commaList(peer.pacemaker.failures)) failed: read `journalctl -u pacemaker` there"
+            return [Obstacle(Problem(.pacemakerFailure, text)).final]
+        }
+        let running = Set(peer.report.instances.filter(\.isRunning).resources)
+        return (startingClones + enabled).compactMap { service in
+            guard let resource = resources(service).first(where: { !running.contains($0) }) else { return nil }
+            let node = peer.report.pendingActions.first { $0.resource == resource }?.node
+            // It may be waiting for another service.
+            let isWaiting = node == nil && !peer.report.pendingActions.isEmpty
+            guard let limit = state.plan.startLimit ?? service.startLimits?[resource], !isWaiting else {
+                return Obstacle(.notMoved, "Pacemaker has not started \(service.group)")
+            }
+            let error = node.flatMap { cluster.survey[$0]?.agentErrors?[resource] }.map { " (\($0))" } ?? ""
+            let fault = node == nil ? "Pacemaker has not started \(resource)" : "the start of \(resource) has not ended"
+            let text = "\(fault) within \(elapsedTime(limit))\(error): fix that, or raise --start-timeout"
+            var obstacle = Obstacle(.notMoved, node: node, text).lasting(limit)
+            obstacle.starting = resource
+            return obstacle
+        }
+    }
+
+    /// Every upgraded node must answer, because one that is cut off may run the services.
+    func activeOnNewNodes() -> [Obstacle] {
+        let services = storage.clones + services
+        let resources = Set(services.flatMap(\.resources))
+        let found = snapshot.cluster.obstacles(on: state.newNodes) { node, report in
+            guard let enabled = report.enabledResources, enabled.isDisjoint(with: resources) else {
+                return [
+                    Obstacle(.twoOwners, "its Pacemaker does not show the services as disabled: check that it runs")
+                ]
+            }
+            let active = report.instances.filter { resources.contains($0.resource) }.resources
+            let isIdle = report.observed.pacemaker.value?.isIdle == true
+            return active.map { Obstacle(.notMoved, "Pacemaker has not stopped \($0): see `crm_mon -1rf`") }
+                + (isIdle ? [] : [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending: wait for them"))])
+                + snapshot.cluster.activity(on: node)
+        }
+        guard found.isEmpty else { return found }
+        return services.flatMap { service in
+            let query = NodeQuery.probeGroups(GroupProbe([.init(service.group)], .state))
+            return site.ask(query, on: newNodes(for: service), for: \.asProbes).flatMap { answer in
+                [answer].obstacles { results in
+                    service.resources.compactMap { Self.remains(of: $0, in: service, results[$0], on: answer.node) }
+                }
+            }
+        }
+    }
+
+    private static func remains(
+        of resource: String,
+        in service: CmanPlan.Service,
+        _ result: ProbeResult?,
+        on node: String
+    ) -> Obstacle? {
+        // Pacemaker takes this answer for "stopped" too: the agent misses a file on the unmounted storage.
+        let lacksFiles =
+            result?.monitor == ProbeResult.notInstalled && result?.isInstalled == true
+            && service.needingStorage.contains(resource)
+        guard result?.monitor != ProbeResult.notRunning, !lacksFiles else { return nil }
+        if result?.isActive == true {
+            return Obstacle(.resource, "\(resource) is still active: stop it by hand").lasting(lag)
+        }
+        let text = "\(resource) may still be active, because its probe fails\(result?.quotedReason ?? ""): repair that"
+        return Obstacle(.resource, text).lasting(lag).offering(
+            .stopKnown,
+            of: "\(resource)@\(node)",
+            ", or make sure that it has stopped and pass"
+        )
+    }
+
+    func has(_ port: PortState) -> Bool { services.contains { $0.name == port.address.service } }
+
+    /// The nodes that run the services.
+    var owners: [UpgradePlan.Node] {
+        let owners = snapshot.owners
+        return state.plan.nodes.filter { node in services.contains { owners[$0.name] == node.name } }
+    }
+
+    var state: CmanState { snapshot.state }
+
+    /// The services that Pacemaker should start now.
+    var enabled: [CmanPlan.Service] {
+        let names = state.enabledServices
+        return services.filter { names.contains($0.name) && state.hasNewNode($0) }
+    }
+
+    private var startingClones: [CmanPlan.Service] { storage.clones.filter(state.hasNewNode) }
+
+    private func probeOldNodes(for services: [CmanPlan.Service], isActive: (CmanPlan.Service, String) -> Bool)
+        -> [Obstacle]
+    {
+        services.flatMap { service in
+            let nodes = state.oldNodes.map(\.name).filter(service.nodes.contains)
+            return site.ask(.probeByShell(service.probes), on: nodes, for: \.asProbes).flatMap { answer in
+                let expected = isActive(service, answer.node) ? ProbeResult.success : ProbeResult.notRunning
+                return [answer].obstacles { results in
+                    let surprises = service.probes.keys.sorted().filter { results[$0]?.monitor != expected }
+                    return surprises.filter {
+                        results[$0]?.monitor != ProbeResult.success || !isShared($0, of: service, on: answer.node)
+                    }.map {
+                        surprise(results[$0]?.monitor, from: $0, of: service)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether another service that runs on `node` has the same script, share or application, and so keeps it active.
+    private func isShared(_ resource: String, of service: CmanPlan.Service, on node: String) -> Bool {
+        guard let subject = service.subjects?[resource] else { return false }
+        return state.oldServices.contains { other in
+            other.name != service.name && other.subjects?.values.contains(subject) == true
+                && snapshot.oldOwner(of: other.name) == node
+        }
+    }
+
+    private func surprise(_ status: Int32?, from resource: String, of service: CmanPlan.Service) -> Obstacle {
+        guard snapshot.rgmanager[service.name]?.state != .changing else {
+            return Obstacle(.cman, "rgmanager is starting or stopping \(service.name): wait for it").found(
+                by: .stoppedByRgmanager
+            )
+        }
+        let subject = "\(resource) of \(service.name)"
+        guard status == ProbeResult.success || status == ProbeResult.notRunning else {
+            let text =
+                "\(subject) does not say whether it runs: repair its tool, "
+                + "or let its script's `status` exit with 3 once it has stopped"
+            return Obstacle(.resource, text).lasting(Self.lag).offering(.stopKnown, "; to take that for stopped, pass")
+        }
+        let text =
+            status == ProbeResult.success
+            ? "is active, although rgmanager does not run it there: stop it by hand"
+            : "is not active, although rgmanager runs it there: check the service"
+        var obstacle = Obstacle(.resource, "\(subject) \(text)").lasting(Self.lag).found(by: .stoppedByRgmanager)
+        // rgmanager may have begun a start since the survey.
+        obstacle.passingState = "\(subject) and rgmanager do not agree yet"
+        return obstacle
+    }
+
+    private func newNodes(for service: CmanPlan.Service) -> [String] {
+        state.newNodes.map(\.name).filter(service.nodes.contains)
+    }
+}
+
+extension HandoverChecks {
+    /// For the handover `index`.
+    init(of index: Int, on snapshot: CmanSnapshot, site: any UpgradeSite, accepted: Waivers) {
+        self.init(snapshot: snapshot, site: site, services: snapshot.state.services(of: [index]), accepted: accepted)
+        convertsData = snapshot.state.convertsData(in: index, hooks: site.hooks)
+        storage = snapshot.state.storage(of: index)
+    }
+}

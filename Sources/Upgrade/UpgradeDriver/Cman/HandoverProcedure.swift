@@ -1,0 +1,249 @@
+import CmanTools
+
+/// The steps that move services from rgmanager to Pacemaker, and back.
+///
+/// One side gives a service up durably, and its resources are seen to be stopped, before the other side may start it.
+struct HandoverProcedure {
+    let state: CmanState
+    let index: Int
+    let hooks: Set<Hook>
+
+    /// The remaining steps towards Pacemaker.
+    var forward: [Step] {
+        let health: [Check] = [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline
+        let presence: [Check] = storage.hasLocks ? [.oldNodesPresent] : []
+        let devices: [Check] = state.cman.checksFencing == true ? [.newSideFences] : []
+        let fitness: [Check] = [.fitToTakeOver, .placeable] + devices + oneOwner + devicesKnown
+        let ready = gate(.handover, health + presence + state.tags + inSync + fitness)
+        // The publication will need it too, when the services are already down.
+        let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
+        let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
+        let enabled = state.enabledServices
+        let clones = (storage.replicas.map(\.clone) + storage.clones.map(\.name)).flatMap {
+            setRole(of: $0, to: "Started")
+        }
+        let starts =
+            clones + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
+        let ports: [Check] = state.plan.hasPorts ? [.portsOnTrial] : []
+        let serving: [Check] = hooks.contains(.serving) ? [.servingAfterHandover] : []
+        var trial = gate(.trial, [.monitored] + ports + serving + oneOwner)
+        trial.duration = .settle
+        var steps = [
+            step(.validate, gates: [ready], actions: hasStorage || hasMySQL ? [.measureStorage] : []),
+            step(
+                .disableService,
+                gates: [gate(.handover, [.cmanHealthy, .newSideHealthy] + fencing)],
+                actions: disabling
+            ),
+            state.publishing(step(.removeService, gates: [gate(.release, [.stoppedByRgmanager])])),
+        ]
+        var released: [Check] = [.published, .stoppedByRgmanager] + presence + inSync
+        if storage.hasLocks {
+            steps += releasingStorage(once: released)
+            released += [.storageReleased] + (storage.dualPrimaries.isEmpty ? [] : [.demotedOnOldSide])
+        }
+        released += devicesReleased(by: .old, .everything)
+        let start = step(
+            .startService,
+            gates: [gate(.release, released)],
+            actions: starts
+        )
+        if state.convertsData(in: index, hooks: hooks) {
+            let conversion: [Action] = [.convertData, .wait(gate(.trial, [.mounted, .data]))]
+            steps += [
+                step(.holdApplication, actions: holdApplications(as: "Stopped")), start,
+                step(.convertData, gates: [gate(.trial, [.mounted])], actions: conversion),
+                step(.startApplication, actions: holdApplications(as: nil)),
+            ]
+        } else {
+            steps.append(start)
+        }
+        steps.append(step(.monitorService, actions: [.wait(trial)]))
+        // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
+        return steps.filter { step in
+            switch step.id {
+            case .disableService: !isDone(.removeService)
+            case .connectReplicas, .clearVolumes: !isDone(.startService)
+            default: !isDone(step.id)
+            }
+        }
+    }
+
+    /// The remaining steps towards rgmanager, also from the middle of a handover.
+    var backward: [Step] {
+        let isReleased = state.journal.released.contains(index)
+        let isRemoved = state.journal.removed.contains(index) || hasStarted(.restoreService)
+        // Nothing is stopped unless rgmanager can take it.
+        var ready: [Check] = [.cmanAnswers, .clusterConf] + (current == nil ? [.newSideHealthy] : [])
+        // Until Pacemaker has promoted its copy, the old side's has all writes.
+        if isReleased { ready += inSync }
+        let mayHaveOpenedData = isReleased && hasMySQL && !hasStarted(.holdApplication)
+        if mayHaveOpenedData || state.journal.converted.contains(index) { ready.append(.convertedData) }
+        // An earlier release has not measured a service that was stopped at `plan`.
+        let measures = isReleased && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
+        ready += (isReleased ? oneOwner : []) + (measures ? devicesKnown : [])
+        var steps = connecting
+        steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: measures ? [.measureStorage] : []))
+        if isReleased {
+            var stops = services.reversed().flatMap { setRole(of: $0.group, to: "Stopped") }
+            stops += storage.clones.reversed().flatMap { setRole(of: $0.name, to: "Stopped") }
+            stops += storage.singlePrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
+            if hasStarted(.startService) {
+                stops += (storage.clones + services).flatMap {
+                    Action.each(.cman(.endStarts(group: $0.group)), on: state.newNodes)
+                }
+            }
+            steps.append(step(.stopService, actions: stops))
+        }
+        if isRemoved {
+            // Once cluster.conf may have the service, rgmanager may have started it.
+            let isPending = isReleased && !hasStarted(.restoreService)
+            let checks: [Check] = [.cmanAnswers] + (isPending ? [.stoppedByPacemaker] + inSync : [])
+            if storage.hasLocks { steps += restoringStorage(once: checks) }
+            let unused = devicesReleased(by: .new, .everything)
+            steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks + unused)])))
+        }
+        let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
+        let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager] + unused)
+        steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
+        let started = storage.replicas.map(\.clone) + storage.clones.map(\.name) + services.map(\.group)
+        let tried = isReleased || hasStarted(.promoteReplicas) ? started : []
+        let cleanup = tried.flatMap { inPacemaker(.cman(.forgetFailures(group: $0))) }
+        let release = hasStarted(.holdApplication) ? holdApplications(as: nil) : []
+        let checks: [Check] = [.startedByRgmanager] + (state.plan.hasPorts ? [.portsAfterReturn] : [])
+        steps.append(step(.verifyService, actions: [.wait(gate(.recover, checks))] + release + cleanup))
+        return steps.filter { !isDone([.connectReplicas, .enableService].contains($0.id) ? .verifyService : $0.id) }
+    }
+
+    // MARK: The clustered storage
+
+    /// Every run repeats this, because an old node may have rebooted.
+    private var connecting: [Step] {
+        guard !storage.dualPrimaries.isEmpty else { return [] }
+        return [step(.connectReplicas, gates: [gate(.release, [.cmanAnswers])], actions: state.connectingOldNodes)]
+    }
+
+    /// Only a primary of DRBD can change a volume group, and the two sides never have one each.
+    private func releasingStorage(once released: [Check]) -> [Step] {
+        let unmounted = devicesReleased(by: .old, .mounts)
+        var release = state.releasingLocks(on: state.oldNodes) + [.wait(gate(.trial, [.storageReleased] + unmounted))]
+        let unclustering = state.settingClustered(false, in: index)
+        if !unclustering.isEmpty { release += state.settingPrimary(true, on: state.oldNodes) + unclustering }
+        release += state.settingPrimary(false, on: state.oldNodes)
+        // A busy GFS2 makes the services return. They cannot while one of their own file systems is busy.
+        let stopped = gate(.release, released + devicesReleased(by: .old, .services))
+        var steps = connecting + [step(.releaseStorage, gates: [stopped], actions: release)]
+        var primaries: [GateDefinition] = []
+        if !storage.dualPrimaries.isEmpty {
+            primaries = [gate(.trial, [.promoted, .demotedOnOldSide])]
+            let promotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Started") }
+            let free = gate(.release, released + [.storageReleased, .demotedOnOldSide])
+            steps.append(step(.promoteReplicas, gates: [free], actions: promotion + primaries.map(Action.wait)))
+        }
+        let renaming = state.changingLockTables(of: index, for: .new)
+        if !renaming.isEmpty {
+            // Until the tables have changed, an old node that boots can still mount.
+            let eviction = Action.shell(.storage(.unmount), on: state.oldNodes) + [.wait(gate(.trial, unmounted))]
+            steps.append(step(.changeLockTables, gates: primaries, actions: eviction + renaming))
+        }
+        let sharing = state.settingShared(true, in: index)
+        guard !sharing.isEmpty else { return steps }
+        // Every run repeats this. Once Pacemaker may have started, the volumes on the new side are its own.
+        let booted = state.oldNodes + (hasStarted(.startService) ? [] : state.newNodes)
+        let clearing = step(.clearVolumes, actions: state.removingMappings(of: index, on: booted))
+        return steps + [step(.shareVolumes, gates: primaries, actions: sharing), clearing]
+    }
+
+    private func restoringStorage(once stopped: [Check]) -> [Step] {
+        guard !isDone(.restoreStorage) else { return [] }
+        let isReleased = state.journal.released.contains(index)
+        let isReplicated = !storage.dualPrimaries.isEmpty
+        let clearing = state.removingMappings(of: index, on: state.newNodes)
+        var steps: [Step] = []
+        var free = stopped + devicesReleased(by: .new, .mounts)
+        let unsharing = state.settingShared(false, in: index)
+        if !unsharing.isEmpty, isReleased || hasStarted(.shareVolumes) {
+            let ready = gate(.release, free + (isReplicated ? [.promoted] : []))
+            steps.append(step(.unshareVolumes, gates: [ready], actions: unsharing))
+        }
+        if isReplicated, isReleased || hasStarted(.promoteReplicas) {
+            let demotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
+            steps.append(step(.demoteReplicas, gates: [gate(.release, free)], actions: clearing + demotion))
+            if !stopped.contains(.replicasInSync) { free += inSync }
+        }
+        if isReplicated { free.append(.demotedOnNewSide) }
+        var promotion = state.settingPrimary(true, on: state.oldNodes)
+        // An older LVM activates the volumes of lvmlockd at boot, but read-only.
+        if isReleased || hasStarted(.shareVolumes) {
+            promotion += state.removingMappings(of: index, on: state.oldNodes)
+        }
+        let renaming = state.changingLockTables(of: index, for: .old)
+        if !renaming.isEmpty, isReleased || hasStarted(.changeLockTables) {
+            steps.append(step(.restoreLockTables, gates: [gate(.release, free)], actions: promotion + renaming))
+        }
+        // The new side is asked again once the disks keep it out.
+        let exclusion = state.settingClustered(true, in: index) + clearing
+        let excluded = Action.wait(gate(.release, devicesReleased(by: .new, .everything)))
+        let resumption = promotion + exclusion + [excluded] + state.resumingLocks(on: state.oldNodes)
+        return steps + [step(.restoreStorage, gates: [gate(.release, free)], actions: resumption)]
+    }
+
+    // MARK: Helpers
+
+    private var services: [CmanPlan.Service] { state.services(of: [index]) }
+    private var storage: CmanPlan.Storage { state.storage(of: index) }
+    private var inSync: [Check] { storage.replicas.isEmpty ? [] : [.replicasInSync] }
+    private var hasStorage: Bool { state.hasStorage(index) }
+    private var oneOwner: [Check] { state.handoversWithStorage.isEmpty ? [] : [.oneOwner] }
+    private var devicesKnown: [Check] { hasStorage ? [.devicesKnown] : [] }
+    private var hasMySQL: Bool { state.resources(of: [index]).contains(where: \.hasMySQL) }
+    private var current: CmanProgress.Handover? { state.journal.handover }
+
+    private func isDone(_ step: UpgradeStep) -> Bool { current?.done.contains(step) == true }
+    private func hasStarted(_ step: UpgradeStep) -> Bool { current?.started.contains(step) == true }
+
+    private func devicesReleased(by side: ClusterSide, _ extent: DeviceChecks.Extent) -> [Check] {
+        hasStorage ? [.released(by: side, extent)] : []
+    }
+
+    /// rgmanager may start a service as soon as cluster.conf has it, and enables a failed one only after a disable.
+    private func enabling(_ service: CmanPlan.Service) -> [Action] {
+        guard state.hasOldNode(service) else { return [] }
+        guard state.enabledServices.contains(service.name) else { return disable(service) }
+        let enable = inRgmanager(.enable(service: state.cman.toolName(of: service)), for: service)
+        return disable(service).when(.hasFailed(service.name)) + enable.when(.isStopped(service.name))
+    }
+
+    private func disable(_ service: CmanPlan.Service) -> [Action] {
+        inRgmanager(.disable(service: state.cman.toolName(of: service)), for: service)
+    }
+
+    private func inRgmanager(_ change: ShellChange, for service: CmanPlan.Service) -> [Action] {
+        let node = state.oldNodes.last { service.nodes.contains($0.name) } ?? state.oldNodes.last
+        return node.map { Action.shell(change, on: [$0]) } ?? []
+    }
+
+    private func setRole(of resource: String, to role: String?) -> [Action] {
+        inPacemaker(.set(CIBChange(.meta(resource: resource, name: "target-role"), role)))
+    }
+
+    /// A member of a group that is stopped keeps the later ones stopped too.
+    private func holdApplications(as role: String?) -> [Action] {
+        services.compactMap(\.firstUser).flatMap { setRole(of: $0, to: role) }
+    }
+
+    private func inPacemaker(_ change: NodeChange) -> [Action] {
+        Action.each(change, on: Array(state.newNodes.prefix(1)))
+    }
+
+    private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
+        GateDefinition(name, checks, subject: .stage(index))
+    }
+
+    private func step(_ id: UpgradeStep, gates: [GateDefinition] = [], actions: [Action] = []) -> Step {
+        let title = "\(state.cman.handovers[index].names): \(id.title)"
+        var step = Step(id, title, gates: gates, actions: actions, completedBy: [])
+        step.stage = index
+        return step
+    }
+}

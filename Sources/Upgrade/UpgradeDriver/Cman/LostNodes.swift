@@ -1,0 +1,75 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// `--fence` and `--confirm-fenced` while the cluster has two sides.
+extension CmanMethod {
+    static let returnOfFencedNode =
+        "Boot a fenced node without cman and rgmanager, and repeat the command, which updates its cluster.conf."
+
+    func proceed(without lost: String) throws -> DriverOutcome? {
+        if !state.journal.fencedNodes.contains(lost) { try giveUp(lost) }
+        // Without a bridge, the other old nodes may have no quorum left.
+        let mayVisitedRunCman = progress.visit.map { $0.purpose != .upgrade || !$0.hasDone(.stop) } == true
+        if plan.method == .cutover, !progress.upgraded.contains(lost), !mayVisitedRunCman, !state.oldNodes.isEmpty {
+            try driver.run([state.loweringQuorum])
+        }
+        return nil
+    }
+
+    private func giveUp(_ lost: String) throws {
+        let isUpgraded = progress.upgraded.contains(lost)
+        guard let node = plan[lost], isUpgraded || !progress.changedSystems.contains(lost) else {
+            throw DriverOutcome(.unusable, "--fence and --confirm-fenced need a node of the old or the new side.")
+        }
+        let sides = sides(of: driver.surveyCluster())
+        let answers = sides.survey.failures[lost]?.isOf(.unreachable) != true
+        guard !answers, options.fences || !sides.isMember(node) else {
+            let remedy = "Switch it off, wait until the other nodes have noticed that, and repeat the command."
+            throw DriverOutcome(.failed, "\(lost) still answers, or is still a member.", node: lost, remedy: remedy)
+        }
+        if options.fences { try fence(node, in: sides) }
+        var entry = JournalEntry(time: site.now, step: .confirmFencing, state: .done, node: lost)
+        let rule =
+            isUpgraded
+            ? "must not start Pacemaker once a rollback has begun."
+            : "its old system must not start cman. \(Self.returnOfFencedNode)"
+        entry.warnings = ["\(lost) was fenced, and \(rule)"]
+        try driver.record(entry, "is confirmed as fenced")
+    }
+
+    /// Takes a fenced node in again if it answers. An old one gets the cluster.conf that it has missed.
+    func updateFencedNodes() throws {
+        let names = state.journal.fencedNodes.filter { $0 != options.fencedNode }
+        for answer in site.ask(.observeCman, on: names.sorted(), for: \.asCman) {
+            guard let report = try? answer.result.get(), let node = plan[answer.node] else { continue }
+            let isOld = !progress.changedSystems.contains(node.name)
+            guard report.hasCmanTool || !isOld else { continue }
+            // With the others' expected votes, it could have quorum alone.
+            var revision = state.revision
+            revision.joiningNode = state.journal.joiningNode
+            let actions =
+                Action.shell(.write(revision, path: NodePaths.clusterConf), on: [node])
+                + state.rejoiningStorage(node).before
+            var step = Step(.updateFenced, actions: isOld ? actions : [], completedBy: [])
+            step.node = node
+            try driver.run([step])
+        }
+    }
+
+    /// The node must stay off, and only Pacemaker can be told so: cman's `fence_node` reboots it.
+    private func fence(_ node: UpgradePlan.Node, in sides: CmanSnapshot) throws {
+        let fencer = state.newNodes.first { sides.survey[$0.name]?.observed.pacemaker.value != nil }
+        guard let fencer else {
+            let command = Shell.line(["ringbridge", "upgrade", "apply", "--confirm-fenced", node.name])
+            let summary = "--fence needs another node that runs Pacemaker."
+            throw DriverOutcome(.unusable, summary, remedy: "Switch \(node.name) off, and run `\(command)`.")
+        }
+        let off = Action.send(.fence(node: node.name), to: .node(fencer))
+        // The node's own side may fence it too, which switches it on again.
+        let actions = [
+            off, .wait(GateDefinition(.release, [.departed], subject: .members([node]), duration: .settle)), off,
+        ]
+        try driver.run([Step(.fence, "switch \(node.name) off", actions: actions, completedBy: [])])
+    }
+}

@@ -1,0 +1,132 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// The checks of GFS2, clvmd and DRBD. A node whose tool fails has not said no.
+struct StorageChecks {
+    let snapshot: CmanSnapshot
+    let site: any UpgradeSite
+
+    private var state: CmanState { snapshot.state }
+
+    /// Why an old node may use the storage, now or after a reboot.
+    func locksOnOldNodes() -> [Obstacle] {
+        let silence = snapshot.obstacles(on: state.oldNodes)
+        guard silence.isEmpty else { return silence }
+        return ask(StorageProbe.lockUse, on: state.oldNodes.map(\.name)) { condition, holds in
+            holds ? [Obstacle(.resource, "\(condition): end whatever uses it").lasting(HandoverChecks.lag)] : []
+        }
+    }
+
+    func missingTableTools() -> [Obstacle] {
+        ask(["can change a lock table": LockTable.hasTool], on: (state.oldNodes + state.newNodes).map(\.name)) {
+            _,
+            holds in
+            holds ? [] : [Obstacle(.wrongSystem, "has neither tunegfs2 nor gfs2_tool: install gfs2-utils").final]
+        }
+    }
+
+    /// Its /etc/fstab cannot be changed while it is off.
+    func fencedOldNodes() -> [Obstacle] {
+        state.journal.fencedNodes.subtracting(state.progress.changedSystems).sorted().map { node in
+            let text =
+                "is fenced, and could mount GFS2 if it ever boots its old system: boot it without cman"
+            return Obstacle(.twoOwners, node: node, text).final.offering(
+                .oldNodesPresent,
+                of: node,
+                ", or disconnect its disks and pass"
+            )
+        }
+    }
+
+    /// Why the two copies of one of `replicas` may differ. One of its nodes must be among `nodes`.
+    func lag(of replicas: [CmanPlan.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        replicas.flatMap { replica -> [Obstacle] in
+            let name = "DRBD's \(replica.resource)"
+            let present = nodes.map(\.name).filter(replica.nodes.contains)
+            guard !present.isEmpty else { return [Obstacle(Problem(.unknown, "no node of \(name) can be asked"))] }
+            let inSync = "has \(name) up to date"
+            let found = ask([inSync: StorageProbe.isInSync(replica.resource)], on: present) { _, holds in
+                let remedy = "see `\(Shell.line(["drbdadm", "dstate", replica.resource]))`, and connect them"
+                return holds
+                    ? [] : [Obstacle(Problem(.replica, "the copies of \(name) are not both UpToDate: \(remedy)"))]
+            }
+            guard !found.isEmpty else { return [] }
+            let resynchronising = ask([inSync: StorageProbe.isResynchronising(replica.resource)], on: present) {
+                _,
+                holds in
+                var obstacle = Obstacle(Problem(.replica, "\(name) is resynchronising: wait for it"))
+                obstacle.progress = "resynchronising"
+                return holds ? [obstacle] : []
+            }
+            return resynchronising.isEmpty ? found : resynchronising
+        }
+    }
+
+    func primaries(of replicas: [CmanPlan.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        wrongRoles(of: replicas, on: nodes, ifPrimary: true)
+    }
+
+    func secondaries(of replicas: [CmanPlan.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        wrongRoles(of: replicas, on: nodes, ifPrimary: false)
+    }
+
+    /// The primaries among `nodes`, whose side must have none. With `peers`, only beside a primary among those.
+    func secondPrimaries(of replicas: [CmanPlan.Replica], on nodes: [String], onlyBeside peers: [String]?)
+        -> [Obstacle]
+    {
+        replicas.flatMap { replica -> [Obstacle] in
+            let probe = ["is a primary of DRBD's \(replica.resource)": StorageProbe.isPrimary(replica.resource)]
+            let command = Shell.line(["drbdadm", "secondary", replica.resource])
+            func primaries(among nodes: [String]) -> [Obstacle] {
+                ask(probe, on: nodes.filter(replica.nodes.contains)) { condition, holds in
+                    holds
+                        ? [Obstacle(.twoOwners, "\(condition), although the other side has it: run `\(command)`").final]
+                        : []
+                }
+            }
+            return peers.map(primaries)?.isEmpty == true ? [] : primaries(among: nodes)
+        }
+    }
+
+    func exposedDisks(on node: UpgradePlan.Node) -> [Obstacle] {
+        state.cman.replicas.filter { $0.nodes.contains(node.name) }.flatMap { replica in
+            let probe = [
+                "lets LVM use the disk below DRBD's \(replica.resource)": StorageProbe.exposesDisk(replica.resource)
+            ]
+            return ask(probe, on: [node.name]) { condition, holds in
+                let text = "\(condition), which bypasses the replication: reject it in `global_filter` of lvm.conf"
+                return holds ? [Obstacle(.wrongSystem, text).final] : []
+            }
+        }
+    }
+
+    private func wrongRoles(of replicas: [CmanPlan.Replica], on nodes: [UpgradePlan.Node], ifPrimary: Bool)
+        -> [Obstacle]
+    {
+        replicas.flatMap { replica in
+            let role = "a primary of DRBD's \(replica.resource)"
+            let text = "is \(ifPrimary ? "still" : "not yet") \(role): read its kernel's log, and see `crm_mon -1rf`"
+            let probe = ["is \(role)": StorageProbe.isPrimary(replica.resource)]
+            return ask(probe, on: nodes.map(\.name).filter(replica.nodes.contains)) { _, holds in
+                holds == ifPrimary ? [Obstacle(.notMoved, text)] : []
+            }
+        }
+    }
+
+    /// `probes` are by the description of their condition.
+    private func ask(_ probes: [String: String], on nodes: [String], examine: (String, _ holds: Bool) -> [Obstacle])
+        -> [Obstacle]
+    {
+        site.ask(.probeByShell(probes), on: nodes, for: \.asProbes).obstacles { results in
+            probes.keys.sorted().flatMap { condition -> [Obstacle] in
+                switch results[condition]?.monitor {
+                case ProbeResult.success: examine(condition, true)
+                case ProbeResult.notRunning: examine(condition, false)
+                default:
+                    [Obstacle(Problem(.unknown, "not checked: whether it \(condition), because the tool has failed"))]
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,216 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+import WireFormat
+
+/// Whether a new system is harmless to the services, and whether it can run them.
+struct SystemChecks {
+    let snapshot: CmanSnapshot
+    let site: any UpgradeSite
+    let accepted: Waivers
+
+    private var state: CmanState { snapshot.state }
+
+    /// Before Pacemaker starts on `node`. It probes every resource there, and stops what it finds: that takes the tag
+    /// from a volume group that an old node has mounted, and restarts a service that runs on an upgraded one.
+    func harm(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let peer = state.newNodes.last
+        let hasCIB = peer != nil || state.progress.visit?.hasDone(.loadCIB) == true
+        let services = state.resources(of: state.cman.handovers.indices)
+        guard let file = state.cman.cib, !services.isEmpty else { return [] }
+        // A resumed run may find that Pacemaker has given the node its services.
+        guard !hasCIB || snapshot.survey[node.name]?[.pacemaker].isActive != true else { return [] }
+        var source = GroupProbe.Source.planned(file)
+        if let peer { source = .text(try site.ask(.readCIB, on: peer.name, for: \.asText)) }
+        let request = GroupProbe(services.map { .init($0.group) }, .boot, in: source)
+        let results = try site.ask(.probeGroups(request), on: node.name, for: \.asProbes)
+        let faults = services.flatMap { service in
+            service.faults(in: results) { resource, result in
+                (result.bootStarts ?? []) + Self.surprise(from: resource, result, mayFail: peer == nil)
+            }
+        }
+        var obstacles = faults.map { Obstacle(.wrongSystem, node: node.name, $0).final.offering(.inactive) }
+        obstacles += services.filter { $0.nodes.contains(node.name) }.flatMap {
+            $0.uncheckedParts(in: results, on: node.name, of: .inactive)
+        }
+        guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
+        // These can move or fail over to the node as soon as it has joined.
+        for service in state.resources(of: state.journal.released) where service.nodes.contains(node.name) {
+            let facts = try facts(of: service, on: snapshot.owners[service.name])
+            obstacles += unfitness(of: [node.name], for: service, with: facts, in: source)
+        }
+        return obstacles
+    }
+
+    /// Without an `owner`, they are those of `plan`.
+    func facts(of service: CmanPlan.Service, on owner: String?) throws(Obstacle) -> ServiceFacts? {
+        guard let owner, let storage = service.storage, !storage.isEmpty else { return service.facts }
+        return try site.ask(.readFacts(storage), on: owner, for: \.asFacts)
+    }
+
+    /// Why `service` would not start on one of `nodes`.
+    func unfitness(
+        of nodes: [String],
+        for service: CmanPlan.Service,
+        with facts: ServiceFacts?,
+        in source: GroupProbe.Source = .live
+    ) -> [Obstacle] {
+        let query = NodeQuery.probeGroups(GroupProbe([group(of: service, with: facts)], .fitness, in: source))
+        let faults = site.ask(query, on: nodes, for: \.asProbes).flatMap { answer in
+            [answer].obstacles { unfitness(of: answer.node, for: service, $0) }
+        }
+        let addresses = accepted.contains(.firewall) ? [] : group(of: service, with: nil).addresses
+        return faults + nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
+    }
+
+    private func unfitness(of node: String, for service: CmanPlan.Service, _ results: [String: ProbeResult])
+        -> [Obstacle]
+    {
+        func finding(_ text: String, of check: Check, lasting seconds: Double = 0) -> Obstacle {
+            Obstacle(.resource, node: node, text).lasting(seconds).offering(check)
+        }
+        let invalid = service.faults(in: results) { Self.invalidity(of: $0, in: service, $1) }
+        var faults = invalid.map { finding($0, of: .validation, lasting: HandoverChecks.lag) }
+        for resource in service.resources {
+            guard let result = results[resource] else { continue }
+            if result.isActive {
+                let text = "\(resource) is already active: stop and disable it"
+                faults.append(finding(text, of: .inactive, lasting: HandoverChecks.lag))
+            }
+            faults += (result.bootStarts ?? []).map { finding($0, of: .inactive) }
+            faults += (result.mismatches ?? []).map { finding($0.text, of: $0.kind.check) }
+        }
+        guard faults.allSatisfy({ accepted.covers($0) || $0.check == .data }) else { return faults }
+        return faults + service.uncheckedParts(in: results, on: node, of: .data)
+    }
+
+    /// Nothing listens on `node` yet, so a reset shows that its firewall passes a port. That counts only if the present
+    /// owner's firewall passes the port on its own address too, and not just on the service's.
+    private func blockedPorts(of service: ServiceAddress, on node: String) -> [Obstacle] {
+        let ports = service.ports.map(\.number)
+        guard !ports.isEmpty, let owner = snapshot.owners[service.service] else { return [] }
+        guard let own = address(of: node, beside: service.address),
+            let other = address(of: owner, beside: service.address)
+        else {
+            let text =
+                "its firewall is not checked, because it or \(owner) has no address like \(service.address): "
+                + "test the ports of \(service.service)"
+            return [
+                Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).offering(
+                    .firewall,
+                    ", and pass"
+                )
+            ]
+        }
+        func silent(_ ports: [UInt16], at address: String, from observer: String) throws(Obstacle) -> [UInt16] {
+            let query = NodeQuery.probePorts(ports.map { PortTarget(Endpoint(address, port: $0)) })
+            let rounds = try site.ask(query, on: observer, for: \.asRounds)
+            return ports.filter { port in
+                rounds.allSatisfy { $0.results[Endpoint(address, port: port)]?.answer == .silent }
+            }
+        }
+        let blocked: [UInt16]
+        let usual: [UInt16]
+        do throws(Obstacle) {
+            blocked = try silent(ports, at: own, from: owner)
+            usual = blocked.isEmpty ? [] : try silent(blocked, at: other, from: node)
+        } catch {
+            let text = "its firewall cannot be probed (\(error.sentence)): fix that"
+            return [Obstacle(Problem(.unknown, text), node: node).offering(.firewall, ", or pass")]
+        }
+        return blocked.filter { !usual.contains($0) }.map { port in
+            let text =
+                "its firewall blocks TCP port \(port) of \(service.service), which that of \(owner) passes: open it"
+            return Obstacle(.port, node: node, text).lasting(HandoverChecks.lag).offering(
+                .firewall,
+                of: "\(port)@\(node)",
+                ", or pass"
+            )
+        }
+    }
+
+    /// The node's own address that is closest to `target`, and so most likely on the interface that its clients use.
+    private func address(of node: String, beside target: String) -> String? {
+        guard let wanted = IPAddress(target) else { return nil }
+        let floating = Set(state.plan.serviceAddresses.map(\.address))
+        let all = snapshot.survey[node]?.addresses ?? state.cman.nodes[node]?.addresses ?? []
+        func distance(_ address: IPAddress) -> [UInt8] { zip(address.networkBytes, wanted.networkBytes).map(^) }
+        return all.compactMap { IPAddress($0) }
+            .filter { $0.family == wanted.family && !$0.isLoopback && !floating.contains($0.description) }
+            .min { distance($0).lexicographicallyPrecedes(distance($1)) }?.description
+    }
+
+    func group(of service: CmanPlan.Service, with facts: ServiceFacts?) -> GroupProbe.Group {
+        var group = GroupProbe.Group(service.group)
+        group.facts = facts
+        group.addresses = state.plan.serviceAddresses.filter { $0.service == service.name }
+        return group
+    }
+
+    /// With `mayFail`, Pacemaker runs no service yet, and the CIB can be corrected once it is loaded.
+    private static func surprise(from resource: String, _ result: ProbeResult, mayFail: Bool) -> [String] {
+        if result.isActive {
+            return [
+                "\(resource) is active outside the cluster, so Pacemaker would stop it under the running service: "
+                    + "stop it on this node with the system's own tools (`vgchange -an` for a volume group), "
+                    + "not with its agent, and keep it from starting at boot"
+            ]
+        }
+        let isAnswered = [ProbeResult.notRunning, ProbeResult.notInstalled].contains(result.monitor)
+        guard !isAnswered, result.isInstalled, !mayFail || result.monitor == nil else { return [] }
+        return ["the probe of \(resource) fails\(result.quotedReason), so Pacemaker would stop it: repair that"]
+    }
+
+    private static func invalidity(of resource: String, in service: CmanPlan.Service, _ result: ProbeResult)
+        -> [String]
+    {
+        guard result.isInstalled else {
+            return ["the agent or script of \(resource) is missing: install it, and run `crm_resource --cleanup`"]
+        }
+        guard service.hiddenVolumes?.contains(resource) != true else { return [] }
+        if service.needingStorage.contains(resource) {
+            // Only the exit reason tells a missing program from a file that is still on the other side.
+            guard result.lacksOnlyStorage == false else { return [] }
+        } else if result.monitor != ProbeResult.notRunning, !result.isActive, result.validation == ProbeResult.success {
+            return [
+                "the probe of \(resource) does not report it as stopped\(result.quotedReason): "
+                    + "repair its agent or script"
+            ]
+        }
+        guard result.validation != ProbeResult.success else { return [] }
+        let command = Shell.line(["crm_resource", "--validate", "--resource", resource])
+        return [
+            "\(resource) is not valid\(result.quotedReason): correct the system or its parameters "
+                + "until `\(command)` passes, and then run `crm_resource --cleanup`"
+        ]
+    }
+}
+
+extension ProbeResult.Mismatch.Kind {
+    fileprivate var check: Check {
+        switch self {
+        case .system: .validation
+        case .data: .data
+        case .disk: .devicesKnown
+        }
+    }
+}
+
+extension CmanPlan.Service {
+    /// `check` is the guard of data that the failed tools leave without an answer.
+    func uncheckedParts(in results: [String: ProbeResult], on node: String, of check: Check) -> [Obstacle] {
+        let visible = resources.filter { hiddenVolumes?.contains($0) != true }
+        return visible.flatMap { results[$0]?.uncheckedParts(of: $0) ?? [] }.map {
+            Obstacle(Problem(.unknown, $0), node: node).lasting(HandoverChecks.lag).offering(check, ", or pass")
+        }
+    }
+
+    /// The members that `results` lacks, and what `examine` finds in the others.
+    func faults(in results: [String: ProbeResult], _ examine: (String, ProbeResult) -> [String]) -> [String] {
+        resources.flatMap { resource in
+            results[resource].map { examine(resource, $0) } ?? [
+                "the group \(group) lacks \(resource): restore it in the CIB"
+            ]
+        }
+    }
+}

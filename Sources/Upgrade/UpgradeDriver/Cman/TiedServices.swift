@@ -1,0 +1,54 @@
+import CmanTools
+import Reporting
+
+/// A service whose restricted domain leaves it no node on its side is down until one arrives.
+extension CmanState {
+    /// Nodes that are fenced count, because their services are missed.
+    func hasOldNode(_ service: CmanPlan.Service) -> Bool {
+        service.nodes.contains { !progress.upgraded.contains($0) && $0 != visited?.name }
+    }
+
+    func hasNewNode(_ service: CmanPlan.Service) -> Bool {
+        service.nodes.contains { progress.upgraded.contains($0) && $0 != visited?.name }
+    }
+
+    func isStranded(_ service: CmanPlan.Service, of handover: Int) -> Bool {
+        manager(of: handover) == .pacemaker ? !hasNewNode(service) : !hasOldNode(service)
+    }
+
+    /// After the loss of an old node, the services that only their handover may bring back: those that are next, and
+    /// those without another old node.
+    var servicesAwaitingRescue: [CmanPlan.Service] {
+        guard !journal.fencedNodes.isSubset(of: progress.upgraded) else { return [] }
+        let survivors = Set(oldNodes.map(\.name))
+        return services(of: nextHandover.map { [$0] } ?? [])
+            + oldServices.filter { survivors.isDisjoint(with: $0.nodes) }
+    }
+
+    /// Whether cluster.conf has lost all of its nodes. With central processing, rgmanager would start it on any other.
+    func hasEmptyDomain(_ service: CmanPlan.Service) -> Bool { journal.removedNodes.isSuperset(of: service.nodes) }
+
+    /// The stranded services that `node` can run again, on the side that the visit takes it to.
+    func services(awaiting node: UpgradePlan.Node, _ purpose: VisitPurpose) -> [CmanPlan.Service] {
+        let owner: ServiceStatus.Manager = purpose == .upgrade ? .pacemaker : .rgmanager
+        return cman.handovers.indices.filter { manager(of: $0) == owner }.flatMap { index in
+            cman.handovers[index].services.filter {
+                $0.nodes.contains(node.name) && isStranded($0, of: index)
+            }
+        }
+    }
+}
+
+extension CmanSnapshot {
+    func unresumedServices(on node: UpgradePlan.Node, _ purpose: VisitPurpose, expendable: [String]) -> [Obstacle] {
+        let owners = owners
+        let enabled = state.enabledServices
+        return state.services(awaiting: node, purpose).filter {
+            enabled.contains($0.name) && owners[$0.name] == nil
+                && Set(expendable).isDisjoint(with: [$0.name, $0.group])
+        }.map {
+            let text = "has not started \($0.name): start it, or pass --allow-stop \(Shell.word($0.group))"
+            return Obstacle(.outage, node: node.name, text)
+        }
+    }
+}

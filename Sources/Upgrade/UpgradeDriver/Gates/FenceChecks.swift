@@ -1,0 +1,74 @@
+import Reporting
+import UpgradeModel
+
+/// The nodes that have reached the fence devices. A device can take seconds for each plug, so one answer serves the
+/// following gates too.
+struct FencingProofs {
+    fileprivate struct Proof {
+        var time: Double
+        var bootID: String?
+        var targets: Set<String>
+    }
+
+    /// In seconds.
+    fileprivate static let lifetime = 600.0
+
+    fileprivate var byNode: [String: Proof] = [:]
+    /// The devices that cannot be asked for the status of a plug.
+    fileprivate var unchecked: Set<String> = []
+
+    mutating func forget(_ node: String) { byNode[node] = nil }
+
+    var notes: [String] { unchecked.sorted().map { "Not checked: the plugs of \($0), which gives no `status`." } }
+}
+
+/// Whether the nodes can use the fence devices. Nothing is switched.
+extension GateEvaluation {
+    /// For how many seconds a device may fail. Many refuse a login while Pacemaker monitors them.
+    private static let fenceTimeout = 15.0
+
+    /// Asks the node that returns, the nodes that stay when one leaves, or at the end all of them.
+    func fenceFaults() -> [Obstacle] {
+        let absent = snapshot.progress.withdrawn.union(snapshot.lockedOut.map(\.name))
+        let fencers = snapshot.plan.pacemakerNodes.filter { node in
+            guard let subject = gate.node, gate.name != .leave else {
+                return node != gate.node && !absent.contains(node.name)
+            }
+            return node == subject
+        }
+        let faults = fenceFaults(
+            on: fencers.map(\.name),
+            against: snapshot.plan.order.filter(snapshot.survey.hasAnswer)
+        )
+        return faults.map { $0.isMissingAnswer ? $0 : snapshot.blamingUpdate($0) }
+    }
+
+    /// The nodes take turns, because many devices accept only one login at a time. `cib` is for a node without Pacemaker.
+    func fenceFaults(on nodes: [String], against running: [String], cib: String? = nil) -> [Obstacle] {
+        nodes.flatMap { node -> [Obstacle] in
+            let bootID = snapshot.survey[node]?.system.bootID
+            if let proof = fencingProofs.byNode[node], proof.bootID == bootID, proof.targets.isSuperset(of: running),
+                site.now - proof.time < FencingProofs.lifetime
+            {
+                return []
+            }
+            let answers = site.ask(.probeFencing(running: running, cib: cib), on: [node], for: \.asProbes)
+            let faults = answers.obstacles { results in
+                results.sorted { $0.key < $1.key }.flatMap { device, result -> [Obstacle] in
+                    if result.monitor == nil, result.mismatches == [] { fencingProofs.unchecked.insert(device) }
+                    return (result.mismatches?.map(\.text) ?? ["not checked: \(device)"]).map {
+                        Obstacle(.resource, "\($0): correct that").lasting(Self.fenceTimeout).offering(
+                            .fencing,
+                            of: "\(device)@\(node)",
+                            ", or pass"
+                        )
+                    }
+                }
+            }
+            if faults.isEmpty {
+                fencingProofs.byNode[node] = .init(time: site.now, bootID: bootID, targets: Set(running))
+            }
+            return faults
+        }
+    }
+}

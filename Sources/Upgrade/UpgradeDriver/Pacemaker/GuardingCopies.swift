@@ -1,0 +1,126 @@
+import Applications
+import Reporting
+import UpgradeModel
+
+/// Sets and lifts the bans of returning copies. Every gate looks after them, so one ends in whichever run and step its
+/// copy catches up.
+extension PacemakerMethod {
+    /// In seconds. A ban that expires lasts for a minute longer than a switchover.
+    private static let banRenewal = 45.0
+
+    /// Precedes the end of a standby, or of a ban that has stopped a copy.
+    func guardCopies(stoppedBy setting: CIBSetting, on snapshot: ClusterSnapshot, through cibNode: String) throws {
+        for copy in plan.copies(stoppedBy: setting) where snapshot.mayLackWrites(copy, stoppedBy: setting) {
+            if plan.accepts(copy.waiver(of: .primaryRuns)) { continue }
+            try record(returning: progress.returningCopies.filter { $0 != copy } + [copy])
+            if let mark = plan.mark(of: copy) { try driver.send(mark, to: [cibNode]) }
+            if !hasLastingBan(copy, through: cibNode) { try driver.send(.set(plan.ban(of: copy)), to: [cibNode]) }
+            banTimes[copy] = site.now
+        }
+    }
+
+    /// Returns whether a ban has ended. A change that fails is tried again after the next survey.
+    func tendReturningCopies(on snapshot: ClusterSnapshot) throws -> Bool {
+        let copies = progress.returningCopies
+        guard !copies.isEmpty, let cibNode = try? snapshot.cibNode(besides: nil) else { return false }
+        func make(_ change: NodeChange) -> Bool { site.make(change, on: [cibNode]).isEmpty }
+        for copy in copies {
+            guard let service = plan.service(of: copy) else { continue }
+            guard plan.accepts(copy.waiver(of: .primaryRuns)) || isInSync(copy, on: snapshot) else {
+                renewBan(of: copy, on: snapshot, through: cibNode)
+                continue
+            }
+            let promotion = NodeChange.makePromotable(resource: copy.resource, service.kind, node: copy.node)
+            if snapshot.holds(.hasNoPrimary(copy.resource), for: nil), !make(promotion) { continue }
+            if make(.set(plan.unban(of: copy))) {
+                try record(returning: progress.returningCopies.filter { $0 != copy })
+            }
+        }
+        return progress.returningCopies != copies
+    }
+
+    /// A ban may expire only if the driver is killed, and so cannot say that the copy is still behind. Returns the failures.
+    func makeBansLast() -> [Obstacle] {
+        progress.returningCopies.filter { plan.mark(of: $0) != nil }.flatMap { copy -> [Obstacle] in
+            var ban = plan.ban(of: copy)
+            ban.expires = nil
+            if let cibNode = try? driver.surveyCluster().cibNode(besides: nil),
+                let current = try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting),
+                current.value == nil || site.make(.set(ban), on: [cibNode]).isEmpty
+            {
+                return []
+            }
+            let text = "the ban of its copy of \(copy.resource) expires in minutes, in sync or not: resume the run"
+            return [Obstacle(.ban, node: copy.node, text)]
+        }
+    }
+
+    /// For the end of a run, and for `status`.
+    var remainingBans: [Obstacle] {
+        progress.returningCopies.map { copy in
+            let remedy =
+                progress.hasEnded
+                ? "once it is, run `\(Shell.line(plan.unban(of: copy).command))`"
+                : "resume the run, and if the primary is lost for good, give its last writes up with "
+                    + copy.waiver(of: .primaryRuns).option
+            let text = "\(copy.resource) cannot fail over to it, because its copy has not been seen in sync: \(remedy)"
+            return Obstacle(.ban, node: copy.node, text)
+        }
+    }
+
+    /// An earlier run has made it last, and it cannot take an expiry again.
+    private func hasLastingBan(_ copy: ReturningCopy, through cibNode: String) -> Bool {
+        let ban = plan.ban(of: copy)
+        return ban.expires == true
+            && (try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting))?.value == ban.value
+    }
+
+    private func renewBan(of copy: ReturningCopy, on snapshot: ClusterSnapshot, through cibNode: String) {
+        let ban = plan.ban(of: copy)
+        guard snapshot.primaries(of: copy.resource).isEmpty else {
+            let isDue = banTimes[copy].map { site.now - $0 >= Self.banRenewal } ?? true
+            if isDue, hasLastingBan(copy, through: cibNode) || site.make(.set(ban), on: [cibNode]).isEmpty {
+                banTimes[copy] = site.now
+            }
+            return
+        }
+        // The agent lifts its mark while a copy still catches up. Set again, it lasts until a primary is back. A ban
+        // that is gone was removed by the administrator, to give the writes up.
+        guard let mark = plan.mark(of: copy),
+            (try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting))?.value != nil
+        else { return }
+        _ = site.make(mark, on: [cibNode])
+    }
+
+    private func isInSync(_ returning: ReturningCopy, on snapshot: ClusterSnapshot) -> Bool {
+        let primaries = snapshot.answeringPrimaries(of: returning.resource)
+        guard !primaries.contains(returning.node) else { return true }
+        guard !primaries.isEmpty, snapshot.runs(returning), let dc = snapshot.dc,
+            let services = try? site.ask(.readServices, on: dc.name, for: \.asServices),
+            let service = services.first(where: { $0.resource == returning.resource }),
+            let copy = service.copies.first(where: { $0.node == returning.node })
+        else { return false }
+        let isVouchedFor = plan.accepts(returning.waiver(of: .caughtUp))
+        let inCIB = service.application.state(of: copy, in: service, baseline: plan.service(of: returning))
+        guard inCIB == .inSync || options.accepted.contains(.replicas) else { return false }
+        if service.application.respondents != .nobody {
+            let respondent = service.application.respondents == .primary ? primaries[0] : copy.node
+            if let answer = try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer) {
+                return answer.states[copy.node] == .inSync
+            }
+            // An agent with a mark gives a copy its score while that still catches up.
+            let reliesOnCIB =
+                plan.accepts(Waiver(.replication, of: service.resource)) && plan.mark(of: returning) == nil
+            guard reliesOnCIB || isVouchedFor else { return false }
+        }
+        // While the agent is at work, the CIB may still have the score from before the standby.
+        return (inCIB == .inSync || isVouchedFor)
+            && snapshot.transition?.contains { $0.resource == returning.resource } != true
+    }
+
+    private func record(returning copies: [ReturningCopy]) throws {
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+        entry.returningCopies = copies
+        try driver.remember(entry)
+    }
+}

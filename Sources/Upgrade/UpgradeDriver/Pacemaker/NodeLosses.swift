@@ -1,0 +1,143 @@
+import Reporting
+import UpgradeModel
+
+/// Holds the loss of a node against its update, until the administrator decides otherwise.
+extension PacemakerMethod {
+    static func command(afterLossOf names: some Sequence<String>) -> String {
+        let waivers = names.sorted().map { " \(Waiver(.lostNode, of: $0).option)" }
+        return "`ringbridge upgrade apply\(waivers.joined())`"
+    }
+
+    /// Journals new losses, and lets them explain the nodes that ssh does not reach.
+    func notingLosses(in survey: ClusterSurvey) -> ClusterSurvey {
+        let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
+        var losses = progress.losses.open
+        for node in plan.clusterNodes {
+            guard let loss = loss(of: node, on: snapshot) else { continue }
+            // A node drops out first, and is fenced afterwards.
+            if let known = losses[node.name], known.kind == .fenced || loss.kind != .fenced { continue }
+            losses[node.name] = loss
+            var entry = JournalEntry(time: site.now, step: .lose, state: .done)
+            entry.loss = loss
+            // A full disk fails the next entry of the journal.
+            if driver.isDriving { try? driver.record(entry, "\(node.name) \(text(of: loss))") }
+            if driver.isDriving, loss.kind == .left { winFenceRace(against: node, on: snapshot) }
+        }
+        var survey = survey
+        survey.losses = losses.mapValues(text)
+        for (name, failure) in survey.failures where failure.isOf(.unreachable) {
+            let fencing = progress.history.first.flatMap { snapshot.fencing(of: name, since: $0.time) }
+            guard let event = survey.losses[name] ?? fencing.map({ "was fenced at \(site.clock($0))" }) else {
+                continue
+            }
+            survey.failures[name]?.text = "\(event), and does not answer"
+        }
+        return survey
+    }
+
+    /// Whether an updated node and an unchanged one can try to fence each other.
+    var hasFenceRace: Bool {
+        plan.clusterNodes.count == 2 && plan.hasPacemaker && plan.system != nil
+    }
+
+    /// Pacemaker asks for a fence only once its running actions have ended, and a demotion can outlast any fence delay.
+    private func winFenceRace(against node: UpgradePlan.Node, on snapshot: ClusterSnapshot) {
+        guard hasFenceRace, snapshot.state(of: node) == .unclean,
+            let (peer, report, pacemaker) = snapshot.nodesWithDC(besides: node).first,
+            !progress.updated.contains(peer.name)
+        else { return }
+        // Pacemaker would then fence nobody, and the administrator relies on that.
+        guard !pacemaker.isInMaintenance else { return }
+        // crm_mon does not show each action of a move, or its node.
+        let isMoving = [.switchover, .moveServices, .standby].contains(driver.currentStep?.step)
+        guard isMoving || report.pendingActions.contains(where: { $0.node != node.name }) else { return }
+        let text = "fencing \(node.name) now, because Pacemaker would first wait for its actions on \(peer.name)"
+        site.report(DriverEvent(event: .waiting, time: site.now, text: text))
+        // After a failure, Pacemaker still makes its own attempt, and the gates wait for that.
+        for failure in site.make(.hastenFencing(node: node.name), on: [peer.name]) {
+            let text = "the early fencing of \(node.name) has failed, so Pacemaker must do it (\(failure.sentence))"
+            site.report(DriverEvent(event: .waiting, time: site.now, text: text))
+        }
+    }
+
+    /// `--accept lost-node` speaks of the past, so a further loss counts again.
+    func acceptLosses() throws {
+        let accepted = driver.options.accepted.take(.lostNode)
+        guard !accepted.all.isEmpty else { return }
+        let names = driver.surveyCluster().survey.losses.keys.sorted().filter {
+            accepted.covers(Waiver(.lostNode, of: $0))
+        }
+        guard !names.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .trust, state: .done)
+        entry.suspects = names
+        try driver.record(entry, "go on despite the loss of \(Phrase.commaList(names))")
+        sightings = [:]
+        bootsBeforeJoin = [:]
+    }
+
+    /// A retreat has put the node into standby, and a cleanup does not clear that.
+    func refuseAfterLoss() throws {
+        guard progress.losses.open.keys.contains(where: progress.withdrawn.contains) else { return }
+        var outcome = DriverOutcome(.failed, "The update may be harmful, so the run does not go on:")
+        outcome.seen = driver.surveyCluster().lossReports
+        outcome.node = outcome.seen.first?.node
+        outcome.remedy = adviceAfterRetreat
+        throw outcome
+    }
+
+    /// Adds what has become known since `outcome` was made.
+    func completing(_ outcome: DriverOutcome) -> DriverOutcome {
+        var outcome = outcome
+        if let deferredOutcome {
+            let seen = deferredOutcome.seen + outcome.seen
+            if outcome.exitStatus == 0 { outcome = deferredOutcome }
+            outcome.seen = seen
+        }
+        for (index, obstacle) in outcome.seen.enumerated() where obstacle.isOf(.nodeLost) {
+            if let loss = obstacle.node.flatMap({ progress.losses.open[$0] }) {
+                outcome.seen[index].text = text(of: loss)
+            }
+        }
+        outcome.seen =
+            (outcome.seen + (outcome.outcome == .unusable || progress.hasEnded ? [] : makeBansLast())).distinct
+        return outcome
+    }
+
+    private func text(of loss: NodeLoss) -> String {
+        let delay = progress.losses.updatedAt[loss.node].map { ", \(elapsedTime(loss.time - $0)) after its update" }
+        return "\(loss.event) at \(site.clock(loss.time))\(delay ?? "")"
+    }
+
+    /// Between two runs, the administrator may have stopped or rebooted the node, so only a fence counts then.
+    private func loss(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) -> NodeLoss? {
+        let boot = snapshot.survey[node.name]?.system.bootID
+        guard let since = progress.losses.watchedSince[node.name] else {
+            sightings[node.name] = nil
+            bootsBeforeJoin[node.name] = boot ?? bootsBeforeJoin[node.name]
+            return nil
+        }
+        if let time = snapshot.fencing(of: node.name, since: since) {
+            return NodeLoss(node: node.name, kind: .fenced, time: time)
+        }
+        let state = snapshot.state(of: node)
+        let earlier = sightings[node.name]
+        if state == .unclean || state == .offline && earlier != nil {
+            return NodeLoss(node: node.name, kind: .left, time: snapshot.survey.time)
+        }
+        if let boot, let former = earlier ?? bootsBeforeJoin[node.name], boot != former {
+            return NodeLoss(node: node.name, kind: .rebooted, time: snapshot.survey.time)
+        }
+        if state == .online || state == .standby { sightings[node.name] = boot ?? earlier }
+        return nil
+    }
+}
+
+extension ClusterSnapshot {
+    /// When Pacemaker last fenced `name`, by the workstation's clock; nil unless that was after `time`.
+    fileprivate func fencing(of name: String, since time: Double) -> Double? {
+        let times = survey.reports.values.compactMap { report in
+            report.fencings?[name].map { $0 - (report.clock ?? survey.time) + survey.time }
+        }
+        return times.max().flatMap { $0 > time ? $0 : nil }
+    }
+}

@@ -1,0 +1,42 @@
+import Reporting
+import UpgradeModel
+
+extension PacemakerMethod: MethodSupervision {
+    /// A failure from before this run, with every node in service, may have nothing to do with the update.
+    var hasSeenHealth: Bool { driver.lastOpening != nil || progress.visit != nil }
+
+    func willRun(_ step: Step) throws {
+        if let outcome = deferredOutcome, step.id == .settle || progress.visit?.hasStarted(.stop) != true {
+            deferredOutcome = nil
+            throw outcome
+        }
+    }
+
+    func tend(_ snapshot: ClusterSnapshot) throws -> Bool {
+        try recordPromotions(in: snapshot)
+        return try tendReturningCopies(on: snapshot)
+    }
+
+    func harm(in snapshot: ClusterSnapshot) -> [Obstacle] { hasSeenHealth ? snapshot.harm : snapshot.lostNodes }
+
+    func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) throws -> DriverOutcome {
+        if step.retreats, failure.seen.contains(where: \.callsForRetreat) { return try retreat(after: failure) }
+        return undoing ? try undo(after: failure) : failure
+    }
+
+    func commandAfterHarm(in snapshot: ClusterSnapshot) -> String? {
+        guard !snapshot.survey.losses.isEmpty, !progress.isRetreating, progress.visit?.purpose != .rollback else {
+            return nil
+        }
+        return Self.command(afterLossOf: snapshot.survey.losses.keys)
+    }
+
+    /// A cleanup or a `failure-timeout` can erase every trace of a promotion from the CIB.
+    private func recordPromotions(in snapshot: ClusterSnapshot) throws {
+        let promoted = snapshot.unrecordedPromotions
+        guard !promoted.isEmpty else { return }
+        var entry = JournalEntry(time: site.now, step: .remember, state: .done, node: progress.visit?.node)
+        entry.promoted = promoted
+        try driver.remember(entry)
+    }
+}

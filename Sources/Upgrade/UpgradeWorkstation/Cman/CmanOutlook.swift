@@ -1,0 +1,63 @@
+import CmanConversion
+import CmanTools
+import Reporting
+import UpgradeDriver
+
+/// What `plan` says about a move from cman.
+extension CmanPlanner {
+    /// What it costs, in sentences.
+    var outlook: [String] {
+        let change = plan.order.count == 1 ? "gets a new system" : "get a new system, in this order"
+        var lines = ["\(Phrase.list(plan.order)) \(change)"]
+        for handover in cman.handovers {
+            for service in handover.services {
+                guard let owner = owner(of: service.name) else {
+                    lines.append("\(service.name): does not run now, and stays stopped")
+                    continue
+                }
+                guard plan.order.prefix(handover.position).contains(owner), service.nodes.count > 1 else { continue }
+                lines.append("\(service.name): one stop and start when rgmanager moves it off \(owner)")
+            }
+        }
+        lines += schedule.costs(besides: Set(cman.services.filter { !$0.wasRunning }.map(\.name)))
+        lines += dependenceOnBridge
+        lines += storageOutlook
+        if cman.services.isEmpty {
+            lines.append("rgmanager has no service to hand over")
+        } else {
+            lines.append("Nothing fails over between the sides, also while `apply` holds")
+        }
+        return lines.map { "\($0)." } + planner.portOutlook + measurementOutlook
+    }
+
+    /// rgmanager stops its services without quorum, and the old side has none of its own once half the nodes have left.
+    private var dependenceOnBridge: [String] {
+        let tipping = (plan.order.count - 1) / 2
+        guard let host = cman.bridgeHosts.first, plan.order.indices.contains(tipping) else { return [] }
+        let exposed = cman.handovers.filter { $0.position > tipping }.flatMap(\.services).filter(\.wasRunning)
+        guard !exposed.isEmpty else { return [] }
+        return [
+            "\(Phrase.list(exposed.map(\.name))): stopped by rgmanager if the bridge on \(host.name) fails between "
+                + "the stop of \(plan.order[tipping]) and the move to Pacemaker"
+        ]
+    }
+
+    var scheduleText: String {
+        var steps: [String] = []
+        for (index, name) in plan.order.enumerated() {
+            steps += schedule.handovers.filter { $0.position == index }.map { "hand \($0.names) over" }
+            var tasks = ["upgrade \(name)", cman.nodes[name]?.swap]
+            if let host = cman.bridgeHosts.dropFirst(index).first {
+                tasks.append("start the \(index == 0 ? "bridge" : "standby bridge") on \(host.name)")
+            }
+            steps.append(tasks.compactMap(\.self).joined(separator: "; "))
+        }
+        steps += schedule.handovers.filter { $0.position == plan.order.count }.map { "hand \($0.names) over" }
+        var holds = ["Point of no return: the stop of \(plan.order.last ?? ""). `apply` holds before it."]
+        if plan.order.count > 1 {
+            holds.insert("`apply` holds after \(plan.order[0]), so that you can test it.", at: 0)
+        }
+        let list = steps.enumerated().map { "  \($0 + 1). \($1)" }
+        return (["Method: \(plan.method.rawValue)", ""] + list + [""] + holds).map { "\($0.visible)\n" }.joined()
+    }
+}

@@ -1,0 +1,293 @@
+import CmanConversion
+import CmanTools
+import Configuration
+import Glibc
+import PreflightKit
+import Reporting
+import UpgradeDriver
+
+/// The options of `plan` for a cman cluster.
+package struct CmanRequest: Sendable, Equatable {
+    /// The directory with an edited result of `ringbridge convert`.
+    package var converted: String?
+    /// By node; each may have a prefix length.
+    package var newAddresses: [String: String] = [:]
+    package var spareAddresses: [String] = []
+    package var bridgeHost: String?
+    package var conversion = ConversionRequest()
+
+    var namesBridge: Bool { !newAddresses.isEmpty || !spareAddresses.isEmpty || bridgeHost != nil }
+
+    /// Whether the options or the converted files are those for a bridge.
+    var asksForBridge: Bool {
+        namesBridge || converted.map { access("\($0)/\(ClusterConversion.File.bridge.rawValue)", F_OK) == 0 } == true
+    }
+}
+
+extension Planner {
+    func planCman() throws -> Result {
+        var outlook: [String] = []
+        var schedule = ""
+        plan.method = request.method ?? .cutover
+        do {
+            let planner = try CmanPlanner(self)
+            try planner.run()
+            if !hasFailed {
+                outlook = planner.outlook
+                schedule = planner.scheduleText
+            }
+        } catch let error as ConfigurationError {
+            findings += error.all.map { $0.finding.about("files") }
+        }
+        let steps = hasFailed ? [] : try listSteps()
+        var details = PlanReport(of: plan, findings: findings, steps: steps, at: site.now)
+        details.outlook = outlook
+        try directory.save(details)
+        if !hasFailed { try directory.save(plan) }
+        return Result(plan: plan, report: UpgradeReport(of: findings), schedule: schedule, details: details)
+    }
+}
+
+/// Plans the methods `bridge` and `cutover`, with nothing but the old nodes' stock tools.
+final class CmanPlanner {
+    let planner: Planner
+    /// The node that --ssh names.
+    let first: CmanHost
+    let document: ClusterConfDocument
+    let conf: ClusterConf
+    var cman: CmanPlan
+    private(set) var hosts: [String: CmanHost] = [:]
+    var surveys: [String: StorageSurvey] = [:]
+    var hostStorage = HostStorage()
+    var lockTables: [LockTable] = []
+
+    var request: Planner.Request { planner.request }
+    var plan: UpgradePlan { planner.plan }
+    var schedule: HandoverSchedule {
+        HandoverSchedule(
+            document.services,
+            order: plan.order,
+            isBridged: plan.method == .bridge,
+            sharesLocks: hostStorage.isInUse
+        )
+    }
+
+    init(_ planner: Planner) throws {
+        self.planner = planner
+        let ssh = planner.request.ssh
+        do throws(Obstacle) { first = try planner.site.shellAgent(on: ssh).inspect() } catch {
+            throw PlanningFailure(Obstacle(.unreachable, node: ssh, error.text))
+        }
+        guard first.report.membership != nil else {
+            throw PlanningFailure(Obstacle(.cman, node: ssh, "cman does not run there: name a member with --ssh"))
+        }
+        document = try ClusterConfDocument(bytes: first.clusterConf, file: NodePaths.clusterConf)
+        conf = try ClusterConf(text: document.text, file: NodePaths.clusterConf, isOnTotem: true)
+        let file = try planner.directory.store(
+            first.clusterConf,
+            as: "original-cluster.conf",
+            for: NodePaths.clusterConf,
+            isSecret: true
+        )
+        cman = CmanPlan(first.generation, clusterConf: file, version: Int(conf.version))
+    }
+
+    /// Each part relies on those before it.
+    func run() throws {
+        let parts: [() throws -> Void] = [
+            chooseMethod, arrange, inspectNodes, inspectStorage, checkDowntime, convert, measureServices, checkCluster,
+            checkCmanClients,
+        ]
+        for part in parts where !planner.hasFailed { try part() }
+    }
+
+    /// The node on which `service` runs now.
+    func owner(of service: String) -> String? {
+        first.report.services?[service].flatMap { $0.state == .started ? $0.owner : nil }
+    }
+
+    private var canBridge: Bool { first.generation == .kernel && conf.nodes.count > 2 }
+
+    /// Of a cutover that `plan` has chosen although the bridge is possible.
+    private func checkCmanClients() {
+        guard request.method == nil, plan.method == .cutover, canBridge else { return }
+        let answers = plan.order.map { name in
+            let answer = try? planner.site.shellAgent(on: name).shell.ask([CmanClients.query]).first
+            return (node: name, output: answer?.status == 0 ? answer?.output : nil)
+        }
+        planner.findings += CmanClients.findings(answers)
+    }
+
+    private func chooseMethod() {
+        planner.plan.method = request.method ?? (canBridge && request.cman.asksForBridge ? .bridge : .cutover)
+        planner.plan.cluster = conf.name
+        planner.plan.hasPacemaker = true
+        planner.plan.system = request.system
+        planner.plan.expendable = request.expendable
+        let keepsSystem = request.system == nil || plan.isPatchRun || request.changesConfiguration
+        if !plan.method.leavesCman || keepsSystem || request.failsBack {
+            let remedy = "omit --method, --patch, --keep-system, --failback and the reload options"
+            planner.fail("method", "the cluster runs cman, so each node needs a new system", remedy: remedy)
+        } else if plan.method == .bridge, !canBridge {
+            planner.fail("method", "the bridge needs kernel cman and three nodes", remedy: "pass --method cutover")
+        } else if plan.method == .cutover, request.cman.namesBridge {
+            let remedy = "omit --new-address, --spare-address and --bridge-host"
+            planner.fail("method", "the method cutover has no bridge, and keeps the addresses", remedy: remedy)
+        }
+        guard conf.nodes.count == 1 else { return }
+        let summary = "the cluster has one node, so its services are down during the upgrade, which has no rollback"
+        planner.findings.append(.warn(summary, remedy: "schedule downtime, and back the node up", about: "nodes"))
+    }
+
+    /// The nodes with the most services come last, so that few services move twice.
+    private func arrange() {
+        let names = conf.nodes.map(\.name)
+        let members = first.report.membership?.members ?? [:]
+        for name in names where members[name] == nil {
+            planner.fail("nodes", "\(name) is not a member", remedy: "start it, or remove it from cluster.conf")
+        }
+        let mentioned = Set(request.destinations.keys).union(request.cman.newAddresses.keys)
+        for name in mentioned.subtracting(names).sorted() {
+            planner.fail(
+                "nodes",
+                "the cluster has no node called \(name)",
+                remedy: "use one of \(Phrase.commaList(names))"
+            )
+        }
+        guard request.order.isEmpty || request.order.sorted() == names.sorted() else {
+            return planner.fail(
+                "order",
+                "--order does not match the nodes",
+                remedy: "list each of \(Phrase.commaList(names)) once"
+            )
+        }
+        let loads = Dictionary(grouping: document.serviceNames.compactMap(owner)) { $0 }.mapValues(\.count)
+        func rank(_ name: String) -> (Int, Int) { (loads[name] ?? 0, -Int(members[name] ?? 0)) }
+        planner.plan.nodes = (request.order.isEmpty ? names.sorted { rank($0) < rank($1) } : request.order).map {
+            name in
+            var node = UpgradePlan.Node(name: name, destination: planner.destination(name))
+            node.id = members[name] ?? 0
+            return node
+        }
+        planner.site.learn(plan)
+    }
+
+    private func inspectNodes() {
+        for (index, node) in plan.nodes.enumerated() {
+            planner.progress("asking \(node.name)")
+            do {
+                let agent = planner.site.shellAgent(on: node.name)
+                let host = try agent.inspect()
+                hosts[node.name] = host
+                planner.plan.nodes[index].host = host.report.host
+                if plan.method == .cutover, let address = host.clusterAddress {
+                    planner.plan.nodes[index].addresses = [address.host]
+                }
+                var own = CmanPlan.Node()
+                own.votes = Int(conf.nodes.first { $0.name == node.name }?.votes ?? 1)
+                own.addresses = host.addresses.map(\.host)
+                own.scripts = host.scripts
+                own.enabledAtBoot = host.enabledAtBoot
+                cman.nodes[node.name] = own
+                check(host, as: node)
+                try checkActivation(on: host, named: node.name, agent.shell)
+            } catch {
+                let remedy = error.isOf(.unreachable) ? "or pass --ssh-node \(node.name)=DESTINATION" : nil
+                planner.findings.append(
+                    Finding(.critical, about: "nodes", "\(node.name): \(error.text)", remedy: remedy)
+                )
+            }
+        }
+    }
+
+    private func check(_ host: CmanHost, as node: UpgradePlan.Node) {
+        let name = node.name
+        let otherWay = "pass --ssh-node \(name)=DESTINATION"
+        guard host.status.nodeName == name else {
+            let found = host.status.nodeName ?? "a host without cman"
+            return planner.fail("nodes", "`ssh \(node.destination)` reaches \(found), not \(name)", remedy: otherWay)
+        }
+        if host.report.bootID == ThisHost.bootID, host.report.host == ThisHost.name {
+            planner.fail("nodes", "this host is \(name)", remedy: "run `ringbridge upgrade` outside the cluster")
+        }
+        let isSame = (try? ClusterConfDocument(bytes: host.clusterConf, file: ""))?.hasSameContent(as: document) == true
+        if !isSame || host.report.membership?.version != document.version {
+            let summary = "cluster.conf on \(name) differs from that of \(request.ssh), or is not the active version"
+            planner.fail("files", summary, remedy: "publish one version to all nodes")
+        }
+        var needed: [InitScript] = host.generation == .kernel ? [.ccsd, .cman] : [.cman]
+        if !document.serviceNames.isEmpty { needed.append(.rgmanager) }
+        for script in needed where !host.scripts.contains(script) {
+            planner.fail("nodes", "\(name) has no \(script.path)", remedy: "reinstall its package")
+        }
+        let floating = document.services.flatMap(\.resources).compactMap(\.address)
+        let moving = floating + (plan.method == .bridge ? host.status.addresses.prefix(1) : [])
+        if let address = host.connectionAddresses.first(where: moving.contains) {
+            let summary = "ssh to \(name) depends on its address \(address), which the upgrade takes away"
+            planner.fail("ssh", summary, remedy: "\(otherWay) with an address in another network")
+        } else if host.connectionAddresses.isEmpty, plan.method == .bridge {
+            let summary = "it is unknown which address of \(name) ssh uses, so the swap of addresses could cut it"
+            planner.fail("ssh", summary, remedy: "log in as root, so that SSH_CONNECTION is set")
+        }
+    }
+
+    /// The first step of `apply`, and every rollback, needs a new version of cluster.conf.
+    private func checkActivation(on host: CmanHost, named name: String, _ shell: NodeShell) throws(Obstacle) {
+        guard host.generation.hasCCSD else {
+            let answer = try shell.ask([CmanHost.validation])[0]
+            guard answer.status != 0 else { return }
+            let summary = "cman on \(name) would refuse to reload cluster.conf (\(answer.lastLines))"
+            return planner.fail(
+                "files",
+                summary,
+                remedy: "fix what `ccs_config_validate` reports, and publish that version"
+            )
+        }
+        switch host.report.ccsd {
+        case .serves(let version) where version != document.version:
+            let summary = "ccsd on \(name) serves version \(version) of cluster.conf, which is not that on its disk"
+            planner.fail("files", summary, remedy: "publish one version with `ccs_tool update`")
+        case .serves: break
+        case .silent: planner.fail("nodes", "ccsd on \(name) does not answer `ccs_test connect`", remedy: "start it")
+        case .notAsked where plan.method == .bridge:
+            planner.fail(
+                "nodes",
+                "\(name) has no ccs_test, so its ccsd cannot be asked",
+                remedy: "reinstall its package"
+            )
+        case .notAsked:
+            let summary = "not checked: which version ccsd serves on \(name), because it has no ccs_test"
+            planner.findings.append(.warn(summary, remedy: "reinstall its package", about: "nodes"))
+        }
+    }
+
+    private func checkDowntime() {
+        planner.findings += schedule.downtime(as: .critical)
+    }
+
+    private func checkCluster() throws {
+        planner.plan.cman = cman
+        try planner.planHooks()
+        guard !planner.hasFailed else { return }
+        if !planner.site.hooks.contains(.restoreSystem) {
+            let remedy = "back each old system up after its cman has stopped"
+            planner.note(
+                "hooks",
+                "without a restore-system hook, `rollback` waits for you at each node",
+                remedy: remedy
+            )
+        }
+        try planner.consultHooks()
+        let obstacles = planner.driver.cmanObstacles()
+        planner.findings += obstacles.map { Finding(.critical, about: "cluster", $0.sentence) }
+        if let slowest = planner.site.slowestQuery(since: 0), slowest.seconds > plan.answerLifetime {
+            let summary =
+                "\(slowest.text) on \(slowest.node) took \(elapsedTime(slowest.seconds)), too long for any gate"
+            planner.findings.append(.warn(summary, remedy: "check its load, or raise --query-timeout", about: "nodes"))
+        }
+        guard obstacles.isEmpty else { return }
+        planner.findings += planner.driver.deviceObstacles().map { Finding(.critical, about: "storage", $0.sentence) }
+        let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
+        planner.findings.append(.ok(summary, about: "cluster"))
+    }
+}
