@@ -50,6 +50,8 @@ package final class ModelCluster: UpgradeSite {
 
     /// Called before the gates of each step.
     package var stepListener: (UpgradeStep) -> Void = { _ in }
+    /// The reply to a request that the node does not carry out.
+    package var refusal: (AgentRequest) -> AgentReply? = { _ in nil }
     /// Sees every exchange with a node, and may replace or drop the reply.
     package var interceptor: (_ node: String, AgentRequest, AgentReply) -> AgentReply? = { $2 }
     package private(set) var silenceListener: SilenceListener?
@@ -189,7 +191,8 @@ package final class ModelCluster: UpgradeSite {
             switch request {
             case _ where !node.isOn: reply = .failure(Obstacle(.unreachable, "is off"))
             case .query(let query): reply = answer(query, on: node)
-            case .change(let change): nodes[index] = applying(change, to: node)
+            case .change(let change):
+                if let refused = refusal(request) { reply = refused } else { nodes[index] = applying(change, to: node) }
             }
             replies[node.name] = interceptor(node.name, request, reply)
         }
@@ -247,9 +250,11 @@ package final class ModelCluster: UpgradeSite {
     private func answer(_ query: NodeQuery, on node: Node) -> AgentReply {
         switch query {
         case .observe: return .report(report(of: node))
-        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .probeGroups, .probeFencing,
+        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .probeGroups,
             .readMonitors, .readBridge:
             return .failure(Obstacle(.stepFailed, "the model has no cman"))
+        case .probeFencing:
+            return .fencing(works: update.defect != .breaksFenceAgent || !update.nodes.contains(node.name))
         case .readListeners: return .listeners([])
         case .probePorts(let targets):
             let isOpen = service.map { !update.closesPort(on: $0) }

@@ -11,6 +11,7 @@ package struct ModelUpdate {
         case keepsRestarting(after: Double)
         /// It runs, and refuses its clients.
         case closesPort
+        case breaksFenceAgent
     }
 
     package var defect: Defect?
@@ -31,7 +32,7 @@ package struct ModelUpdate {
         guard let defect, nodes.contains(node) else { return }
         switch defect {
         case .failsToStart: failures[node] = isPromotion ? "promote_0" : "start_0"
-        case .closesPort: break
+        case .closesPort, .breaksFenceAgent: break
         case .dies(let limit), .keepsRestarting(let limit): if seconds >= limit { failures[node] = "monitor_10000" }
         }
     }
@@ -42,5 +43,14 @@ package struct ModelUpdate {
             operation.hasFailed = true
             return operation
         }
+    }
+}
+
+extension AgentReply {
+    /// A node's answer about the models' only fence device.
+    static func fencing(works: Bool) -> AgentReply {
+        var result = ProbeResult(monitor: ProbeResult.success, validation: nil)
+        result.mismatches = works ? [] : [.init(.system, "the agent of the device power fails")]
+        return .probes(["power": result])
     }
 }

@@ -10,6 +10,7 @@ final class TwoSidedCluster: UpgradeSite {
         let id: UInt32
         var isOn = true
         var isNew = false
+        var canFence = true
         var boots = 0
         var hasCman = true
         var startsAtBoot = true
@@ -311,6 +312,7 @@ final class TwoSidedCluster: UpgradeSite {
             var catalog = ResourceCatalog()
             for name in Self.services { catalog.primitives[name] = .init(timeout: 900, monitorInterval: 60) }
             return .catalog(catalog)
+        case .probeFencing: return .fencing(works: node.canFence)
         case .readDevices: return .devices(DeviceReport())
         case .readFacts: return .facts(facts)
         case .probePorts(let targets):
@@ -343,6 +345,7 @@ final class TwoSidedCluster: UpgradeSite {
         let new = ring
         var report = NodeReport()
         report.system.corosync = "3.1.7"
+        report.digests = [UpgradePlan.configurationPath: ""]
         report.addresses = plan.cman?.nodes[node.name]?.addresses ?? []
         report.units[.pacemaker, default: .init()].isInstalled = true
         guard node.units.contains(.corosync) else { return report }

@@ -89,32 +89,3 @@ import Testing
         #expect(try admin.type("apply plan --cancel-rollback").summary.contains("has changed"))
     }
 }
-
-extension Administrator {
-    /// `line` has the arguments of `ringbridge upgrade`.
-    fileprivate func type(_ line: String) throws -> DriverOutcome {
-        var words = line.split(separator: " ").map(String.init)[...]
-        let verb = words.popFirst()
-        let directory = words.popFirst()
-        try #require(directory == "plan", "\(line)")
-        let node = verb == "rollback" ? words.popFirst() : nil
-        let driver = try driver { options in
-            options.directory = directory
-            while let word = words.popFirst() {
-                switch word {
-                case "--past-point-of-no-return": options.passesPointOfNoReturn = true
-                case "--cancel-rollback": options.cancelsRollback = true
-                case "--limit": options.limit = words.popFirst().flatMap { Int($0) }
-                case "--accept":
-                    options.accepted.all += [words.popFirst().flatMap(Waiver.init(parsing:))].compactMap(\.self)
-                case "--fence", "--confirm-fenced":
-                    options.fencedNode = words.popFirst()
-                    options.fences = word == "--fence"
-                default: Issue.record("\(line) has the unknown argument \(word)")
-                }
-            }
-        }
-        if verb == "finish" { return try driver.finish(restarts: false) }
-        return try verb == "rollback" ? driver.rollBack(node) : driver.apply()
-    }
-}

@@ -18,14 +18,14 @@ import UpgradeModel
     @Test(
         arguments: [
             ([7, 0, 0, 0], true), ([7, 0, 6, 0], true), ([7, 0, 5, 5], true), ([7, 0, 7, 6], true),
-            ([5, 5, 5, 5], false), ([1, 3, 7, 6], false),
+            ([1, 0, 0, 0], true), ([5, 5, 5, 5], false), ([1, 3, 7, 6], false),
         ] as [([Int32], Bool)]
     )
     func onlyAnAnswerThatGotWorseKeepsPacemakerStopped(statuses: [Int32], isWorse: Bool) throws {
         admin.cluster.interceptor = { node, _, reply in
             let index = admin.cluster.update.nodes.contains(node) ? 2 : 0
             let result = ProbeResult(monitor: statuses[index], validation: statuses[index + 1])
-            return reply.asProbes == nil ? reply : .probes(["database": result])
+            return reply.asProbes?["database"] == nil ? reply : .probes(["database": result])
         }
         #expect(try admin.apply().seen.map(\.check) == (isWorse ? [.probes] : []))
         #expect(admin.cluster.nodes[0].active.isEmpty == isWorse)
@@ -36,7 +36,7 @@ import UpgradeModel
         admin.cluster.interceptor = { _, request, reply in
             if case .query(.examine(_, let names)) = request { excused.formUnion(names) }
             let result = ProbeResult(monitor: ProbeResult.notInstalled, validation: nil, isInstalled: isInstalled)
-            return reply.asProbes == nil ? reply : .probes(["database": result])
+            return reply.asProbes?["database"] == nil ? reply : .probes(["database": result])
         }
         #expect(try admin.apply().text.contains("Not compared: the probes of database") == isInstalled)
         #expect(excused.isEmpty == isInstalled)

@@ -266,7 +266,6 @@ import UpgradeModel
 
     @Test func nothingMovesWhileAPlugCannotBeAsked() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
-        cluster.plan.cman?.checksFencing = true
         var broken = ProbeResult(monitor: nil, validation: nil)
         broken.mismatches = [.init(.system, "the plug of n2 on pdu fails")]
         var mute = broken

@@ -239,7 +239,7 @@ import Testing
         for index in admin.cluster.nodes.indices where !admin.cluster.nodes[index].hasNewSystem {
             admin.cluster.nodes[index].active = []
         }
-        let texts = try admin.apply(noWayBack: true).seen.map(\.text)
+        let texts = [try admin.statusText()]
         #expect(
             texts.contains { $0.contains("cannot rejoin") } && !texts.contains { $0.contains("start it") },
             "\(texts)"

@@ -79,6 +79,10 @@ import UpgradeModel
             let isEmpty = gate.gate == .leave && previous?.gate == .trial
             previous = gate
             for check in try #require(gate.checks) where course.exercises(check) && !(isEmpty && check == .takeover) {
+                // The last old node cannot return unchanged, so nothing is gained by keeping its system.
+                if check == .servicesRun, gate.gate == .stop, gate.node == course.administrator().plan.order.last {
+                    continue
+                }
                 var admin = course.administrator()
                 var driver: Driver?
                 var isArmed = false
@@ -100,6 +104,7 @@ import UpgradeModel
                     restrict()
                     // Earlier answers expire.
                     cluster.sleep(60)
+                    driver?.fencingProofs = FencingProofs()
                     Self.inject(fault, into: check, about: gate.node, in: cluster)
                 }
                 let outcome = try course.run(admin)
@@ -133,7 +138,7 @@ import UpgradeModel
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [
-                .disconnected, .caughtUp, .lostNode, .follow, .alone, .fencing, .ports, .bundlePromotion,
+                .disconnected, .caughtUp, .lostNode, .follow, .alone, .ports, .bundlePromotion,
             ]
         )
     }

@@ -31,6 +31,11 @@ extension Check {
         $0.snapshot.unrecoveredServices(expendable: $0.options.expendable)
     }
 
+    /// A survivor that starts alone needs its new system in order to serve at all.
+    static let othersServe = servicesRun.variant {
+        $0.options.fencedNode == nil ? try $0.snapshot.needs(for: $0.node, expendable: $0.options.expendable) : []
+    }
+
     package static let servicesSurvive = Check(
         "services-survive",
         requires: "every resource survives a monitor interval on the new system",

@@ -43,13 +43,6 @@ struct PortState: Sendable {
         let text = "\(subject) \(fault); if that is intended, pass --ignore-port \(Shell.word(endpoint.text))"
         return Obstacle(.port, node: owner, text)
     }
-
-    /// For how many seconds it may fail after its resources have started.
-    func delay(limit: Double?) -> Double {
-        // A proxy answers with these until its application has started.
-        if case .status(502...504) = answer { return limit ?? ServiceAddress.Port.longestDelay }
-        return limit ?? port.delay
-    }
 }
 
 extension UpgradeSite {
@@ -93,7 +86,11 @@ extension ClusterSnapshot {
     /// The same for ports whose resources have just started, and which `isOnTrial` selects. Each may take its time.
     func silentPorts(onTrial isOnTrial: (PortState) -> Bool) -> [Obstacle] {
         survey.ports.filter(isOnTrial).compactMap { state in
-            state.answer == nil ? state.obstacle : state.obstacle?.lasting(state.delay(limit: plan.startLimit))
+            guard state.answer != nil else { return state.obstacle }
+            var obstacle = state.obstacle?.lasting(plan.delay(of: state.port, at: state.address))
+            obstacle?.starting = state.endpoint.text
+            obstacle?.text += "; if it only needs longer, raise --start-timeout"
+            return obstacle
         }
     }
 

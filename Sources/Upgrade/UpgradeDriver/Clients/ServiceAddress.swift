@@ -36,7 +36,7 @@ package struct ServiceAddress: Codable, Sendable, Equatable {
         ]
         private static let webServers: Set = ["httpd", "httpd.worker", "httpd-prefork", "apache2", "nginx"]
         private static let promptDelay = 10.0
-        static let longestDelay = 120.0
+        private static let longestDelay = 120.0
 
         package var number: UInt16
         /// The one that listened.
@@ -66,7 +66,7 @@ package struct ServiceAddress: Codable, Sendable, Equatable {
         }
 
         /// For how many seconds it may stay silent after its resources have started.
-        package var delay: Double {
+        var delay: Double {
             program.map(Self.promptPrograms.contains) == true ? Self.promptDelay : Self.longestDelay
         }
     }
@@ -157,5 +157,12 @@ extension UpgradePlan {
             throw .init(problem: "the services have more than \(Self.portLimit) ports", remedy: "pass --accept ports")
         }
         addresses = corrected
+    }
+}
+
+extension UpgradePlan {
+    /// For how many seconds `port` may fail after a start. A web server may pass its requests to the other ports.
+    package func delay(of port: ServiceAddress.Port, at address: ServiceAddress) -> Double {
+        startLimit ?? (port.status == nil ? nil : address.ports.map(\.delay).max()) ?? port.delay
     }
 }

@@ -33,7 +33,7 @@ extension CmanMethod: MethodAdvice {
         // What the first new system lacks, the others will lack too.
         let sides = sides(of: driver.surveyCluster())
         let fencing = GateEvaluation(GateDefinition(.handover, []), on: sides.cluster, site: site, options: options)
-        var obstacles = fencing.obstacles(to: cman.checksFencing == true ? [.newSideFences] : [])
+        var obstacles = fencing.obstacles(to: [.newSideFences])
         driver.fencingProofs = fencing.fencingProofs
         obstacles += cman.handovers.indices.flatMap {
             HandoverChecks(of: $0, on: sides, site: site, accepted: options.accepted).invalidOnNewNodes()
@@ -82,7 +82,8 @@ extension CmanMethod: MethodAdvice {
 
     /// A rollback begins only if the old side is whole.
     func mayRollBack(_ node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool {
-        !state.isPastPointOfNoReturn && snapshot.map { sides(of: $0).membership(of: state.oldNodes).isEmpty } != false
+        !state.isPastPointOfNoReturn && !state.hasLostOldNode
+            && snapshot.map { sides(of: $0).membership(of: state.oldNodes).isEmpty } != false
     }
 
     /// A handover fails with no node away.

@@ -44,14 +44,35 @@ extension GateEvaluation {
         return try faults + devices.intrusions()
     }
 
+    /// A failed resource may be the reason for a rollback. After the loss of an old node, the visited one may have the
+    /// vote that the ring lacks.
+    func newSideFaults() throws -> [Obstacle] {
+        let awaitsVote = try sides.state.hasLostOldNode && [.system, .corosync].contains(gate.name)
+        return try sides.pacemakerHealth(of: newSide).filter {
+            !$0.isOf(problem: .pacemakerFailure) && !(awaitsVote && $0.isOf(problem: .noQuorum))
+        }
+    }
+
     func sideFaults() throws -> [Obstacle] {
         try sides.pacemakerHealth(of: newSide) + sides.doubleOwners()
             + sides.bridgeHealth(between: oldSide, and: newSide)
     }
 
     func outagesOnEitherSide() throws -> [Obstacle] {
-        let rescued = gate.name == .handover ? try sides.state.servicesAwaitingRescue.map(\.name) : []
-        return try sides.outages(expendable: options.expendable + rescued)
+        let state = try sides.state
+        // Only the rest of the visit and their handover can bring these back.
+        let orphans = state.oldServices.filter(state.isOrphaned)
+        let rescued = gate.name == .handover ? state.servicesAwaitingRescue : orphans
+        let outages = try sides.outages(expendable: options.expendable + rescued.map(\.name))
+        let down = try sides.missingServices(expendable: options.expendable).map(\.group)
+        guard outages.isEmpty, !down.isEmpty, gate.name == .system, state.oldNodes.isEmpty,
+            state.progress.changedSystems.isEmpty
+        else { return outages }
+        let command = Shell.line(["ringbridge", "upgrade", "apply"] + down.flatMap { ["--allow-stop", $0] })
+        let text =
+            "has the last old system, and starting its cman is unsafe, because the lost node could return with "
+            + "a quorum of its own: back it up, and run `\(command)`, which starts the services after its upgrade"
+        return [Obstacle(.outage, node: gate.node?.name, options.completingCommands(in: text)).final]
     }
 
     /// A node that joins can get a service as soon as its Pacemaker runs, so it is asked with a peer's CIB.

@@ -7,7 +7,7 @@ final class CmanMethod: MethodProcedure {
     let cman: CmanPlan
     var history: ServiceHistory
     /// Otherwise a return to rgmanager ends the run, because it follows a failure.
-    private var isRollingBack = false
+    private(set) var isRollingBack = false
 
     init(_ driver: Driver, _ cman: CmanPlan) {
         self.driver = driver
@@ -29,6 +29,12 @@ final class CmanMethod: MethodProcedure {
     func recover() throws {
         try confirmRepairs()
         try updateFencedNodes()
+        do { try republish() } catch let failure as DriverOutcome {
+            throw try restartServices(after: failure) ?? failure
+        }
+    }
+
+    func republish() throws {
         guard progress.hasStarted(.publish), !state.oldNodes.isEmpty,
             let repair = Republication(sides(of: driver.surveyCluster()))
         else { return }
@@ -59,19 +65,26 @@ final class CmanMethod: MethodProcedure {
     // MARK: Phases
 
     var nextPhase: Phase? { state.nextPhase }
-    /// Nothing may delay a handover that has begun, because its services may be down.
-    var nodeAfterHold: UpgradePlan.Node? { state.journal.handover == nil ? state.nextNode : nil }
+    /// Nothing may delay a handover whose services may be down.
+    var nodeAfterHold: UpgradePlan.Node? {
+        let state = state
+        let isAwaited = state.servicesAwaitingRescue.contains { service in
+            driver.outageRecord.outages.contains { $0.resource == service.name } || state.isOrphaned(service)
+        }
+        return state.journal.handover == nil && !isAwaited ? state.nextNode : nil
+    }
 
     func run(_ phase: Phase) throws {
         switch phase {
         case .handover(let index):
-            do { try runSteps(of: phase) } catch let failure as DriverOutcome
-                where failure.hasFailedTrial || hasFailedOnStorage(failure)
-            {
-                throw state.oldNodes.isEmpty ? failure : try handBack(index, after: failure)
+            do { try runSteps(of: phase) } catch let failure as DriverOutcome {
+                throw try returnServices(of: index, after: failure)
             }
-        case .handBack(let index) where !isRollingBack && !options.cancelsRollback:
+        case .handBack(let index) where !isRollingBack && cancelsReturn(index):
+            try runSteps(of: phase) { handover(index).cancellation }
+        case .handBack(let index) where !isRollingBack:
             throw try handBack(index, after: DriverOutcome(.failed, "An earlier handover was being undone."))
+        case .handBack(let index): try runReturn(index)
         default: try runSteps(of: phase)
         }
     }
@@ -96,36 +109,14 @@ final class CmanMethod: MethodProcedure {
         sides(of: snapshot).projection(hooks: site.hooks)
     }
 
-    private func runSteps(of phase: Phase) throws {
+    func runSteps(of phase: Phase) throws { try runSteps(of: phase) { state.steps(of: phase, hooks: site.hooks) } }
+
+    private func runSteps(of phase: Phase, _ steps: () -> [Step]) throws {
         if case .handBack = phase, site.state(ofRun: state.journal.conversionRun) == .running {
             let text = "the hook \(Hook.convertData.rawValue) is still running, and needs the storage: wait for it"
             throw driver.failure(at: nil, nil, [Obstacle(.hookRunning, text)])
         }
-        func steps() -> [Step] { state.steps(of: phase, hooks: site.hooks) }
         for id in steps().map(\.id) { try driver.run(steps().filter { $0.id == id }) }
-    }
-
-    private func handBack(_ index: Int, after failure: DriverOutcome) throws -> DriverOutcome {
-        let failedStep = driver.currentStep
-        do { try runSteps(of: .handBack(index)) } catch var second as DriverOutcome {
-            second.seen = (failure.seen + second.seen).distinct
-            return second
-        }
-        driver.currentStep = failedStep
-        var outcome = failure
-        let handover = cman.handovers[index]
-        let stranded = handover.services.filter { !state.hasOldNode($0) }.map(\.name)
-        let owner =
-            stranded.isEmpty
-            ? "rgmanager has \(handover.names) again" : "No old node may run \(Phrase.shortList(stranded))"
-        outcome.remedy = "\(owner). Fix the cause, then run `ringbridge upgrade apply`."
-        return outcome
-    }
-
-    /// The services are down by then, and a busy mount may last.
-    private func hasFailedOnStorage(_ failure: DriverOutcome) -> Bool {
-        [.connectReplicas, .releaseStorage, .changeLockTables, .shareVolumes].contains(driver.currentStep?.step)
-            && failure.seen.contains { $0.isOf(.stepFailed) }
     }
 
     // MARK: The end
@@ -162,7 +153,9 @@ final class CmanMethod: MethodProcedure {
         if let name, state.visited?.name != name, !progress.upgraded.contains(name) { return nil }
         let lost = state.journal.fencedNodes.subtracting(progress.changedSystems)
         guard lost.isEmpty else {
-            let summary = "A rollback needs \(Phrase.list(lost.sorted()))."
+            let summary =
+                "A rollback without \(Phrase.list(lost.sorted())) is unsafe: "
+                + "a node with an outdated cluster.conf could boot, and run the services too."
             throw DriverOutcome(.failed, summary, remedy: Self.returnOfFencedNode)
         }
         return state.rollbackPhase
@@ -185,9 +178,4 @@ final class CmanMethod: MethodProcedure {
         guard let node = state.visited else { return }
         try driver.run(state.visit(node, .upgrade, hooks: site.hooks).cancellation)
     }
-}
-
-extension DriverOutcome {
-    /// Whether the services of a handover have to return to rgmanager.
-    fileprivate var hasFailedTrial: Bool { gate == .trial || seen.contains { $0.isOf(.hookFailed) } }
 }

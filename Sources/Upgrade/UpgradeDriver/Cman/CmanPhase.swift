@@ -14,7 +14,7 @@ extension CmanState {
 
     /// The same for a rollback, which mirrors the upgrade.
     var rollbackPhase: Phase? {
-        if let visited { return .visit(visited, .rollback) }
+        if let visited, journal.handover == nil { return .visit(visited, .rollback) }
         let due = journal.released.filter { cman.handovers[$0].position >= upgradedNodes.count }
         if let index = journal.handover?.index ?? due.max() { return .handBack(index) }
         return upgradedNodes.last.map { .visit($0, .rollback) }
@@ -80,7 +80,7 @@ extension CmanState {
             restore.purpose = purpose
             return (progress.hasStarted(.publish) ? [publishing(restore)] + restoringQuorumDisk : []) + [release]
         }
-        let gate = GateDefinition(.next, [.bothSidesHealthy] + baseline)
+        let gate = GateDefinition(.next, [.bothSidesHealthy] + baseline + [.newSideFences])
         var steps: [Step] = []
         if !bridgeHosts.isEmpty {
             // The standby goes first, or it would take over.

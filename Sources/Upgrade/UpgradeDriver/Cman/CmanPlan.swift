@@ -151,7 +151,6 @@ package struct CmanPlan: Codable, Sendable {
     package var uncheckedTasks: [String]?
     /// The scripts that install the wrapper, rgmanager's agents and fence_confirm on a new system.
     package var agents: [UpgradePlan.File]?
-    package var checksFencing: Bool?
     /// The entries that the old nodes' reports may have in `lockUsers`.
     package var lockUsers: [String]?
     /// Those that cman counted at `plan`; nil without a quorum disk.

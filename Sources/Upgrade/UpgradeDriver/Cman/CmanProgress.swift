@@ -10,6 +10,10 @@ struct CmanProgress: Sendable {
         var done: Set<UpgradeStep> = []
 
         var isReturning: Bool { started.contains(.handBack) }
+        /// Whether a rollback has at most stopped the services, so that they still belong to Pacemaker.
+        var hasOnlyStopped: Bool {
+            started.isSubset(of: [.handBack, .remember, .connectReplicas, .stopService, .cancelRollback])
+        }
     }
 
     /// Each attempt of these gives cluster.conf a new version, because cman refuses one that it already has.
@@ -27,6 +31,8 @@ struct CmanProgress: Sendable {
     private(set) var changingMySQL: Set<Int> = []
     /// By service, as a handover has measured them.
     private(set) var fileSystems: [String: [ServiceFacts.FileSystem]] = [:]
+    /// The handover whose services rgmanager has not started again, and that Pacemaker is to get once more.
+    private(set) var cancelledReturn: Int?
     /// How many handovers have begun.
     private var attempts = 0
     /// By handover, the services that were enabled when it began.
@@ -104,8 +110,13 @@ struct CmanProgress: Sendable {
         case (.startService, _): released.insert(index)
         case (.startApplication, _): converted.insert(index)
         case (.restoreService, _), (.republish, _): removed.remove(index)
-        case (.monitorService, .done): handover = nil
-        case (.verifyService, .done):
+        case (.monitorService, .done):
+            handover = nil
+            cancelledReturn = nil
+        case (.cancelRollback, .started) where handover?.hasOnlyStopped == true: handover?.done.remove(.stopService)
+        case (.cancelRollback, .done) where handover?.hasOnlyStopped == true: handover = nil
+        case (.verifyService, .done), (.cancelRollback, .done):
+            cancelledReturn = entry.step == .cancelRollback ? index : nil
             released.remove(index)
             converted.remove(index)
             changingMySQL.remove(index)

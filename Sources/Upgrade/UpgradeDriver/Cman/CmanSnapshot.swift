@@ -93,7 +93,9 @@ struct CmanSnapshot {
         let enabled = state.enabledServices
         return state.services(of: [handover]).filter { service in
             // The driver itself has disabled a service whose last node has left.
-            let isDisabled = rgmanager[service.name]?.state == .disabled && state.hasOldNode(service)
+            let isDisabled =
+                rgmanager[service.name]?.state == .disabled && state.hasOldNode(service)
+                && state.journal.cancelledReturn != handover
             return oldOwner(of: service.name) != nil || enabled.contains(service.name) && !isDisabled
         }.map(\.name)
     }

@@ -26,11 +26,10 @@ struct CmanState {
 
     /// The handover that must precede the next node.
     var nextHandover: Int? {
-        guard visited == nil else { return nil }
-        return journal.handover?.index
-            ?? cman.handovers.indices.first {
-                cman.handovers[$0].position <= progress.upgraded.count && !journal.released.contains($0)
-            }
+        if let current = journal.handover { return current.index }
+        let pending = cman.handovers.indices.filter { !journal.released.contains($0) }
+        guard visited == nil else { return mayRescueDuringVisit ? pending.first(where: needsRescue) : nil }
+        return pending.first { cman.handovers[$0].position <= progress.upgraded.count || needsRescue($0) }
     }
 
     /// Whether the last cman has been stopped.

@@ -8,7 +8,6 @@ extension CmanMethod: MethodSupervision {
     func updateScores(on snapshot: ClusterSnapshot) {}
     func watchHook(of step: Step, on snapshot: ClusterSnapshot) {}
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) -> DriverOutcome { failure }
-    func completing(_ outcome: DriverOutcome) -> DriverOutcome { outcome }
     func abandonRetreat() -> DriverOutcome? { nil }
     func commandAfterHarm(in snapshot: ClusterSnapshot) -> String? { nil }
     var hasFenceRace: Bool { false }

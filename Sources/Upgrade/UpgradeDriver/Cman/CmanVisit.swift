@@ -10,7 +10,7 @@ struct CmanVisit {
         let isUpgrade = purpose == .upgrade
         var checks: [Check] =
             [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline + [.marginOfBothSides]
-        checks += consent + state.tags + state.replication
+        checks += consent + state.tags + state.replication + fencing
         if visit.hooks.contains(.healthy), !isFenced { checks.append(.applicationOnOldNode) }
         let begin = Step(
             .begin,
@@ -97,7 +97,7 @@ struct CmanVisit {
         let start =
             (isRestart ? send(installation) : []) + swapping + reconfiguringRing(files) + send(.start([.corosync]))
         // Until corosync runs, the administrator can still reboot the node without harm.
-        let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy, .fitToJoin])
+        let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy, .fitToJoin] + fencing)
         var steps = [Step(.startCorosync, gates: [harmless], actions: start)]
         if let host = state.bridgeHost(of: node) { steps.append(Step(.startBridge, actions: starting(host))) }
         let joined = [gate(.pacemaker, [.joinedNewRing])]
@@ -189,6 +189,8 @@ struct CmanVisit {
         return visit.repeated(Step(.settle, gates: [settled]))
     }
 
+    /// The first node has no CIB before it has joined, and no service before a handover.
+    private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
     private var consent: [Check] { node == state.plan.nodes.last ? [.consentToLastCman] : [] }
 
     private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {

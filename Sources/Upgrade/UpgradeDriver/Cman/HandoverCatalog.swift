@@ -110,6 +110,8 @@ extension Check {
         phase: .probe
     ) { try $0.handover.notStartedByRgmanager() }
 
+    static let agreesWithRgmanager = stoppedByRgmanager.variant { try $0.handover.disagreements() }
+
     static let portsAfterReturn = ports.variant {
         try $0.snapshot.survey.ports.filter($0.handover.has).compactMap(\.obstacle)
     }

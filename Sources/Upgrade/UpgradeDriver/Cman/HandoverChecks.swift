@@ -146,6 +146,9 @@ struct HandoverChecks {
             }
             let active = report.instances.filter { resources.contains($0.resource) }.resources
             let isIdle = report.observed.pacemaker.value?.isIdle == true
+            let failures = report.observed.pacemaker.value?.failures ?? []
+            let blocked = active.filter { failures.contains("\($0)_stop_0 on \(node.name)") }
+            guard blocked.isEmpty || !isIdle else { return blocked.map { Self.failedStop(of: $0, on: node.name) } }
             return active.map { Obstacle(.notMoved, "Pacemaker has not stopped \($0): see `crm_mon -1rf`") }
                 + (isIdle ? [] : [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending: wait for them"))])
                 + snapshot.cluster.activity(on: node)
@@ -159,6 +162,14 @@ struct HandoverChecks {
                 }
             }
         }
+    }
+
+    private static func failedStop(of resource: String, on node: String) -> Obstacle {
+        let command = Shell.line(["crm_resource", "--cleanup", "--resource=\(resource)", "--node=\(node)"])
+        let text =
+            "the stop of \(resource) has failed, so it may still use its storage: end its processes, "
+            + "repair its agent or script, and run `\(command)`; if it cannot be repaired, power-cycle the node"
+        return Obstacle(.resource, text).final
     }
 
     private static func remains(

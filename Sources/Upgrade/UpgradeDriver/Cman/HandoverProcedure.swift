@@ -12,18 +12,11 @@ struct HandoverProcedure {
     var forward: [Step] {
         let health: [Check] = [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline
         let presence: [Check] = storage.hasLocks ? [.oldNodesPresent] : []
-        let devices: [Check] = state.cman.checksFencing == true ? [.newSideFences] : []
-        let fitness: [Check] = [.fitToTakeOver, .placeable] + devices + oneOwner + devicesKnown
+        let fitness: [Check] = [.fitToTakeOver, .placeable, .newSideFences] + oneOwner + devicesKnown
         let ready = gate(.handover, health + presence + state.tags + inSync + fitness)
         // The publication will need it too, when the services are already down.
         let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
         let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
-        let enabled = state.enabledServices
-        let clones = (storage.replicas.map(\.clone) + storage.clones.map(\.name)).flatMap {
-            setRole(of: $0, to: "Started")
-        }
-        let starts =
-            clones + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
         let ports: [Check] = state.plan.hasPorts ? [.portsOnTrial] : []
         let serving: [Check] = hooks.contains(.serving) ? [.servingAfterHandover] : []
         var trial = gate(.trial, [.monitored] + ports + serving + oneOwner)
@@ -82,7 +75,9 @@ struct HandoverProcedure {
         // An earlier release has not measured a service that was stopped at `plan`.
         let measures = isReleased && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
         ready += (isReleased ? oneOwner : []) + (measures ? devicesKnown : [])
-        var steps = connecting
+        // Otherwise the old side still has its storage, and its start of DRBD may be what has failed.
+        let hasGivenStorageUp = isReleased || hasStarted(.releaseStorage)
+        var steps = hasGivenStorageUp ? connecting : []
         steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: measures ? [.measureStorage] : []))
         if isReleased {
             var stops = services.reversed().flatMap { setRole(of: $0.group, to: "Stopped") }
@@ -99,20 +94,57 @@ struct HandoverProcedure {
             // Once cluster.conf may have the service, rgmanager may have started it.
             let isPending = isReleased && !hasStarted(.restoreService)
             let checks: [Check] = [.cmanAnswers] + (isPending ? [.stoppedByPacemaker] + inSync : [])
-            if storage.hasLocks { steps += restoringStorage(once: checks) }
+            if storage.hasLocks, hasGivenStorageUp { steps += restoringStorage(once: checks) }
             let unused = devicesReleased(by: .new, .everything)
             steps.append(state.publishing(step(.restoreService, gates: [gate(.release, checks + unused)])))
         }
         let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
         let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager] + unused)
         steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
-        let started = storage.replicas.map(\.clone) + storage.clones.map(\.name) + services.map(\.group)
-        let tried = isReleased || hasStarted(.promoteReplicas) ? started : []
-        let cleanup = tried.flatMap { inPacemaker(.cman(.forgetFailures(group: $0))) }
-        let release = hasStarted(.holdApplication) ? holdApplications(as: nil) : []
-        let checks: [Check] = [.startedByRgmanager] + (state.plan.hasPorts ? [.portsAfterReturn] : [])
-        steps.append(step(.verifyService, actions: [.wait(gate(.recover, checks))] + release + cleanup))
+        steps.append(step(.verifyService, actions: [.wait(recovery)] + cleanup))
         return steps.filter { !isDone([.connectReplicas, .enableService].contains($0.id) ? .verifyService : $0.id) }
+    }
+
+    /// Ends a return without a start in rgmanager. Once the old side has got anything back, the handover begins again.
+    var cancellation: [Step] {
+        if current?.hasOnlyStopped == true {
+            return [
+                step(
+                    .cancelRollback,
+                    gates: [gate(.release, [.newSideHealthy] + devicesReleased(by: .old, .mounts))],
+                    actions: starts
+                )
+            ]
+        }
+        return backward.filter { ![.enableService, .verifyService].contains($0.id) } + [
+            step(.cancelRollback, actions: cleanup)
+        ]
+    }
+
+    /// The way back without a publication, for services that rgmanager lists and Pacemaker does not run.
+    var restart: Step {
+        let free = gate(.release, [.cmanAnswers, .agreesWithRgmanager] + devicesReleased(by: .new, .mounts))
+        return step(.enableService, gates: [free], actions: services.flatMap(enabling) + [.wait(recovery)])
+    }
+
+    private var starts: [Action] {
+        let enabled = state.enabledServices
+        let clones = (storage.replicas.map(\.clone) + storage.clones.map(\.name)).flatMap {
+            setRole(of: $0, to: "Started")
+        }
+        return clones
+            + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
+    }
+
+    private var recovery: GateDefinition {
+        gate(.recover, [.startedByRgmanager] + (state.plan.hasPorts ? [.portsAfterReturn] : []))
+    }
+
+    private var cleanup: [Action] {
+        let started = storage.replicas.map(\.clone) + storage.clones.map(\.name) + services.map(\.group)
+        let tried = state.journal.released.contains(index) || hasStarted(.promoteReplicas) ? started : []
+        return (hasStarted(.holdApplication) ? holdApplications(as: nil) : [])
+            + tried.flatMap { inPacemaker(.cman(.forgetFailures(group: $0))) }
     }
 
     // MARK: The clustered storage

@@ -9,6 +9,14 @@ extension CmanMethod {
 
     func proceed(without lost: String) throws -> DriverOutcome? {
         if !state.journal.fencedNodes.contains(lost) { try giveUp(lost) }
+        if let visit = progress.visit, state.oldServices.contains(where: state.isOrphaned) {
+            // The services now need the visited node on the side that it can still return to.
+            if visit.purpose == .rollback { driver.options.cancelsRollback = true }
+            if visit.purpose == .upgrade, !visit.hasStarted(.stop), visit.node != lost {
+                let entry = JournalEntry(time: site.now, step: .abandon, state: .done, node: visit.node)
+                try driver.record(entry, entry.step.title)
+            }
+        }
         // Without a bridge, the other old nodes may have no quorum left.
         let mayVisitedRunCman = progress.visit.map { $0.purpose != .upgrade || !$0.hasDone(.stop) } == true
         if plan.method == .cutover, !progress.upgraded.contains(lost), !mayVisitedRunCman, !state.oldNodes.isEmpty {

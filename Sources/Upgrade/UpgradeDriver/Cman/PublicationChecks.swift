@@ -21,9 +21,9 @@ extension CmanSnapshot {
             (state.cman.rings.joined() + [state.cman.finalRing].compactMap(\.self)).map(\.digest)
         )
         let edited = state.newNodes.filter {
-            survey[$0.name]?.digests[UpgradePlan.configurationPath].map(planned.contains) == false
+            survey[$0.name].map { $0.digests[UpgradePlan.configurationPath].map(planned.contains) != true } == true
         }
-        let text = "\(UpgradePlan.configurationPath) was edited outside the plan: undo the edit"
+        let text = "\(UpgradePlan.configurationPath) is missing, or was edited outside the plan: restore it"
         return old + edited.map { Obstacle(.filesChanged, node: $0.name, text).final }
     }
 

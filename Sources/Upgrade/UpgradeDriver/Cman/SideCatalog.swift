@@ -25,10 +25,7 @@ extension Check {
         try $0.sideFaults().filter { !$0.isOf(problem: .quorumDevice) }
     }
 
-    /// A failure may be the reason for the rollback.
-    static let newSideHealthy = othersHealthy.variant {
-        try $0.sides.pacemakerHealth(of: $0.newSide).filter { !$0.isOf(problem: .pacemakerFailure) }
-    }
+    static let newSideHealthy = othersHealthy.variant { try $0.newSideFaults() }
 
     static let newSideFences = fencing.variant { try $0.fenceFaultsOfNewSide() }
 

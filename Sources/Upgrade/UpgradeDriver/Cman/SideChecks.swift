@@ -17,7 +17,10 @@ extension CmanSnapshot {
             guard let membership = report.membership else { return [Self.noCman] }
             guard membership.isSettled else { return [Obstacle(.cman, "cman is in a transition: wait for it")] }
             if let name = state.journal.fencedNodes.sorted().first(where: { membership.members[$0] != nil }) {
-                return [Obstacle(.cman, "\(name) was confirmed as fenced, but is a member: switch it off")]
+                let text =
+                    "\(name) was confirmed as fenced, but is a member again, and may run services: "
+                    + "leave it on, and run `apply` without --fence or --confirm-fenced, which takes it in"
+                return [Obstacle(.cman, text)]
             }
             let missing = nodes.map(\.name).filter { membership.members[$0] == nil }
             guard missing.isEmpty else {

@@ -19,10 +19,33 @@ extension CmanState {
     /// After the loss of an old node, the services that only their handover may bring back: those that are next, and
     /// those without another old node.
     var servicesAwaitingRescue: [CmanPlan.Service] {
-        guard !journal.fencedNodes.isSubset(of: progress.upgraded) else { return [] }
-        let survivors = Set(oldNodes.map(\.name))
-        return services(of: nextHandover.map { [$0] } ?? [])
-            + oldServices.filter { survivors.isDisjoint(with: $0.nodes) }
+        guard hasLostOldNode || journal.cancelledReturn != nil else { return [] }
+        return services(of: nextHandover.map { [$0] } ?? []) + oldServices.filter(isOrphaned)
+    }
+
+    var hasLostOldNode: Bool { !journal.fencedNodes.isSubset(of: progress.upgraded) }
+
+    /// Whether all old nodes that were left to `service` are fenced.
+    func isOrphaned(_ service: CmanPlan.Service) -> Bool {
+        hasOldNode(service) && !oldNodes.contains { service.nodes.contains($0.name) }
+    }
+
+    /// Whether a handover comes early, because a service would have no old node during the next visit.
+    func needsRescue(_ handover: Int) -> Bool {
+        // Beside the bridge, the ring needs a majority of all nodes.
+        let hasQuorum = plan.method == .cutover || 2 * (oldNodes + newNodes).count > plan.nodes.count
+        guard hasLostOldNode, hasQuorum else { return false }
+        let staying = Set(oldNodes.filter { $0 != nextNode }.map(\.name))
+        return services(of: [handover]).contains { service in
+            hasNewNode(service) && staying.isDisjoint(with: service.nodes)
+                && !journal.fencedNodes.isDisjoint(with: service.nodes)
+        }
+    }
+
+    /// A reinstallation can take hours. Meanwhile the visited node runs neither stack, and so has no part in a handover.
+    var mayRescueDuringVisit: Bool {
+        guard let visit = progress.visit, visit.purpose == .upgrade, oldNodes.isEmpty else { return false }
+        return visit.hasDone(.stop) && !visit.hasStarted(.startCorosync)
     }
 
     /// Whether cluster.conf has lost all of its nodes. With central processing, rgmanager would start it on any other.

@@ -109,7 +109,9 @@ package final class Driver {
         defer { site.watchSilence(nil) }
         let wasOpen = !progress.hasEnded
         var outcome = try progress.ending.map(finalOutcome) ?? attempt(body, reconnections: Self.reconnections)
-        outcome = method.completing(outcome)
+        // An attempt to undo a failure can take minutes, so what the gate saw may be over.
+        let present = outcome.outcome == .failed && currentStep != nil ? surveyCluster() : nil
+        outcome = method.completing(outcome, on: present)
         stopWatchingPorts()
         if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }
         if wasOpen {

@@ -24,6 +24,7 @@ struct GateTimer {
     private var actionSince: [PendingAction?: Double] = [:]
     private var extendedDeadline = 0.0
     private var syncSince: Double?
+    private var awaitsOnlyStarts = false
 
     init(start: Double, timeout: Double) {
         self.start = start
@@ -43,6 +44,7 @@ struct GateTimer {
         // An agent that writes a node attribute at each monitor starts a transition during every trial.
         let isHarmless = placement != nil && obstacles.allSatisfy { $0.isOf(problem: .pacemakerBusy) }
         if obstacles.isEmpty { passingSince = passingSince ?? now } else if !isHarmless { passingSince = nil }
+        awaitsOnlyStarts = obstacles.allSatisfy { $0.starting != nil }
         let keys = obstacles.compactMap { obstacle in
             obstacle.timeout.map {
                 ObstacleKey(
@@ -84,8 +86,13 @@ struct GateTimer {
     /// How much longer the checks must keep passing.
     func remaining(at now: Double) -> Double { duration - max(0, now - (passingSince ?? now)) }
 
-    /// Whether a gate that has obstacles now must fail.
-    func hasExpired(at now: Double) -> Bool {
-        now >= deadline || obstacleSince.contains { now - $0.value >= $0.key.timeout }
+    /// When the gate fails if its obstacles stay. A start gets the limit that `plan` has printed, whatever the gate's is.
+    var expiry: Double {
+        let own = obstacleSince.map { $0.value + $0.key.timeout }.min() ?? .infinity
+        guard awaitsOnlyStarts, let longest = obstacleSince.keys.map(\.timeout).max() else { return min(own, deadline) }
+        // A port that comes and goes must not keep the gate waiting for ever.
+        return min(own, deadline + longest)
     }
+
+    func endOfResynchronisation(limit: Double) -> Double? { syncSince.map { $0 + limit } }
 }

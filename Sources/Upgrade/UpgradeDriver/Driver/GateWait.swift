@@ -80,7 +80,7 @@ struct GateWait {
                 if lacksOnlyScores { driver.method.updateScores(on: snapshot) }
                 backoff = min(backoff, Self.urgentInterval)
             }
-            if obstacles.isEmpty { backoff = min(backoff, timer.remaining(at: site.now)) }
+            backoff = min(backoff, end(ofWaitFor: obstacles) - site.now)
             if gate.name == .stop, obstacles.contains(where: { $0.isOf(.notMoved) }), snapshot.transition != nil {
                 driver.movingDC = snapshot.dc?.name
                 backoff = 0
@@ -167,17 +167,26 @@ struct GateWait {
             }
             catalog = known
         }
-        if timer.hasExpired(at: site.now) { throw driver.failure(at: gate.name, gate.node, obstacles, on: snapshot) }
+        if site.now >= timer.expiry { throw driver.failure(at: gate.name, gate.node, obstacles, on: snapshot) }
     }
 
     private mutating func report(_ obstacles: [Obstacle], on snapshot: ClusterSnapshot) {
         let text = text(for: obstacles, on: snapshot)
-        guard text != lastEvent?.text || obstacles != lastEvent?.seen else { return }
+        let end = end(ofWaitFor: obstacles)
+        let hasMoved = abs(end - (lastEvent?.until ?? end)) > Self.pollInterval.upperBound
+        guard text != lastEvent?.text || obstacles != lastEvent?.seen || hasMoved else { return }
         var event = DriverEvent(event: .waiting, time: site.now, node: gate.node?.name, text: text, gate: gate.name)
         event.seen = obstacles
         event.since = timer.start
+        event.until = end
         site.report(event)
         lastEvent = event
+    }
+
+    private func end(ofWaitFor obstacles: [Obstacle]) -> Double {
+        guard !obstacles.isEmpty else { return site.now + timer.remaining(at: site.now) }
+        guard obstacles.allSatisfy(\.isCatchingUp) else { return timer.expiry }
+        return timer.endOfResynchronisation(limit: syncTimeout) ?? timer.expiry
     }
 
     private func text(for obstacles: [Obstacle], on snapshot: ClusterSnapshot) -> String {

@@ -18,8 +18,8 @@ protocol MethodSupervision {
     func watchHook(of step: Step, on snapshot: ClusterSnapshot) throws
     /// Limits the damage of a failed step, and returns how the run ends.
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) throws -> DriverOutcome
-    /// At the end of a run: adds what has become known since `outcome` was made.
-    func completing(_ outcome: DriverOutcome) -> DriverOutcome
+    /// At the end of a run: adds what has become known since `outcome` was made. A failure comes with a new survey.
+    func completing(_ outcome: DriverOutcome, on present: ClusterSnapshot?) -> DriverOutcome
     /// Nil if none is under way.
     func abandonRetreat() throws -> DriverOutcome?
     /// For `status`; nil unless the update has done harm.

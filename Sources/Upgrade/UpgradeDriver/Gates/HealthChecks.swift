@@ -3,10 +3,12 @@ import UpgradeModel
 
 /// The checks of the whole cluster.
 extension ClusterSnapshot {
-    /// The cluster's problems, apart from the state of `excused`.
+    /// The cluster's problems, apart from the state of `excused`. If that is locked out, so may others be, and none of
+    /// them can return before its visit.
     func health(excusing excused: UpgradePlan.Node? = nil, toleratingFailures: Bool = false) -> [Obstacle] {
+        let excused = excused.map { [$0] + (isLockedOut($0) ? lockedOut : []) } ?? []
         var obstacles: [Obstacle] = []
-        for node in plan.nodes where node.name != excused?.name {
+        for node in plan.nodes where !excused.contains(where: { $0.name == node.name }) {
             guard let report = survey[node.name] else {
                 obstacles.append(silence(of: node))
                 continue
@@ -24,12 +26,12 @@ extension ClusterSnapshot {
         }
     }
 
-    private func faults(of node: UpgradePlan.Node, _ report: NodeReport, excusing excused: UpgradePlan.Node?)
+    private func faults(of node: UpgradePlan.Node, _ report: NodeReport, excusing excused: [UpgradePlan.Node])
         -> [Obstacle]
     {
-        let expected = plan.clusterNodes.filter { $0.name != excused?.name }
+        let expected = plan.clusterNodes.filter { !excused.map(\.name).contains($0.name) }
         var observation = report.observed
-        if let excused { observation.forget(Set([excused.id, progress.id(of: excused)]), named: excused.name) }
+        for absent in excused { observation.forget(Set([absent.id, progress.id(of: absent)]), named: absent.name) }
         for voter in plan.clusterNodes where voter.onlyVotes == true {
             observation.excuseFromPacemaker(progress.id(of: voter), named: voter.name)
         }
@@ -69,7 +71,7 @@ extension ClusterSnapshot {
             }
         }
         // The relays notice that the excused node is silent.
-        if excused?.kind == .cluster { relay.removeAll { $0.isOf(problem: .relay) && report.relay != nil } }
+        if excused.first?.kind == .cluster { relay.removeAll { $0.isOf(problem: .relay) && report.relay != nil } }
         return (problems.map { Obstacle($0) } + relay).map { $0.on(node.name) }
     }
 

@@ -7,6 +7,9 @@ extension GateEvaluation {
     func firewall(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
         let plan = snapshot.plan
         let peers = plan.peers(of: node)
+        if let peer = peers.last, peers.allSatisfy({ snapshot.survey[$0.name] == nil }) {
+            throw snapshot.silence(of: peer)
+        }
         let usesDLM = peers.contains { snapshot.survey[$0.name].map { $0.observed.dlm != .absent } == true }
         let opened = gate.isForRollback ? [] : plan.relay.map { $0.temporaryPorts + $0.lastingPorts } ?? []
         let faults = try setup(of: node).faults(

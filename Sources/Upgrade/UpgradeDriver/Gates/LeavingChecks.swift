@@ -88,6 +88,20 @@ extension ClusterSnapshot {
         return [survey[node.name] == nil ? silence(of: node) : Obstacle(.notMoved, node: node.name, text).final]
     }
 
+    /// Why the cluster needs the stopped `node` back while that is still unchanged, and can rejoin.
+    func needs(for node: UpgradePlan.Node, expendable: [String]) -> [Obstacle] {
+        guard !progress.changedSystems.contains(node.name), !isLockedOut(node) else { return [] }
+        guard plan.hasPacemaker else {
+            let rings = plan.peers(of: node).compactMap { survey[$0.name]?.observed.corosync.value }
+            let loss = Obstacle(Problem(.noQuorum, "no other node reports quorum: bring the missing nodes back"))
+            return rings.contains { $0.quorum?.isQuorate != false } ? [] : [loss]
+        }
+        guard instances != nil else { return [noDC.lasting(Self.idleTimeout)] }
+        let down = missingInstances(expendable: expendable).resources
+        let obstacle = Obstacle(.notMoved, "no node runs \(Phrase.commaList(down)): see `crm_mon -1rf`")
+        return down.isEmpty ? [] : [transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle]
+    }
+
     /// The resources that must run again before `node` stops.
     private func requiredInstances(without node: UpgradePlan.Node) -> [ResourceInstance] {
         guard let visit = progress.visit, let departure = visit.departure, !visit.hasDone(.stop), !hasLeft(node) else {

@@ -57,7 +57,7 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     package var waiver: Waiver?
     /// For how many seconds it may last; nil for as long as the gate waits.
     var timeout: Double?
-    /// The resource whose start it waits for. Each has its own `timeout`.
+    /// The resource or port whose start it waits for. Each has its own `timeout`.
     var starting: String?
     /// The observation alone, if a healthy run has it too for a while. A remedy would then mislead.
     var passingState: String?

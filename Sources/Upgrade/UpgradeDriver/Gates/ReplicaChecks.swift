@@ -98,6 +98,8 @@ extension GateEvaluation {
 
     private func baseline(of service: ReplicatedService) -> ServiceBaseline? {
         var baseline = snapshot.plan.replicated.first { $0.resource == service.resource }
+        let waiting = snapshot.lockedOut.map(\.name).filter { $0 != leavingNode }
+        if gate.name == .next { baseline?.copies.removeAll { waiting.contains($0.node) } }
         if gate.name == .retreat || gate.isForRollback {
             let progress = snapshot.progress
             let givenUp = progress.withdrawn.union(progress.retreatingFrom + [progress.absentNode].compactMap(\.self))

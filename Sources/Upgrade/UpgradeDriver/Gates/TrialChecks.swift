@@ -30,13 +30,19 @@ extension ClusterSnapshot {
 
     /// Those of them that a location constraint can move away from `node`.
     func movableServices(on node: UpgradePlan.Node) -> Set<String> {
-        let own = (instances ?? []).filter { $0.node == node.name && !$0.isClone && $0.bundlePart == nil }
-        return Set(own.resources).intersection(servicesOnTrial(without: node))
+        plainServices(on: node.name).intersection(servicesOnTrial(without: node))
     }
 
-    /// Those of the services. A standby would not help a fence device.
+    func plainServices(on node: String) -> Set<String> {
+        Set(
+            (instances ?? []).filter { $0.node == node && !$0.isClone && !$0.isFenceDevice && $0.bundlePart == nil }
+                .resources
+        )
+    }
+
+    /// Those of the services and of the fence devices.
     var failedActions: [FailedAction] {
-        let resources = expectedInstances.resources
+        let resources = (expectedInstances + progress.baseline.filter(\.isFenceDevice)).resources
         return (nodesWithDC().first?.pacemaker.failures ?? []).compactMap { text in
             // RESOURCE_ACTION_INTERVAL on NODE, and an id may have underscores of its own.
             let words = text.split(separator: " ").map(String.init)

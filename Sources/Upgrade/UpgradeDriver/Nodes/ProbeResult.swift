@@ -64,7 +64,7 @@ package struct ProbeResult: Codable, Sendable, Equatable {
     func regression(of resource: String, since before: ProbeResult) -> String? {
         func text(_ status: Int32?) -> String { status.map { "exits with \($0)" } ?? "gives no answer" }
         var faults = before.bootStarts?.isEmpty == true ? (bootStarts ?? []).map { "since the update, \($0)" } : []
-        if before.monitor == Self.notRunning, isActive {
+        if !before.isActive, isActive {
             faults.append(
                 "\(resource) is active outside the cluster, so Pacemaker would restart it: stop and disable it"
             )

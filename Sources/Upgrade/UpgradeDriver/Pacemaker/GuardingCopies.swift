@@ -106,7 +106,8 @@ extension PacemakerMethod {
         if service.application.respondents != .nobody {
             let respondent = service.application.respondents == .primary ? primaries[0] : copy.node
             if let answer = try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer) {
-                return answer.states[copy.node] == .inSync
+                // A replica that applies its log late on purpose is never in sync.
+                return answer.states[copy.node] == .inSync || isVouchedFor && options.accepted.contains(.replication)
             }
             // An agent with a mark gives a copy its score while that still catches up.
             let reliesOnCIB =

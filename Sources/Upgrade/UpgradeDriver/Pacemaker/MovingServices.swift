@@ -1,3 +1,4 @@
+import Applications
 import UpgradeModel
 
 /// Moves services off a node that stays in service, so that Pacemaker can still fail over to it.
@@ -10,12 +11,32 @@ extension PacemakerMethod {
         }
         // A preference could drag a primary along, against its agent's verdict on the other copy.
         guard Set(goal.filter(\.isPromoted)).isSubset(of: snapshot.instances ?? []) else { return }
-        let movable = snapshot.movableServices(on: node)
-        let targets = Dictionary(grouping: goal.filter { movable.contains($0.resource) }, by: \.node)
-        for (target, instances) in targets.sorted(by: { $0.key < $1.key })
-        where plan.resourceHosts(besides: node).contains(target) {
-            let preference = CIBChange(.preference(node: target), instances.resources.joined(separator: " "))
+        for preference in preferences(for: snapshot.movableServices(on: node), from: node, towards: goal) {
             try perform(.set(preference), of: step) { snapshot }
+        }
+    }
+
+    /// Without the scheduler's word that every primary stays, the services wait for the node's standby.
+    func rescueServices(from node: UpgradePlan.Node, in step: Step) throws {
+        let snapshot = driver.surveyCluster()
+        let failed = progress.retreatingFrom.map { CIBChange(.standby(node: $0), "on") }
+        guard let goal = try? site.placement(after: failed, on: snapshot),
+            let colocated = try? driver.readCatalog(on: snapshot).colocated
+        else { return }
+        let tied = colocated.filter { !$0.isDisjoint(with: plan.replicated.map(\.resource)) }.joined()
+        let moves = preferences(for: snapshot.plainServices(on: node.name).subtracting(tied), from: node, towards: goal)
+        guard !moves.isEmpty, let after = try? site.placement(after: moves, on: snapshot),
+            Set(after.filter(\.isPromoted)) == Set((snapshot.instances ?? []).filter(\.isPromoted))
+        else { return }
+        for preference in moves { try perform(.set(preference), of: step) { snapshot } }
+    }
+
+    private func preferences(for services: Set<String>, from node: UpgradePlan.Node, towards goal: [ResourceInstance])
+        -> [CIBChange]
+    {
+        plan.resourceHosts(besides: node).sorted().compactMap { target in
+            let resources = goal.filter { $0.node == target && services.contains($0.resource) }.resources
+            return resources.isEmpty ? nil : CIBChange(.preference(node: target), resources.joined(separator: " "))
         }
     }
 

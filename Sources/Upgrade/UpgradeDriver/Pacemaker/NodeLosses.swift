@@ -86,12 +86,21 @@ extension PacemakerMethod {
     }
 
     /// Adds what has become known since `outcome` was made.
-    func completing(_ outcome: DriverOutcome) -> DriverOutcome {
+    func completing(_ outcome: DriverOutcome, on present: ClusterSnapshot?) -> DriverOutcome {
         var outcome = outcome
         if let deferredOutcome {
             let seen = deferredOutcome.seen + outcome.seen
             if outcome.exitStatus == 0 { outcome = deferredOutcome }
             outcome.seen = seen
+        }
+        if let present {
+            let losses = present.lossReports.filter { loss in
+                !outcome.seen.contains { $0.isOf(.nodeLost) && $0.node == loss.node }
+            }
+            outcome.seen = losses + outcome.seen.map(present.updating)
+            if !losses.isEmpty, let command = commandAfterHarm(in: present), present.lostPeerAdvice == nil {
+                outcome.remedy = "Deal with the above, then run \(command)."
+            }
         }
         for (index, obstacle) in outcome.seen.enumerated() where obstacle.isOf(.nodeLost) {
             if let loss = obstacle.node.flatMap({ progress.losses.open[$0] }) {
@@ -133,6 +142,20 @@ extension PacemakerMethod {
 }
 
 extension ClusterSnapshot {
+    /// Replaces the remedy for a node or a daemon that is back.
+    fileprivate func updating(_ obstacle: Obstacle) -> Obstacle {
+        guard obstacle.isOf(problem: .corosyncStopped, .pacemakerStopped, .nodeMissing, .noQuorum),
+            [.clusterHealthy, .clusterRecovered, .othersHealthy].contains(obstacle.check),
+            obstacle.node.flatMap({ survey[$0]?.observed.corosync.value }) != nil,
+            !health().contains(where: { $0.kind == obstacle.kind || $0.isMissingAnswer })
+        else { return obstacle }
+        var past = obstacle
+        past.text =
+            obstacle.isOf(problem: .corosyncStopped, .pacemakerStopped)
+            ? "its cluster stack had stopped, and runs again" : "the ring had lost a node, and is whole again"
+        return past
+    }
+
     /// When Pacemaker last fenced `name`, by the workstation's clock; nil unless that was after `time`.
     fileprivate func fencing(of name: String, since time: Double) -> Double? {
         let times = survey.reports.values.compactMap { report in

@@ -51,10 +51,8 @@ extension PacemakerMethod {
             ]
         case .recordUnits:
             guard !options.accepted.contains(.capabilities), progress.visit?.hasStarted(.stop) == false else { return }
-            do {
-                entry.units = ActiveUnits(among: try site.ask(.readUnits(names: nil), on: node.name, for: \.asUnits))
-            } catch {
-                entry.warnings = ["Not compared: the systemd units of \(node.name) (\(error.text))."]
+            entry.units = try baseline(for: .capabilities) {
+                ActiveUnits(among: try site.ask(.readUnits(names: nil), on: node.name, for: \.asUnits))
             }
         case .recordTrial: entry.tried = observed().servicesOnTrial(beside: node)
         case .recordDefinition:
@@ -97,6 +95,7 @@ extension PacemakerMethod {
             try guardCopies(stoppedBy: setting, on: observed(), through: cibNode())
             try driver.send(.set(original), to: [cibNode()])
         case .moveServices: try moveServices(in: step, on: observed())
+        case .rescueServices(let failed): try rescueServices(from: failed, in: step)
         case .loosenConstraints(let settings): try loosen(settings, in: step, on: observed())
         case .removeConstraints(let settings):
             for setting in settings { try perform(.restore(setting), of: step, observed: observed) }

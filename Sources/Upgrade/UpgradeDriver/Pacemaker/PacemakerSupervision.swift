@@ -21,14 +21,29 @@ extension PacemakerMethod: MethodSupervision {
 
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) throws -> DriverOutcome {
         if step.retreats, failure.seen.contains(where: \.callsForRetreat) { return try retreat(after: failure) }
-        return undoing ? try undo(after: failure) : failure
+        guard undoing else { return failure }
+        var outcome = try undo(after: failure)
+        guard step.retreats, outcome.outcome == .failed, progress.visit == nil else { return outcome }
+        // A gate sees a daemon crash before Pacemaker has noticed the loss of its node.
+        let losses = driver.surveyCluster().lostNodes
+        guard !losses.isEmpty else { return outcome }
+        outcome.seen = losses + outcome.seen
+        return try retreat(after: outcome)
     }
 
     func commandAfterHarm(in snapshot: ClusterSnapshot) -> String? {
         guard !snapshot.survey.losses.isEmpty, !progress.isRetreating, progress.visit?.purpose != .rollback else {
             return nil
         }
-        return Self.command(afterLossOf: snapshot.survey.losses.keys)
+        let forward = Self.command(afterLossOf: snapshot.survey.losses.keys)
+        guard nextPhase != nil, progress.absentNode == nil else { return forward }
+        let back =
+            if !snapshot.lostNodes.isEmpty {
+                "`ringbridge upgrade apply`, which retreats from the update"
+            } else if plan.method == .rolling {
+                "`ringbridge upgrade finish`, which leaves the other nodes unchanged"
+            } else { "`ringbridge upgrade rollback`" }
+        return "\(back). To go on with the update instead, run \(forward)"
     }
 
     /// A cleanup or a `failure-timeout` can erase every trace of a promotion from the CIB.

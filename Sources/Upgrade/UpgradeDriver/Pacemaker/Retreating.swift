@@ -137,18 +137,19 @@ extension PacemakerMethod {
         let isLost = !progress.losses.open.isEmpty
         guard !progress.withdrawn.isEmpty else {
             let retry = "Fix the cause, then \(isLost ? "run \(commandToGoOn)" : "repeat the command")."
-            return ([retry] + (mayFinish ? wayToEnd : [])).joined(separator: "\n")
+            return ((mayFinish ? wayToEnd : []) + [retry]).joined(separator: "\n")
         }
         let names = Phrase.commaList(progress.withdrawn.sorted())
         let repair = isLost ? "find out why it was lost, let it rejoin" : "repair the system there"
         var lines = [
-            "The standby keeps the services off \(names).",
-            "To try again, \(repair), run `crm_resource --cleanup`, and then \(commandToGoOn).",
+            "The standby keeps the services off \(names)."
+
         ]
         if site.hooks.contains(.restoreSystem), !driver.surveyCluster().isPastPointOfNoReturn {
             lines.append("To undo the update, run `ringbridge upgrade rollback`.")
         }
-        return (lines + wayToEnd).joined(separator: "\n")
+        let retry = "To try again, \(repair), run `crm_resource --cleanup`, and then \(commandToGoOn)."
+        return (lines + wayToEnd + [retry]).joined(separator: "\n")
     }
 
     private var wayToEnd: [String] {

@@ -35,6 +35,7 @@ enum Condition: Sendable, Equatable {
     case hasPrimary(String, besides: String)
     case lacksPrimary(String, besides: String)
     case isInService(String)
+    case runsPlainService(String)
     case noFurtherHarm
     case hasDependentUnits
     case canWaitInStandby
@@ -68,6 +69,7 @@ enum Condition: Sendable, Equatable {
         case .hasPrimary(let resource, _): "another node has the primary of \(resource)"
         case .lacksPrimary(let resource, _): "no other node has the primary of \(resource)"
         case .isInService(let name): "\(name) is not in standby"
+        case .runsPlainService(let name): "\(name) has a plain resource"
         case .hasDependentUnits: "any has stopped with it"
         case .canWaitInStandby: "the other nodes run every service"
         case .noFurtherHarm: "nothing fails on another upgraded node"
@@ -99,6 +101,7 @@ extension ClusterSnapshot {
             // The administrator's standby, which the driver may have advised, withdraws the node too.
             let isForeign = progress.visit?.node != name && !progress.withdrawn.contains(name)
             return isLost || isForeign || plan[name].flatMap(state) != .standby
+        case .runsPlainService(let name): return onlineNodes.contains(name) && !plainServices(on: name).isEmpty
         case .noFurtherHarm: return harm.isEmpty
         default: return holdsForVisit(condition, of: node)
         }
@@ -147,7 +150,8 @@ extension ClusterSnapshot {
             guard condition == .hasServicesToMove else { return !servicesOnTrial(beside: node).isEmpty }
             return !progress.updated.isEmpty && (instances == nil || !movableServices(on: node).isEmpty)
         case .cman, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,
-            .lacksPrimary, .isInService, .noFurtherHarm, .hasNoPrimary, .wouldFollowUpdate, .wouldNotFollowUpdate:
+            .lacksPrimary, .isInService, .runsPlainService, .noFurtherHarm, .hasNoPrimary, .wouldFollowUpdate,
+            .wouldNotFollowUpdate:
             return holds(condition, for: node)
         }
     }

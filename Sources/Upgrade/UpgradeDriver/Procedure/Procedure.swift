@@ -126,6 +126,11 @@ struct Procedure {
         var steps = restoring.isEmpty ? [] : [Step(.restore, actions: restoring)]
         steps.append(Step(.release, actions: releasing))
         for index in steps.indices { steps[index].purpose = purpose }
+        // A run that is given up must be able to end, whatever is broken.
+        let isComplete = purpose == .upgrade && nextVisit == nil && progress.withdrawn.isEmpty
+        if isComplete, plan.hasPacemaker, !progress.hasStarted(.release) {
+            steps[0].gates = [clusterGate(.finish, [.fencing])]
+        }
         return steps
     }
 }

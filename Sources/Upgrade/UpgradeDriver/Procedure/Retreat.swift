@@ -47,8 +47,8 @@ extension Procedure {
         return visit.assigned([
             Step(.steer, actions: steering, completedBy: end),
             Step(.recall, gates: [visit.onlineGate], actions: guarding + starting, completedBy: end),
-            Step(.resync, gates: [gate(sparing: suspect, and: checks)], actions: releasing),
-        ])
+        ]) + rescue(from: suspect)
+            + visit.assigned([Step(.resync, gates: [gate(sparing: suspect, and: checks)], actions: releasing)])
     }
 
     /// The other services need the node back, so a ban of its own protects a copy that must stay stopped.
@@ -112,7 +112,22 @@ extension Procedure {
             completedBy: []
         )
         standby.suspects = [node.name]
-        return bans.isEmpty ? [standby] : [switchover, standby]
+        return rescue(from: node) + (bans.isEmpty ? [standby] : [switchover, standby])
+    }
+
+    /// The service that has failed must not wait for the replicas of a healthy database.
+    private func rescue(from node: UpgradePlan.Node) -> [Step] {
+        guard !plan.replicated.isEmpty else { return [] }
+        let title = "move the services that need no primary off \(node.name)"
+        return [
+            Step(
+                .rescue,
+                title,
+                if: .runsPlainService(node.name),
+                actions: [.rescueServices(from: node)],
+                completedBy: []
+            )
+        ]
     }
 
     private func promotionBan(_ service: ServiceBaseline, from node: String) -> Action {

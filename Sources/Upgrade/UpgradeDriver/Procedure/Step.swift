@@ -101,6 +101,8 @@ indirect enum Action: Sendable {
     case restore(CIBSetting)
     /// Draws the node's plain resources to where its standby would put them.
     case moveServices
+    /// The same for a failed node, without the resources that stay with a primary.
+    case rescueServices(from: UpgradePlan.Node)
     /// Removes those of the constraints without which every service would stay where it is.
     case loosenConstraints([CIBSetting])
     /// Removes those of them that have been set. Unlike with `restore`, only the run decides which these are.

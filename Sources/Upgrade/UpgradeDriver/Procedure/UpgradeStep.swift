@@ -22,7 +22,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     case startDependents = "start-dependents"
     case cancelRollback = "cancel-rollback"
     // A retreat's steps.
-    case retreat, steer, recall, resync, withdraw, recover, readmit, lose, trust
+    case retreat, steer, recall, rescue, resync, withdraw, recover, readmit, lose, trust
     // A reload's steps.
     case write, reload, verify
     // The steps of a move from cman.
@@ -110,6 +110,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .retreat: "retreat"
         case .steer: "stop any promotion that keeps failing"
         case .recall: "leave standby, without promoting a stale copy"
+        case .rescue: "move the services that need no primary"
         case .resync: "let the copies be promoted again"
         case .withdraw: "put the failed node into standby"
         case .recover: "verify that the services run"

@@ -18,13 +18,13 @@ extension VisitProcedure {
         // The node's own faults may be the reason for its rollback.
         guard purpose != .rollback else {
             let files: [Check] = progress.halfRenumbered == nil ? [.filesUnchanged] : []
-            return gate(.leave, [.othersHealthy, .nodeAnswers] + files + quorum + replicas, if: condition)
+            return gate(.leave, [.othersHealthy, .nodeAnswers] + files + quorum + replicas + fencing, if: condition)
         }
         var checks: [Check] = [.clusterHealthy, .filesUnchanged]
         if runsPacemaker { checks.append(mayPassPointOfNoReturn ? .consent : .canRejoin) }
         checks += quorum + ports + [.storage] + replicas
         if isManaged { checks.append(.takeover) }
-        return gate(.leave, checks + healthyHook(.application), if: condition)
+        return gate(.leave, checks + fencing + healthyHook(.application), if: condition)
     }
 
     /// The new scheduler takes over when the last old node stops, so it is asked first.
@@ -53,7 +53,7 @@ extension VisitProcedure {
     var absenceGate: GateDefinition { gate(.stop, [.stackStopped]) }
 
     /// Until its system changes, the node is the quickest way to restore a service.
-    var updateGate: GateDefinition { gate(.stop, [.stackStopped] + ports) }
+    var updateGate: GateDefinition { gate(.stop, [.stackStopped, .othersServe] + ports) }
 
     var corosyncGate: GateDefinition {
         let mayBeReinstalled = node.kind == .cluster && plan.system != nil && [.upgrade, .rollback].contains(purpose)
@@ -65,7 +65,10 @@ extension VisitProcedure {
     }
 
     /// A node that has lost something is still better than none, so this applies only while the cluster can wait.
-    var comparisonGate: GateDefinition { gate(.online, [.joinedPacemaker, .capabilities], if: .canWaitInStandby) }
+    var comparisonGates: [GateDefinition] {
+        let checks = (comparesCapabilities ? [.capabilities] : []) + fencing
+        return checks.isEmpty ? [] : [gate(.online, [.joinedPacemaker] + checks, if: .canWaitInStandby)]
+    }
 
     var onlineGate: GateDefinition {
         let mayNeedOperator = plan.switchable(on: node).contains(where: \.mayNeedOperator)
@@ -85,7 +88,7 @@ extension VisitProcedure {
         if purpose != .rollback { checks += ports }
         if isManaged { checks += [.standbyEnded] + replicas }
         if comparesCapabilities { checks.append(.capabilities) }
-        if purpose != .rollback { checks += [.storage] + healthyHook(.application) }
+        if purpose != .rollback { checks += [.storage] + fencing + healthyHook(.application) }
         return gate(.next, checks, duration: .settle)
     }
 
@@ -106,6 +109,7 @@ extension VisitProcedure {
 
     var ports: [Check] { plan.hasPorts ? [.ports] : [] }
 
+    private var fencing: [Check] { runsPacemaker ? [.fencing] : [] }
     private var quorum: [Check] { node.kind == .cluster ? [.quorumMargin] : [] }
 
     private var stopChecks: [Check] {

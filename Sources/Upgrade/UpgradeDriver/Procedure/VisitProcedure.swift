@@ -192,7 +192,10 @@ struct VisitProcedure {
     }
 
     func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
-        guard hooks.contains(hook) else { return Step(id, "wait for the administrator", actions: [.manual(hook)]) }
+        guard hooks.contains(hook) else {
+            let gates = hook == .upgradeSystem ? [updateGate] : []
+            return Step(id, "wait for the administrator", gates: gates, actions: [.manual(hook)])
+        }
         return Step(id, gates: [hook == .upgradeSystem ? updateGate : absenceGate], actions: [.hook(hook)])
     }
 
@@ -275,7 +278,7 @@ struct VisitProcedure {
                     Step(.beforeOnline, gates: [gate(.online, [.joinedPacemaker])], actions: [.hook(.beforeOnline)])
                 )
             }
-            let gates = (comparesCapabilities ? [comparisonGate] : []) + [onlineGate]
+            let gates = comparisonGates + [onlineGate]
             let actions = promotionOfStaleCopies + [.restore(.standby(node: node.name))]
             steps.append(Step(.online, gates: gates, actions: actions))
         }

@@ -10,9 +10,13 @@ extension Driver {
         var outcome = DriverOutcome(.failed, "\(summary)\(node.map { " for \($0.name)" } ?? ""):", node: node?.name)
         outcome.gate = gate
         outcome.seen = seen
-        outcome.remedy = "Fix the cause, then repeat the command."
+        let check = seen.first.flatMap { $0.isMissingAnswer ? nil : $0.check }
+        let repair = "\(check?.remedy ?? "Fix the cause"), then repeat the command."
+        outcome.remedy = repair
+        // While a service is down, what brings it back comes first.
+        let isDown = !outageRecord.outages.isEmpty
         if let advice = method.adviceForLostNode(among: seen, on: snapshot) {
-            outcome.remedy?.append("\n\(advice)")
+            outcome.remedy = isDown ? "\(advice)\nOtherwise: \(repair)" : "\(repair)\n\(advice)"
             return outcome
         }
         guard let node, let visit = progress.visit, visit.purpose == .upgrade, visit.hasStarted(.stop) else {
@@ -21,9 +25,8 @@ extension Driver {
         // Without the hook, a rollback stops the node and then waits for a system that nobody may have saved.
         let canRestore = site.hooks.contains(.restoreSystem) || !progress.changedSystems.contains(node.name)
         if canRestore, method.mayRollBack(node, on: snapshot) {
-            outcome.remedy?.append(
-                " To roll the node back, run `ringbridge upgrade rollback \(Shell.word(node.name))`."
-            )
+            let advice = "To roll the node back, run `ringbridge upgrade rollback \(Shell.word(node.name))`."
+            outcome.remedy = isDown ? "\(advice)\nOtherwise: \(repair)" : "\(repair) \(advice)"
         }
         return outcome
     }

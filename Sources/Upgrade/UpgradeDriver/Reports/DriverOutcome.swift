@@ -202,6 +202,8 @@ package struct DriverEvent: Encodable, Sendable {
     package var seen: [Obstacle]?
     /// When the gate, the hook or the command began.
     package var since: Double?
+    /// With `waiting`: when the gate opens or fails if nothing changes.
+    package var until: Double?
     /// With `gate`: the checks that have passed.
     package var checks: [Check]?
     /// With `output`: the file that has all of it.

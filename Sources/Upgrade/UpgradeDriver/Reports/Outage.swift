@@ -73,7 +73,9 @@ extension Driver {
     /// its demotion then looks sound, and only the busy DC shows that something is hidden.
     private func unconfirmedEnds(in snapshot: ClusterSnapshot, besides current: [Outage]) -> [Outage] {
         guard snapshot.transition?.isEmpty == true else { return [] }
-        let ended = announcedOutages.subtracting(current.map(\.resource))
+        // `status` has only what the running driver has stored.
+        let known = isDriving ? announcedOutages : Set(outageRecord.outages.map(\.resource))
+        let ended = known.subtracting(current.map(\.resource))
         return outageRecord.outages.filter { $0.state == .noPrimary && ended.contains($0.resource) }
     }
 

@@ -117,6 +117,7 @@ package struct StepListing: Encodable, Sendable {
         case .moveServices:
             let preferences = node.map(plan.preferences) ?? []
             return listing(preferences.map { CIBChange($0, "RESOURCE") }, if: "services move there")
+        case .rescueServices(let failed): return commands(of: .moveServices, on: failed, in: plan)
         case .loosenConstraints(let settings):
             let renewals = settings.filter { $0.bannedNode != nil }.map { CIBChange($0, "-INFINITY").expiringIfSafe }
             return listing(settings.map { CIBChange($0, nil) }, if: "no service would move back")

@@ -159,7 +159,6 @@ extension CmanPlanner {
             return planned
         }
         try planAgents(installer: installer, for: all)
-        cman.checksFencing = true
         let clones = cman.handovers.flatMap { $0.storage?.clones ?? [] }
         let hidden = (clones + cman.services).flatMap { $0.hiddenVolumes ?? [] }
         if !hidden.isEmpty {

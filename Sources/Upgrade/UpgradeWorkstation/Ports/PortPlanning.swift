@@ -75,7 +75,7 @@ extension Planner {
                 address.ports.map { port in
                     let details = [port.program, port.status.map { "HTTP \($0)" }].compactMap(\.self)
                     let suffix = details.isEmpty ? "" : " (\(Phrase.commaList(details)))"
-                    return (text: address.endpoint(of: port).text + suffix, delay: plan.startLimit ?? port.delay)
+                    return (text: address.endpoint(of: port).text + suffix, delay: plan.delay(of: port, at: address))
                 }
             }
             return Dictionary(grouping: ports, by: \.delay).sorted { $0.key < $1.key }.map { delay, ports in

@@ -12,6 +12,7 @@ package final class DriverDisplay: Sendable {
         var since: Double
         var shownAt: Double
         var isProgress = false
+        var until: Double?
     }
 
     private struct State {
@@ -77,6 +78,7 @@ package final class DriverDisplay: Sendable {
             if event.event == .command { return showCommand(event, &state) }
             if event.event == .outage { return put("\(Self.clock(event.time))  \(event.line)\n", &state) }
             if event.event == .waiting {
+                state.wait?.until = event.until
                 guard event.line != state.wait?.text else { return }
                 // The progress of a resynchronisation changes every few seconds, which would flood a log.
                 if !isTerminal, event.seen?.first?.isCatchingUp == true, state.wait?.isProgress == true {
@@ -84,6 +86,7 @@ package final class DriverDisplay: Sendable {
                     return
                 }
                 state.wait = Wait(text: event.line, since: event.since ?? event.time, shownAt: event.time)
+                state.wait?.until = event.until
                 state.wait?.isProgress = event.seen?.first?.isCatchingUp == true
                 return showWait(at: event.time, &state)
             }
@@ -130,7 +133,8 @@ package final class DriverDisplay: Sendable {
     private func showWait(at now: Double, _ state: inout State) {
         guard let wait = state.shown else { return }
         let line = "\(Self.clock(now))  \(wait.text)"
-        let elapsed = " (\(elapsedTime(now - wait.since)))"
+        let left = wait.until.map { ", \(elapsedTime($0 - now)) left" } ?? ""
+        let elapsed = " (\(elapsedTime(now - wait.since))\(left))"
         put(isTerminal ? line.prefix(max(0, width() - elapsed.count - 1)) + elapsed : "\(line)\(elapsed)\n", &state)
         state.isLineOpen = isTerminal
         state.wait?.shownAt = now

@@ -1,0 +1,115 @@
+import CmanTools
+import Reporting
+import UpgradeModel
+
+/// The ways out of a handover that has failed with its services down.
+extension CmanMethod {
+    /// What these find would close the gates of the return too.
+    private static let guards: [Check?] = [.stoppedByRgmanager, .stopKnown, .devicesReleased, .oneOwner]
+
+    func handover(_ index: Int) -> HandoverProcedure {
+        HandoverProcedure(state: state, index: index, hooks: site.hooks)
+    }
+
+    /// Gives the services back to rgmanager if that can work.
+    func returnServices(of index: Int, after failure: DriverOutcome) throws -> DriverOutcome {
+        guard state.journal.handover?.started.contains(.disableService) == true, !state.oldNodes.isEmpty else {
+            return failure
+        }
+        let isBlocked = failure.seen.contains {
+            Self.guards.contains($0.check) || $0.isOf(.unreachable) || $0.isOf(.hookRunning)
+        }
+        guard failure.gate == .trial || !isBlocked else { return failure }
+        return try restartServices(after: failure) ?? handBack(index, after: failure)
+    }
+
+    /// After a publication that has failed, and may keep failing; nil unless rgmanager has the services, stopped.
+    func restartServices(after failure: DriverOutcome) throws -> DriverOutcome? {
+        let restored = state.journal.handover.flatMap { $0.started.contains(.restoreService) ? $0.index : nil }
+        guard let index = restored ?? state.journal.unfinishedRemoval, state.journal.isPublishing else { return nil }
+        let sides = sides(of: driver.surveyCluster())
+        let names = state.services(of: [index]).filter(state.hasOldNode).map(\.name)
+        let isListed = names.allSatisfy { sides.rgmanager[$0] != nil }
+        guard isListed, names.contains(where: { sides.holds(.isStopped($0)) }) else { return nil }
+        return try undoing(failure, of: index) {
+            try driver.run([handover(index).restart])
+            // It writes the services to the disks again before it fails as the first did.
+            do { try republish() } catch is DriverOutcome {}
+        }
+    }
+
+    func handBack(_ index: Int, after failure: DriverOutcome) throws -> DriverOutcome {
+        try undoing(failure, of: index) { try runReturn(index) }
+    }
+
+    func runReturn(_ index: Int) throws {
+        do { try runSteps(of: .handBack(index)) } catch let failure as DriverOutcome {
+            throw try restartServices(after: failure) ?? failure
+        }
+    }
+
+    /// Whether the services of a return go to Pacemaker again, without having run in rgmanager.
+    func cancelsReturn(_ index: Int) -> Bool {
+        options.cancelsRollback || state.journal.handover?.started.contains(.cancelRollback) == true
+            || state.services(of: [index]).contains(where: state.isOrphaned)
+    }
+
+    /// Puts first what brings the services back, or why nothing safely can.
+    func completing(_ outcome: DriverOutcome, on present: ClusterSnapshot?) -> DriverOutcome {
+        guard let present, !driver.outageRecord.outages.isEmpty,
+            adviceForLostNode(among: outcome.seen, on: present) == nil
+        else { return outcome }
+        let silent = Array(present.survey.failures.values)
+        let advice = adviceForLostNode(among: silent, on: present) ?? wayOut(of: sides(of: present))
+        var outcome = outcome
+        outcome.remedy = [advice, outcome.remedy].compactMap(\.self).joined(separator: "\n")
+        return outcome
+    }
+
+    private func wayOut(of sides: CmanSnapshot) -> String? {
+        let down = sides.missingServices(expendable: options.expendable).map(\.absence.name)
+        guard let current = state.journal.handover,
+            state.services(of: [current.index]).contains(where: { down.contains($0.name) })
+        else {
+            if let failed = cman.services.first(where: { down.contains($0.name) && sides.holds(.hasFailed($0.name)) }) {
+                let name = Shell.word(cman.toolName(of: failed))
+                return "Starting \(failed.name) is unsafe, because its stop has failed. Stop what is left of it, "
+                    + "then run `clusvcadm -d \(name)` and `clusvcadm -e \(name)` on an old node."
+            }
+            let stopped = cman.services.filter { down.contains($0.name) && sides.holds(.isStopped($0.name)) }
+            let commands = stopped.map { Shell.line(["clusvcadm", "-e", cman.toolName(of: $0)]) }
+            guard !commands.isEmpty else { return nil }
+            return (["To start the services, run as root on an old node:"] + commands.map { "    \($0)" }).joined(
+                separator: "\n"
+            )
+        }
+        let names = cman.handovers[current.index].names
+        let isSound = sides.cluster.nodesWithDC().first?.pacemaker.failures.isEmpty == true
+        // A return that follows a failed trial has this step, and Pacemaker is no way out of that.
+        let hadServed = !current.started.contains(.validate)
+        if isSound, hadServed, current.hasOnlyStopped || current.started.contains(.enableService) {
+            return "To let Pacemaker run \(names) again, run `ringbridge upgrade apply --cancel-rollback`."
+        }
+        guard !state.oldNodes.isEmpty else { return "No old node is left, so only the repair can bring \(names) back." }
+        return
+            "Starting \(names) by hand is unsafe until this is fixed, because both sides could then use the same data."
+    }
+
+    private func undoing(_ failure: DriverOutcome, of index: Int, by steps: () throws -> Void) throws -> DriverOutcome {
+        let failedStep = driver.currentStep
+        do { try steps() } catch var second as DriverOutcome {
+            second.seen = (failure.seen + second.seen).distinct
+            return second
+        }
+        driver.currentStep = failedStep
+        var outcome = failure
+        let handover = cman.handovers[index]
+        let stranded = handover.services.filter { !state.hasOldNode($0) }.map(\.name)
+        let owner =
+            stranded.isEmpty
+            ? "rgmanager has \(handover.names) again" : "No old node may run \(Phrase.shortList(stranded))"
+        outcome.remedy =
+            "\(owner). Fix the cause, then run `ringbridge upgrade \(isRollingBack ? "rollback" : "apply")`."
+        return outcome
+    }
+}
