@@ -427,7 +427,8 @@ Part.outages.tests(
 Part.upgrade.module("Applications", ["Reporting"])
 Part.upgrade.module(
     "PacemakerPreflight",
-    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"]
+    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"],
+    embedsFiles: true
 )
 Part.upgrade.module(
     "Preflight",
@@ -454,7 +455,7 @@ Part.upgrade.module(
 )
 Part.upgrade.module(
     "CmanTools",
-    ["CmanConversion", "Configuration", "DaemonQueries", "LinuxRuntime", "Reporting"],
+    ["CmanConversion", "Configuration", "DaemonQueries", "Reporting", "WireFormat"],
     embedsFiles: true
 )
 Part.upgrade.module(

@@ -27,6 +27,7 @@ exec unshare --mount --net --uts --pid --fork sh -ec 'cd "$0"; hostname "$1"
 """
 AGENT = """case $1 in meta-data) echo '<resource-agent name="{}"/>' ;; *) exit {} ;; esac"""
 LSB_STOPPED = 3
+ROOT_MOUNT = "rootfs / rootfs rw 0 0\n"
 SUPERBLOCK = "Lock protocol: lock_dlm\nLock table: {}\n"
 """The end of `tunegfs2 -l` in gfs2-utils 3.5."""
 
@@ -38,7 +39,8 @@ def plan(
     (work / "root").mkdir(parents=True)
     (work / "system").symlink_to(ROOTS[0])
     _write(work / "ssh", SSH.encode())
-    options = ["--ssh=root@node1", f"--output={work / 'plan'}", "--accept=devices-known", *further]
+    options = ["--ssh=root@node1", f"--output={work / 'plan'}", *further]
+    options += ["--accept=devices-known", "--accept=lock-tables"]
     for number, name in enumerate(cluster.nodes, 1):
         options.append(f"--ssh-node={name}=root@node{number}")
         _write(work / f"node{number}/etc/cluster/cluster.conf", path.read_bytes())
@@ -75,13 +77,13 @@ def _owners(cluster: Cluster) -> dict[str, str]:
 class _Node:
     def __init__(self, cluster: Cluster, name: str, number: int) -> None:
         self._cluster = cluster.root.get("name")
-        self.files = defaultdict(str, {"/dev/null": "", "/proc/stat": "btime 1\n", "/proc/mounts": ""})
+        self.files = defaultdict(str, {"/dev/null": "", "/proc/stat": "btime 1\n", "/proc/mounts": ROOT_MOUNT})
         self.files["/proc/sys/kernel/random/boot_id"] = f"{uuid.uuid4()}\n"
         self._answers: dict[str, dict[str, str]] = defaultdict(lambda: defaultdict(str))
         """By tool and by the pattern of its arguments. Any other call fails."""
-        for tool in ("pidof", "virsh"):
-            self._answers[tool]["list"] = ""
-        self._answers["ps"]["*"] = "init\n"
+        self._answers["pidof"]["init"] = "1\n"
+        self._answers["virsh"]["list"] = " Id    Name                           State\n"
+        self._answers["ps"]["*"] = "COMMAND\ninit\n"
         for file in ("/etc/init.d/cman", "/etc/init.d/rgmanager", "/usr/local/bin/chkconfig"):
             self._script(file, "exit 0")
         self._script("/usr/local/bin/awk", 'exec gawk "$@"')
@@ -177,7 +179,7 @@ class _Node:
         match resource.tag:
             case "ip":
                 self._add_address(resource.values["ip"])
-            case "fs" | "clusterfs" | "netfs":
+            case "fs" | "clusterfs" | "netfs" | "bind-mount":
                 directory = os.path.normpath(values["mountpoint"])
                 kind = values.get("fstype", "gfs2" if resource.is_gfs2 else "ext3")
                 self.files[f"{directory}/data"] = ""
@@ -189,7 +191,9 @@ class _Node:
                     self._answers["tunegfs2"][shlex.quote(f"-l {values['device']}")] = SUPERBLOCK.format(table)
             case "vm":
                 self._answers["virsh"]["list"] += f" 1     {values['name']}     running\n"
-            case "apache" | "mysql" | "postgres-8":
+            case "samba":
+                self.files[f"/var/run/cluster/samba/samba:{values['name']}/smbd-smb.conf.pid"] = "1\n"
+            case "apache" | "mysql" | "named" | "openldap" | "postgres-8" | "tomcat-5" | "tomcat-6":
                 self.files[f"/var/run/cluster/{resource.tag}/{resource.tag}:{values['name']}.pid"] = "1\n"
             case "oracledb" | "orainstance":
                 self._answers["ps"]["*"] += f"ora_pmon_{values['name']}\n"

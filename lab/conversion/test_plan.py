@@ -16,17 +16,18 @@ CLUSTER_CONF = """<cluster name="pair" config_version="1"><cman two_node="1" exp
 <clusternodes><clusternode name="a" nodeid="1"/><clusternode name="b" nodeid="2"/></clusternodes>
 <rm><service name="web"><ip address="203.0.113.9"/></service></rm></cluster>
 """
+NO_GROUP = "echo '  No volume groups found' >&2"
 
 
 def node(role: str | None, device: str | None = None, disks: str = "UpToDate/UpToDate") -> dict[str, str]:
     """DRBD and clvmd start at boot. LVM finds the group only with a `device`."""
     answer = f"echo {role}" if role else "exit 10"
     scripts = {
-        "pidof": '[ "$1" = clvmd ]',
+        "pidof": '[ "$1" = clvmd ] && echo 3',
         "drbdadm": f"case $1 in sh-resources) echo r0 ;; dstate) echo '{disks}' ;; *) {answer} ;; esac",
-        "vgs": "echo san wz--nc" if device else ":",
-        "lvs": "echo san linear" if device else ":",
-        "pvs": f"echo san {device}" if device else ":",
+        "vgs": "echo san wz--nc" if device else NO_GROUP,
+        "lvs": "echo san linear" if device else NO_GROUP,
+        "pvs": f"echo san {device}" if device else NO_GROUP,
     }
     files = {f"/usr/local/bin/{name}": f"#!/bin/sh\n{text}\n" for name, text in scripts.items()}
     return files | {"/proc/drbd": f" 0: cs:Connected ro:{role or 'Primary/Primary'} ds:UpToDate/UpToDate C r-----\n"}

@@ -1,5 +1,3 @@
-import Reporting
-
 /// One node's part in putting a new cluster.conf into effect. The driver's `Publication` has the order.
 ///
 /// rgmanager notices a new version within 10 s, and must not be hurried with `reload`. If it is already loading the
@@ -21,8 +19,6 @@ package enum Activation: Codable, Sendable {
 
     /// For how many seconds ccsd stays stopped without the driver. fenced waits for it meanwhile.
     package static let longestGap = 20
-    /// It has the process id of the timer that ends the gap.
-    private static let timerFile = "/var/run/ringbridge-ccsd"
 
     func command(content: [UInt8]) -> ShellCommand {
         switch self {
@@ -33,12 +29,13 @@ package enum Activation: Codable, Sendable {
         case .suspend(let revision, let generation):
             let work = ShellCommand(all: [CCSD.stop(generation), ShellCommand(writing: content, of: revision)])
             let text = "\(work.text), and start ccsd after \(Self.longestGap) s at the latest"
-            return ShellCommand(all: [Self.timer(generation), work], text: text)
+            let timer = ShellCommand(.cmanChanges, ["set_timer", "\(Self.longestGap)", generation.rawValue], text: "")
+            return ShellCommand(all: [timer, work], text: text)
         case .resume(let generation): return CCSD.start(generation)
         case .announce(let version): return announcing(version)
         case .conclude(let revision):
             let work = ShellCommand(writing: content, of: revision)
-            return ShellCommand(all: [ShellCommand("rm -f \(Self.timerFile)"), work], text: work.text)
+            return ShellCommand(all: [ShellCommand(.cmanChanges, ["cancel_timer"], text: ""), work], text: work.text)
         case .restartAlone(let revision):
             // The announcement follows at once: a node that rebooted in between would reject the proxies.
             return ShellCommand(all: [
@@ -49,21 +46,6 @@ package enum Activation: Codable, Sendable {
     }
 
     private func announcing(_ version: Int) -> ShellCommand {
-        let command = "cman_tool version -r \(version)"
-        return ShellCommand(
-            "cman_tool status | grep -qi '^config version: *\(version) *$' || \(command)",
-            text: command
-        )
-    }
-
-    /// It is set when the command ends, however that does, and replaces an earlier one. If it runs out, cman gets the
-    /// version that ccsd then serves, so that a node that reboots can join.
-    private static func timer(_ generation: CmanGeneration) -> ShellCommand {
-        let expiry = [
-            "sleep \(longestGap)", "read timer <\(timerFile) && [ \"$timer\" = $$ ] || exit", "rm -f \(timerFile)",
-            "(\(CCSD.startScript(generation)))", "cman_tool version -r $(\(CCSD.versionScript))",
-        ]
-        let start = "sh -c \(Shell.quoted(expiry.joined(separator: "; "))) </dev/null >/dev/null 2>&1 &"
-        return ShellCommand("rm -f \(timerFile); trap \(Shell.quoted("\(start) echo $! >\(timerFile)")) EXIT")
+        ShellCommand(.cmanChanges, ["announce_version", "\(version)"], text: "cman_tool version -r \(version)")
     }
 }

@@ -1,50 +1,52 @@
 /// What `plan` must know about an old node, besides its report.
 package struct CmanHost {
-    /// sudo removes the variable, so this looks among the shell's ancestors too.
-    private static let connection = """
-        c=$SSH_CONNECTION; p=$$
-        while [ -z "$c" ] && [ "$p" -gt 1 ]; do
-            c=$(tr '\\0' '\\n' </proc/$p/environ | sed -n 's/^SSH_CONNECTION=//p')
-            p=$(sed -n 's/^PPid:[^0-9]*//p' /proc/$p/status)
-        done
-        set -- $c; echo ${3#::ffff:}; ip route get ${1#::ffff:} | sed -n 's/.* src \\([^ ]*\\).*/\\1/p'
-        """
-
     /// `init` takes their answers.
-    package static let queries =
+    package static let queries: [ShellCommand] =
         [
-            ShellCommand("cman_tool status"), ShellCommand("cat \(ClusterConfRevision.path)"),
-            ShellCommand("ip -o addr"), ShellCommand(connection, text: "ip route get"), ShellCommand("command -v ccsd"),
-        ] + InitScript.allCases.map { ShellCommand("[ -x \($0.path) ]") }
-        + InitScript.allCases.map { ShellCommand("[ -x \($0.path) ] && chkconfig \($0.rawValue)") }
+            CmanReport.statusQuery, CmanReport.fileQuery,
+            ShellCommand(.inventory, ["list_addresses"], text: "ip -o addr"),
+            ShellCommand(.inventory, ["connection_addresses"], text: "ip route get"), ShellCommand.has("ccsd"),
+        ] + InitScript.allCases.flatMap(queries(about:))
 
     /// RHEL 6 boots with a file that fails its schema, but does not reload one (cman/cman_tool/main.c:788@cluster3).
-    package static let validation = ShellCommand(
-        "! command -v ccs_config_validate >/dev/null || ccs_config_validate 2>&1",
-        text: "ccs_config_validate"
+    package static let validation = ShellCommand(.inventory, ["is_reloadable"], text: "ccs_config_validate")
+
+    /// For RHEL 5, with the meaning and the remedy of a yes.
+    package static let earlyFencing = (
+        query: ShellCommand(.survey, ["always_joins_fence_domain"], text: "read \(InitScript.cman.path)"),
+        risk: "\(InitScript.cman.path) ignores FENCE_JOIN=no, so a restored node could fence the others",
+        remedy: "update the package cman, or let the script skip `fence_tool join` if FENCE_JOIN is no"
     )
 
-    package var report: CmanReport
+    package var report = CmanReport()
     package var status: CmanStatus
     package var clusterConf: [UInt8]
     package var addresses: [InterfaceAddress]
     /// The address that ssh has reached, and the one from which the node's route leads back.
     package var connectionAddresses: [String]
     package var generation: CmanGeneration
-    package var scripts: [InitScript]
-    package var enabledAtBoot: [InitScript]
+    package var scripts: [InitScript] = []
+    package var enabledAtBoot: [InitScript] = []
 
-    package init(_ report: CmanReport, answers: [ShellAnswer]) {
+    package init(answers: [ShellAnswer]) throws(UnknownAnswer) {
         var rest = answers[...]
-        self.report = report
-        status = CmanStatus(rest.removeFirst().output)
+        status = CmanStatus(try rest.removeFirst().listing())
         clusterConf = rest.removeFirst().bytes + "\n".utf8
-        addresses = CmanOutput.addresses(rest.removeFirst().output)
-        connectionAddresses = Array(CmanOutput.rows(rest.removeFirst().output).joined())
-        let hasCCSD = rest.removeFirst().status == 0
+        addresses = CmanOutput.addresses(try rest.removeFirst().listing())
+        connectionAddresses = Array(CmanOutput.rows(try rest.removeFirst().listing()).joined())
+        let hasCCSD = try rest.removeFirst().holds()
         generation = status.isKernel ? .kernel : hasCCSD ? .openais : .corosync
-        scripts = InitScript.allCases.filter { _ in rest.removeFirst().status == 0 }
-        enabledAtBoot = InitScript.allCases.filter { _ in rest.removeFirst().status == 0 }
+        for script in InitScript.allCases {
+            if try rest.removeFirst().holds() { scripts.append(script) }
+            if try rest.removeFirst().holds() { enabledAtBoot.append(script) }
+        }
+    }
+
+    private static func queries(about script: InitScript) -> [ShellCommand] {
+        [
+            ShellCommand(.inventory, ["has_init_script", script.rawValue], text: "test -x \(script.path)"),
+            .startsAtBoot(script.rawValue),
+        ]
     }
 
     /// The one that cman uses.

@@ -39,7 +39,13 @@ package struct CmanStatus {
 package enum CmanOutput {
     /// Nil if rgmanager has given no list. Without quorum, `clustat -x` succeeds all the same.
     package static func services(clustat text: String) -> [String: CmanReport.Service]? {
-        guard let list = (try? CIBElement(text))?.first(where: { $0.name == "groups" }) else { return nil }
+        let lines = text.utf8.split(separator: UInt8(ascii: "\n")).map { Substring($0) }
+        guard let first = lines.firstIndex(where: { $0.contains("<clustat") }),
+            let last = lines[first...].lastIndex(where: { $0.contains("</clustat>") }),
+            let list = (try? CIBElement(lines[first...last].joined(separator: "\n")))?.first(where: {
+                $0.name == "groups"
+            })
+        else { return nil }
         var services: [String: CmanReport.Service] = [:]
         for group in list.children {
             guard let name = group["name"] else { continue }

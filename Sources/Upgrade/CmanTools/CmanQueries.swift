@@ -1,6 +1,9 @@
 /// How a node is asked for its report.
 extension CmanReport {
-    package static let bootIDScript = "cat /proc/sys/kernel/random/boot_id"
+    static let statusQuery = ShellCommand(.survey, ["cman_status"], text: "cman_tool status")
+    /// A file that does not arrive whole is no XML.
+    static let fileQuery = ShellCommand("cat \(ClusterConfRevision.path)")
+    package static let hostQuery = ShellCommand(.survey, ["host_name"], text: "uname -n")
 
     /// The entries of `lockUsers`.
     package static let volumeDaemon = "clvmd"
@@ -8,49 +11,55 @@ extension CmanReport {
 
     /// `generation` is nil until `plan` has found it.
     package static func queries(for generation: CmanGeneration?) -> [ShellCommand] {
-        let unasked = ShellCommand("exit \(ShellAnswer.notFound)")
-        let plain = [
-            "uname -n", bootIDScript, "command -v cman_tool", "command -v systemctl", "cman_tool status",
-            "cman_tool nodes", "clustat -x", "cat \(ClusterConfRevision.path)",
-            "grep -E '^[^ ]+ [^ ]+ gfs2? ' /proc/mounts", "pidof clvmd",
+        let common: [ShellCommand] = [
+            hostQuery, ShellCommand(.survey, ["print_boot_id"], text: "read the boot's id"), .has("cman_tool"),
+            .has("systemctl"), statusQuery, ShellCommand(.survey, ["cman_nodes"], text: "cman_tool nodes"),
+            ShellCommand(.survey, ["list_services"], text: "clustat -x"), fileQuery,
+            ShellCommand(.survey, ["list_gfs_mounts"], text: ShellCommand.mounts.text), .runs(volumeDaemon),
         ]
+        guard let generation else { return common }
         // ccsd comes first, because its first client can make it rewrite the file.
-        return [generation?.hasCCSD == false ? unasked : CCSD.query] + plain.map { ShellCommand($0) }
-            + [generation.map { ShellCommand(fencingScript($0), text: "the state of fenced") } ?? unasked]
+        return (generation.hasCCSD ? [CCSD.query] : []) + common + [fencingQuery(generation)]
     }
 
     /// `answers` are those to `queries`. `describe` reads cluster.conf.
-    package init(answers: some Collection<ShellAnswer>, describe: ([UInt8]) -> File?) {
+    package init(of generation: CmanGeneration?, answers: some Collection<ShellAnswer>, describe: ([UInt8]) -> File?)
+        throws(UnknownAnswer)
+    {
         self.init()
         var rest = answers[...]
-        func output() -> String { rest.removeFirst().output }
-        func succeeds() -> Bool { rest.removeFirst().status == 0 }
-        ccsd = CCSD.answer(rest.removeFirst())
-        host = output()
-        bootID = output()
-        hasCmanTool = succeeds()
-        hasSystemd = succeeds()
-        membership = CmanStatus(output()).membership(nodes: output())
-        let clustat = output()
-        services = CmanOutput.services(clustat: clustat)
-        hasClustatFailed = !clustat.contains("</clustat>")
-        file = describe(rest.removeFirst().bytes)
-        lockUsers = CmanOutput.rows(output()).compactMap { $0.dropFirst().first }.map {
-            Self.lockUser(at: $0.replacing("\\040", with: " "))
+        let served = generation?.hasCCSD == true ? rest.removeFirst() : nil
+        host = try rest.removeFirst().listing()
+        bootID = try rest.removeFirst().listing()
+        hasCmanTool = try rest.removeFirst().holds()
+        hasSystemd = try rest.removeFirst().holds()
+        let status = CmanStatus(try rest.removeFirst().listing())
+        let nodes = rest.removeFirst()
+        if status.membership(nodes: "") != nil {
+            membership = status.membership(nodes: try nodes.listing())
+            if let served { ccsd = try CCSD.answer(served) }
         }
-        if succeeds() { lockUsers.append(Self.volumeDaemon) }
-        hasVictim = [0: true, 1: false][rest.removeFirst().status]
+        let clustat = rest.removeFirst()
+        clustatFailure = clustat.verdict.cause
+        if clustatFailure == nil {
+            services = CmanOutput.services(clustat: clustat.body.output)
+            if services == nil, clustat.output.contains("<group") { clustatFailure = "its output is not well-formed" }
+        }
+        file = describe(rest.removeFirst().bytes)
+        lockUsers = try rest.removeFirst().listing().split(separator: "\n").map {
+            Self.lockUser(at: String($0).replacing("\\040", with: " "))
+        }
+        if try rest.removeFirst().holds() { lockUsers.append(Self.volumeDaemon) }
+        hasVictim = rest.first?.verdict ?? .absent
     }
 
-    /// Exits as grep does: with 0 while the fence domain has a node to fence, and with 1 if it has none.
-    private static func fencingScript(_ generation: CmanGeneration) -> String {
-        let (listing, pattern) =
+    private static func fencingQuery(_ generation: CmanGeneration) -> ShellCommand {
+        let (heading, listing) =
             switch generation {
-            case .kernel: ("cat /proc/cluster/services", "^Fence Domain.* recover")
-            case .openais: ("group_tool ls", "^fence .* FAIL_")
-            case .corosync: ("fence_tool ls", "^victim count *[1-9]")
+            case .kernel: ("GID LID", ["cat", "/proc/cluster/services"])
+            case .openais: ("level name", ["group_tool", "ls"])
+            case .corosync: ("victim count", ["fence_tool", "ls"])
             }
-        let failure = "{ pidof fenced >/dev/null && exit 2; exit 1; }"
-        return "list=$(\(listing)) || \(failure); printf '%s\\n' \"$list\" | grep -q '\(pattern)'"
+        return ShellCommand(.survey, ["has_victim", heading] + listing, text: listing.joined(separator: " "))
     }
 }

@@ -53,16 +53,16 @@ package struct CmanReport: Codable, Sendable {
     package var isBusy = false
     package var hasCmanTool = false
     package var hasSystemd = false
-    /// Nil if cman does not run.
+    /// Nil if cman_tool says that cman does not run. Without its answer, there is no report.
     package var membership: Membership?
     /// By name, such as `service:db`; nil if rgmanager lists none.
     package var services: [String: Service]?
-    /// Whether `clustat -x` has printed no whole document, so that the missing list says nothing.
-    package var hasClustatFailed = false
+    /// Why the missing list says nothing: clustat has failed, or rgmanager is too busy.
+    package var clustatFailure: String?
     package var file: File?
     package var ccsd = CCSD.Answer.notAsked
-    /// Whether its fence domain has a node to fence; nil if its tool has failed.
-    package var hasVictim: Bool? = false
+    /// Whether its fence domain has a node to fence.
+    package var hasVictim = ProbeAnswer.no
     /// GFS mounts and clvmd.
     package var lockUsers: [String] = []
 

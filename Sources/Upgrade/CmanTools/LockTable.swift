@@ -3,8 +3,7 @@ import Reporting
 /// The name `CLUSTER:NAME` in the superblock of a GFS2. Both generations refuse to mount that of another cluster
 /// (group/gfs_controld/main.c:727 in RHEL 6, and `new_lockspace` in Linux's fs/dlm/lockspace.c).
 package struct LockTable: Codable, Sendable, Equatable {
-    /// Exits as a `StorageProbe` does.
-    package static let hasTool = "command -v tunegfs2 || command -v gfs2_tool || exit 7"
+    package static let hasTool = ShellProbe(["has_program", "tunegfs2", "gfs2_tool"])
 
     package var old: String
     package var new: String
@@ -32,9 +31,9 @@ package struct LockTable: Codable, Sendable, Equatable {
         let search = ShellCommand(python: EmbeddedFiles.devices_py, ["find", former, wanted, uuid ?? "-", device])
         let locking = isReturning ? "global{locking_type=0} " : ""
         let activation = volume.map { [$0.path, "\(locking)activation{volume_list=[\"\($0.group)\"]}"] } ?? []
-        let arguments = Shell.line([search.script, wanted] + activation)
         return ShellCommand(
-            "set -- \(arguments)\n\(EmbeddedFiles.change_lock_table_sh)",
+            .storageChanges,
+            ["change_lock_table", search.script, wanted] + activation,
             text: Shell.line(["tunegfs2", "-o", "locktable=\(wanted)", device])
         )
     }

@@ -1,20 +1,9 @@
 /// The servers of MySQL and MariaDB that a node has installed.
 package enum MySQLServers {
-    private static let programs = [
-        "/usr/libexec/mysqld", "/usr/libexec/mariadbd", "/usr/sbin/mysqld", "/usr/sbin/mariadbd",
-        "/usr/local/*/bin/mysqld", "/opt/*/bin/mysqld", "/opt/rh/*/root/usr/libexec/mysqld",
-    ]
     /// From this major version on, MySQL cannot return to an earlier patch release either.
     private static let firstWithoutDowngrade = 8
 
-    package static let query = ShellCommand(
-        """
-        for p in \(programs.joined(separator: " ")); do
-            [ ! -x "$p" ] || "$p" --no-defaults --version || echo unknown
-        done; echo end
-        """,
-        text: "mysqld --version"
-    )
+    package static let query = ShellCommand(.serviceFacts, ["list_mysql_servers"], text: "mysqld --version")
 
     /// The release whose files they all write, such as "MariaDB 10.11"; nil unless there is exactly one.
     package static func format(in output: String) -> String? {

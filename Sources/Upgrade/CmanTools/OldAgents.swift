@@ -2,25 +2,14 @@ import CmanConversion
 
 /// Copies rgmanager's agents from an old node, whose tools include neither base64 nor, on every system, tar.
 package enum OldAgents {
-    private static let end = "end"
-
-    /// Prints a line with the mode, the content in hexadecimal and the path of each file. Schemas are large, and no
-    /// agent reads them. drbd.sh belongs to a package that the new system has too.
     package static func query(directory: String = AgentInstaller.oldAgents) -> ShellCommand {
-        let script = """
-            cd \(directory) || exit
-            find . -follow -type f ! -name '*.rng' ! -path './relaxng/*' ! -name 'drbd.*' | while IFS= read -r f; do
-                [ -r "$f" ] || exit
-                printf '%s x%s %s\\n' "$(stat -L -c %a "$f")" "$(od -An -v -tx1 "$f" | tr -d ' \\n')" "$f"
-            done && echo \(end)
-            """
-        return ShellCommand(script, text: "read \(directory)")
+        ShellCommand(.inventory, ["list_agents", directory], text: "read \(directory)")
     }
 
     /// Nil unless the answer is complete, and names only files below the directory.
     package static func files(in answer: ShellAnswer) -> [AgentInstaller.File]? {
-        var lines = answer.bytes.split(separator: UInt8(ascii: "\n"))
-        guard answer.status == 0, lines.popLast()?.elementsEqual(end.utf8) == true else { return nil }
+        let lines = answer.body.bytes.split(separator: UInt8(ascii: "\n"))
+        guard answer.verdict == .yes, !lines.isEmpty else { return nil }
         let files = lines.compactMap(file)
         return files.count == lines.count ? files : nil
     }

@@ -68,7 +68,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
     package var databases: [Database] = []
     /// By configuration file, the lines that say where its program listens, what it serves, and what it needs.
     package var settings: [String: String] = [:]
-    /// What could not be measured.
+    /// What could not be measured, with the cause. A file system without a UUID shows that itself.
     package var gaps: [String] = []
 
     package init() {}
@@ -76,36 +76,41 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
     /// `answers` are those to the `queries` of `storage`.
     package init(of storage: ServiceStorage, answers: [ShellAnswer]) {
         var rest = answers[...]
-        func output() -> String? { rest.popFirst().flatMap { $0.status == 0 ? $0.output : nil } }
-        for volume in storage.volumes {
-            if let found = output().flatMap({ Self.volume(volume, listing: $0) }) {
-                volumes.append(found)
-            } else {
-                gaps.append("the volume \(volume.path)")
-            }
+        var unread: [String] = []
+        func read<Value>(_ subject: String, _ parse: (String) -> Value?) -> Value? {
+            let answer = rest.popFirst() ?? ShellAnswer(status: 0, output: "")
+            guard answer.verdict != .no else { return nil }
+            let value = answer.verdict == .yes ? parse(answer.body.output) : nil
+            if value == nil { unread.append("\(subject) (\(answer.verdict.cause ?? "the output cannot be read"))") }
+            return value
+        }
+        volumes = storage.volumes.compactMap { volume in
+            read("the volume \(volume.path)") { Self.volume(volume, listing: $0) }
         }
         for mount in storage.mounts {
-            let fileSystem = output().flatMap { Self.fileSystem(at: mount, listing: $0) }
-            let directories = Self.lines(output()).compactMap(Self.directory)
-            let found = Self.lines(output()).compactMap(Self.database)
-            guard let fileSystem else {
-                gaps.append("the file system at \(mount)")
-                continue
-            }
-            if fileSystem.uuid == nil, !fileSystem.isShare { gaps.append("the UUID of \(mount)") }
+            let fileSystem = read("the file system at \(mount)") { Self.fileSystem(at: mount, listing: $0) }
+            let directories = read("the owners in \(mount)") { Self.lines($0).compactMap(Self.directory) } ?? []
+            let found = read("the databases in \(mount)") { Self.lines($0).compactMap(Self.database) } ?? []
+            guard let fileSystem else { continue }
             fileSystems.append(fileSystem)
             privateDirectories = Self.distinct(privateDirectories + directories) { "\($0.uid)" }
             databases = Self.distinct(databases + found, by: \.directory.path)
         }
-        for file in storage.files { settings[file] = output() }
+        for file in storage.files {
+            settings[file] = read("the settings in \(file)") { (text: String) -> String? in text }
+        }
+        gaps = unread
     }
+
+    /// The mounts of the disks whose UUID is unknown.
+    package var unidentifiedMounts: [String] { fileSystems.filter { $0.uuid == nil && !$0.isShare }.map(\.mount) }
 
     /// For the fuzz target: the facts if each query printed `text`.
     public init(everyOutput text: String) {
         var storage = ServiceStorage()
         storage.volumes = [.init(group: "g", name: nil)]
         storage.mounts = ["/m"]
-        self.init(of: storage, answers: storage.queries.map { _ in ShellAnswer(status: 0, output: text) })
+        self.init(of: storage, answers: storage.queries.map { _ in ShellAnswer(listing: text) })
     }
 
     /// Without repeated and trailing slashes.
@@ -118,7 +123,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         path.split(separator: "/").starts(with: directory.split(separator: "/"))
     }
 
-    private static func lines(_ text: String?) -> [Substring] { text?.split(separator: "\n") ?? [] }
+    private static func lines(_ text: String) -> [Substring] { text.split(separator: "\n") }
 
     private static func distinct<Item>(_ items: [Item], by key: (Item) -> String) -> [Item] {
         var seen: Set<String> = []

@@ -22,11 +22,6 @@ package enum ShellChange: Codable, Sendable {
     case stopQuorumDisk
     case startQuorumDisk(QuorumDaemon)
 
-    /// For how many seconds a kernel may refuse to leave, because `fence_tool leave` returns before it is done.
-    private static let leaveAttempts = 60
-    /// For how many seconds rgmanager may take to begin a start of its own.
-    private static let startAttempts = 10
-
     /// The cluster.conf that it writes.
     package var revision: ClusterConfRevision? {
         switch self {
@@ -40,71 +35,74 @@ package enum ShellChange: Codable, Sendable {
     /// Each can be repeated. `content` is the file of `revision`.
     package func commands(content: [UInt8]) -> [ShellCommand] {
         switch self {
+        case .claim: []
         case .write(let revision, let path): [ShellCommand(writing: content, of: revision, to: path)]
         case .activate(let activation): [activation.command(content: content)]
         case .storage(let change): change.commands
-        case .enable(let service): [Self.enabling(service)]
-        default: scripts.map { ShellCommand($0) }
-        }
-    }
-
-    /// rgmanager starts a new service automatically, and aborts a request that arrives while it initialises it.
-    /// RHEL 4's `clustat -x` ignores -s, and lists all services.
-    private static func enabling(_ service: String) -> ShellCommand {
-        let request = Shell.line(["clusvcadm", "-e", service])
-        let entry = Shell.line(["grep", "-F", "<group name=\"\(service)\""])
-        let starts = "\(Shell.line(["clustat", "-x", "-s", service])) | \(entry) | grep -q 'state_str=\"start'"
-        let wait = "n=0; until \(starts); do n=$((n+1)); [ $n -lt \(startAttempts) ] || exit $status; sleep 1; done"
-        return ShellCommand("\(request) || { status=$?; \(wait); }", text: request)
-    }
-
-    private var scripts: [String] {
-        switch self {
-        case .claim, .write, .activate, .storage, .enable: return []
-        case .stopQuorumDisk: return QuorumDaemon.stop
-        case .startQuorumDisk(let daemon): return daemon.start
-        case .relocate(let service, let node): return [Shell.line(["clusvcadm", "-r", service, "-m", node])]
-        case .disable(let service): return [Shell.line(["clusvcadm", "-d", service])]
+        case .stopQuorumDisk: QuorumDaemon.stop
+        case .startQuorumDisk(let daemon): daemon.start
+        case .relocate(let service, let node): [ShellCommand(Shell.line(["clusvcadm", "-r", service, "-m", node]))]
+        case .disable(let service): [ShellCommand(Shell.line(["clusvcadm", "-d", service]))]
+        case .enable(let service):
+            [ShellCommand(.cmanChanges, ["enable_service", service], text: Shell.line(["clusvcadm", "-e", service]))]
         case .stop(let scripts, let generation, let lowersQuorum):
-            let stops = scripts.reversed().flatMap { Self.stopping($0, generation, lowersQuorum: lowersQuorum) }
-            return scripts.map { "chkconfig \($0.rawValue) off && ! ls /etc/rc[2-5].d/S??\($0.rawValue)" } + stops
-        case .start(let scripts):
-            return scripts.map { "\($0.path) start" + ($0.failsIfRepeated ? " || pidof \($0.rawValue)" : "") }
-        case .join(.kernel): return Self.start([.ccsd, .cman]).scripts
-        // Early updates of RHEL 5 ignore the variable.
-        case .join(.openais): return ["FENCE_JOIN=no \(InitScript.cman.path) start"]
-        // cman/init.d/cman.in:887@rhel6
-        case .join(.corosync): return ["\(InitScript.cman.path) start daemons"]
-        case .enableAtBoot(let scripts):
-            return scripts.map { "chkconfig \($0.rawValue) on && chkconfig \($0.rawValue)" }
-        case .expectVotes(let votes): return ["cman_tool expected -e \(votes)"]
-        case .addAddress(let address):
-            let announcement = Shell.line(["arping", "-U", "-c", "1", "-I", address.interface, address.host])
-            return ["\(Self.has(address)) || \(address.command("add"))", "\(announcement) || true"]
-        case .removeAddress(let address):
-            // Otherwise the kernel also removes the later addresses of the subnet, which may be those of services.
-            let setting = Shell.word("/proc/sys/net/ipv4/conf/\(address.interface)/promote_secondaries")
-            let removal = Shell.line(["ip", "addr", "del", address.text, "dev", address.interface])
-            return ["if \(Self.has(address)); then echo 1 >\(setting); \(removal); fi"]
-        case .release(let directories): return [Shell.line(["rm", "-rf"] + directories)]
+            scripts.map { ShellCommand.settingBoot(of: $0.rawValue, to: false) }
+                + scripts.reversed().flatMap { Self.stopping($0, generation, lowersQuorum: lowersQuorum) }
+        case .start(let scripts): scripts.map { Self.running($0, "start") }
+        case .join(let generation): Self.joining(generation)
+        case .enableAtBoot(let scripts): scripts.map { .settingBoot(of: $0.rawValue, to: true) }
+        case .expectVotes(let votes): [ShellCommand("cman_tool expected -e \(votes)")]
+        case .addAddress(let address): Self.adding(address)
+        case .removeAddress(let address): [Self.removing(address)]
+        case .release(let directories): [ShellCommand(Shell.line(["rm", "-rf"] + directories))]
         }
     }
 
-    private static func has(_ address: InterfaceAddress) -> String {
-        "ip -o addr | grep -qF \(Shell.quoted(" \(address.host)/"))"
+    private static func running(_ script: InitScript, _ action: String) -> ShellCommand {
+        let text = "\(script.path) \(action)"
+        guard script.failsIfRepeated else { return ShellCommand(text) }
+        return ShellCommand(.cmanChanges, ["\(action)_daemon", script.rawValue], text: text)
     }
 
-    private static func stopping(_ script: InitScript, _ generation: CmanGeneration, lowersQuorum: Bool) -> [String] {
-        let stop = "\(script.path) stop" + (script.failsIfRepeated ? " || ! pidof \(script.rawValue)" : "")
+    private static func joining(_ generation: CmanGeneration) -> [ShellCommand] {
+        switch generation {
+        case .kernel: return [running(.ccsd, "start"), running(.cman, "start")]
+        case .openais:
+            let call = ["join_without_fencing", "\(CmanHost.earlyFencing.risk): \(CmanHost.earlyFencing.remedy)"]
+            return [ShellCommand(.cmanChanges, call, text: "FENCE_JOIN=no \(InitScript.cman.path) start")]
+        // cman/init.d/cman.in:887@rhel6
+        case .corosync: return [running(.cman, "start daemons")]
+        }
+    }
+
+    private static func stopping(_ script: InitScript, _ generation: CmanGeneration, lowersQuorum: Bool)
+        -> [ShellCommand]
+    {
+        let stop = running(script, "stop")
         guard script == .cman else { return [stop] }
-        let option = lowersQuorum ? " remove" : ""
+        let option = lowersQuorum ? ["remove"] : []
         switch generation {
         case .kernel:
-            let hasLeft = "cman_tool leave\(option) || ! cman_tool status | grep -qE 'Cluster-Member|Transition'"
-            return ["n=0; until \(hasLeft); do n=$((n+1)); [ $n -lt \(leaveAttempts) ] || exit 1; sleep 1; done", stop]
+            let text = Shell.line(["cman_tool", "leave"] + option)
+            return [ShellCommand(.cmanChanges, ["leave_cluster"] + option, text: text), stop]
         // RHEL 5 lowers the quorum unless its script gets a second argument (cman/init.d/cman:475@cluster2).
         case .openais: return [stop]
-        case .corosync: return [stop + option]
+        case .corosync: return [ShellCommand(Shell.line([script.path, "stop"] + option))]
         }
+    }
+
+    private static func adding(_ address: InterfaceAddress) -> [ShellCommand] {
+        let addition = address.command("add")
+        let announcement = ["arping", "-U", "-c", "1", "-I", address.interface, address.host]
+        return [
+            ShellCommand(.cmanChanges, ["add_address", address.host, addition], text: addition),
+            ShellCommand(.cmanChanges, ["announce_address"] + announcement, text: Shell.line(announcement)),
+        ]
+    }
+
+    private static func removing(_ address: InterfaceAddress) -> ShellCommand {
+        let removal = Shell.line(["ip", "addr", "del", address.text, "dev", address.interface])
+        let text = "\(removal) # with promote_secondaries=1"
+        return ShellCommand(.cmanChanges, ["remove_address", address.text, address.interface], text: text)
     }
 }

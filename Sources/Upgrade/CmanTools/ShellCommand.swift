@@ -1,73 +1,68 @@
 import CmanConversion
-import LinuxRuntime
 import Reporting
 
-/// A command for a node's `sh`. The oldest is bash 3.0, with coreutils 5.2.
+/// One plain command for a node's `sh`, or the call of a function of a `NodeScript`.
 package struct ShellCommand: Sendable {
-    /// RHEL 8 may have only the last one.
-    private static let interpreters = ["python3", "python2", "python", "/usr/libexec/platform-python"]
-
     package var script: String
     /// As the dry run, the logs and the messages show it.
     package var text: String
+    package var libraries: [NodeScript] = []
 
-    /// `text` stands for a script that is too long to read, or has passwords.
     package init(_ script: String, text: String? = nil) {
         self.script = script
         self.text = text ?? script
     }
 
+    /// `text` is the command that does the function's work.
+    package init(_ library: NodeScript, _ call: [String], text: String) {
+        self.init(Shell.line(call), text: text)
+        libraries = [library]
+    }
+
     /// The agent does not run on the old systems, but all systems have a Python. Its errors are part of the output.
     package init(python source: String, _ arguments: [String], text: String = "python") {
-        // In /, because Python imports from the current directory.
-        script = """
-            cd / && for p in \(Shell.line(Self.interpreters)); do
-                command -v $p >/dev/null && exec $p -E -S -c \(Shell.quoted(source)) \(Shell.line(arguments)) 2>&1
-            done; echo it has no Python: install python3; exit 1
-            """
-        self.text = text
+        self.init("run_python \(Shell.quoted(source)) \(Shell.line(arguments))", text: text)
     }
 
     /// Each runs if those before it have succeeded. Together they are one command, which outlives the driver.
     init(all commands: [ShellCommand], text: String? = nil) {
-        script = commands.map { "{ \($0.script); }" }.joined(separator: " && ")
-        self.text = text ?? commands.map(\.text).joined(separator: " && ")
+        let text = text ?? commands.map(\.text).joined(separator: " && ")
+        self.init(.steps, ["in_order"] + commands.map(\.script), text: text)
+        libraries += commands.flatMap(\.libraries)
     }
 
     /// Replaces the file with `content`, atomically and durably.
     init(writing content: [UInt8], of revision: ClusterConfRevision, to path: String = ClusterConfRevision.path) {
         let removed = revision.removedServices.sorted() + revision.removedNodes.sorted()
         let difference = removed.isEmpty ? "" : ", without \(Phrase.shortList(removed))"
-        script = Self.writing(content, to: path)
-        text = "write \(path), version \(revision.version)\(difference)"
+        let text = "write \(path), version \(revision.version)\(difference)"
+        self.init(.steps, ["write_file", path, AgentInstaller.format(printing: content)], text: text)
     }
 
-    /// The copy keeps the owner and the mode. printf is built in, so no process has the passwords as arguments.
-    private static func writing(_ content: [UInt8], to path: String) -> String {
-        let directory = Shell.word(FilePaths.directory(of: path))
-        let target = Shell.word(path)
-        let temporary = Shell.word("\(path).ringbridge-new")
-        let steps = [
-            "umask 077", "{ [ ! -e \(target) ] || cp -p \(target) \(temporary); }",
-            "printf \(Shell.quoted(AgentInstaller.format(printing: content))) >\(temporary)", flushing(temporary),
-            "mv -f \(temporary) \(target)",
-            flushing(directory),
-        ]
-        return "mkdir -p \(directory) && (\(steps.joined(separator: " && ")))"
+    static func settingBoot(of script: String, to isEnabled: Bool) -> ShellCommand {
+        let call = [isEnabled ? "enable_at_boot" : "disable_at_boot", script]
+        return ShellCommand(.steps, call, text: "chkconfig \(script) \(isEnabled ? "on" : "off")")
     }
 
-    /// The `sync` of RHEL 4 to 6 ignores its argument and flushes every file system, which can take long beside a busy
-    /// service. Those systems have `python`, and the later ones a `sync` that flushes only the file.
-    static func flushing(_ word: String) -> String {
-        let program = "import os, sys; os.fsync(os.open(sys.argv[1], os.O_RDONLY))"
-        return "{ python -c \(Shell.quoted(program)) \(word) 2>/dev/null || sync \(word); }"
+    static func startsAtBoot(_ script: String) -> ShellCommand {
+        ShellCommand(.inventory, ["starts_at_boot", script], text: "chkconfig \(script)")
     }
+
+    static func runs(_ daemon: String) -> ShellCommand {
+        ShellCommand(.common, ["runs", daemon], text: "pidof \(daemon)")
+    }
+
+    static func has(_ program: String) -> ShellCommand {
+        ShellCommand(.common, ["has_program", program], text: "command -v \(program)")
+    }
+
+    static let mounts = ShellCommand(.common, ["list_mounts"], text: "cat /proc/mounts")
 }
 
 /// The result of a command, without its errors.
 package struct ShellAnswer: Equatable, Sendable {
     /// The shell's status for a command that does not exist.
-    static let notFound: Int32 = 127
+    private static let notFound: Int32 = 127
 
     package var status: Int32
     package var bytes: [UInt8]
@@ -87,6 +82,15 @@ package struct ShellAnswer: Equatable, Sendable {
     }
 
     package var output: String { String(decoding: bytes, as: UTF8.self) }
+
+    /// Why the command has failed.
+    package var reason: String {
+        if verdict != .absent, let cause = verdict.cause { return cause }
+        // As in `sh: line 1: clusvcadm: command not found`.
+        let fields = lastLines.split(separator: ": ")
+        guard status == Self.notFound, fields.count > 1, lastLines.hasSuffix("not found") else { return lastLines }
+        return MissingProgram.cause(fields[fields.count - 2])
+    }
 
     /// The end of the output. The validation of cluster.conf quotes the file, so lines with a password are left out.
     package var lastLines: String {

@@ -1,7 +1,7 @@
 """Asks the kernel about block devices. It runs on the nodes, whose oldest Python is 2.3.
 
     list SUBJECT...             `DeviceReport` reads the output
-    find OLD NEW UUID DEVICE    prints the device of the GFS2 with one of two lock tables, and its table
+    find OLD NEW UUID DEVICE    prints the device of the GFS2 with one of two lock tables, and its table; or `absent`
 
 A subject is `gfs2`, `mappings`, the UUID of a file system, or a device. An unknown UUID is `-`.
 
@@ -59,7 +59,7 @@ def number(path):
 def dmsetup(command):
     # type: (str) -> str
     status, output = run(["dmsetup", command])
-    if (status or not output) and glob.glob("/sys/block/dm-*"):
+    if (status or not re.search("Name: |dependencies|No devices found", output)) and glob.glob("/sys/block/dm-*"):
         sys.exit("`dmsetup %s` gives no answer" % command)
     return output
 
@@ -206,6 +206,8 @@ def find(old, new, wanted, usual):
         if use == "busy" and table == old:
             sys.exit("%s is in use: unmount it" % path)
         say(path, table)
+    if not found:
+        say("absent")
 
 
 if sys.argv[1] == "list":

@@ -89,7 +89,7 @@ final class TwoSidedCluster: UpgradeSite {
             var service = CmanPlan.Service(name: "service:\(name)", group: name)
             service.resources = [name]
             service.nodes = plan.order
-            service.probes = [name: name]
+            service.probes = [name: ShellProbe(rawValue: name)]
             service.wasRunning = true
             return service
         }
@@ -299,7 +299,8 @@ final class TwoSidedCluster: UpgradeSite {
         switch query {
         case .observeCman: return .cman(oldSide.report(of: node))
         case .readHostSetup: return .hostSetup(hostSetup)
-        case .probeByShell(let probes): return .probes(probes.mapValues(probe))
+        case .probeByShell(let probes):
+            return .answers(probes.mapValues { ProbeAnswer(node.active.contains($0.rawValue)) })
         case .probeGroups(let request):
             let results = request.groups.map { group in
                 var result = probe(group.id)

@@ -55,6 +55,7 @@ package final class Agent {
                     throw Obstacle(.stepFailed, "this needs root: log in as root, or allow sudo without a password")
                 }
                 let envelope = try JSON.read(AgentProtocol.Envelope.self, from: line.utf8)
+                QueryDeadline.follow(envelope)
                 switch envelope.request {
                 case .query(let query): reply = try answer(query, envelope)
                 case .change(let change):
@@ -143,7 +144,7 @@ package final class Agent {
     }
 
     private static func host(named name: String) -> ApplicationHost {
-        let deadline = MonotonicClock.now() + applicationTimeout
+        let deadline = QueryDeadline.after(applicationTimeout)
         var host = ApplicationHost(node: name) { command in
             let answer = try ClusterTool.run(command[0], Array(command.dropFirst()), withErrors: true, until: deadline)
             return (answer.status, answer.output)

@@ -16,6 +16,11 @@ struct BootStart {
         "mysql": ["mysqld", "mysqld_safe", "mariadbd"], "redis": ["redis-server"],
         "pgsql": ["pg_ctl", "postgres", "postmaster"], "pgsqlms": ["pg_ctl", "postgres", "postmaster"],
     ]
+    /// What `systemctl is-enabled` can answer.
+    private static let unitStates: Set<Substring> = [
+        "enabled", "enabled-runtime", "linked", "linked-runtime", "alias", "masked", "masked-runtime", "static",
+        "indirect", "disabled", "generated", "transient", "not-found",
+    ]
     private static let lvmConfiguration = "/etc/lvm/lvm.conf"
 
     private let system: NodeSystem
@@ -76,12 +81,21 @@ struct BootStart {
         var names = resource.standard == "ocf" ? Self.units[resource.type] ?? [] : [resource.type]
         if names == ["postgresql"] { names = postgresUnits(of: resource) }
         // An alias counts as neither, so a unit is named once.
-        return names.filter { !$0.contains("/") }.compactMap { name in
-            let state = system.output("systemctl", "is-enabled", "--", name)?.filter { !$0.isWhitespace }
-            // The link also shows it if systemctl fails.
-            let isLinked = startups.contains { $0.path.hasSuffix("/\(name).service") && !$0.words.isEmpty }
-            return state == "enabled" || isLinked ? Self.cause(unit: name, of: resource) : nil
+        return names.filter { !$0.contains("/") && isEnabled($0) }.map { Self.cause(unit: $0, of: resource) }
+    }
+
+    /// Before version 253, systemctl only fails for a unit that does not exist, so the files tell that from a fault.
+    private func isEnabled(_ name: String) -> Bool {
+        let unit = name.hasSuffix(".service") ? name : "\(name).service"
+        if startups.contains(where: { $0.path.hasSuffix("/\(unit)") && !$0.words.isEmpty }) { return true }
+        let command = ["systemctl", "is-enabled", "--", name]
+        let result = system.run(command, false)
+        if let state = result?.output.split(separator: "\n").last(where: Self.unitStates.contains) {
+            return state == "enabled"
         }
+        let files = ["/etc/init.d/\(name)"] + ["/etc", "/lib", "/usr/lib"].map { "\($0)/systemd/system/\(unit)" }
+        if !files.flatMap(system.paths).isEmpty { system.noteFailure(of: command, status: result?.status) }
+        return false
     }
 
     /// Debian's unit starts each database cluster whose start.conf allows it, and is harmless without one that has the
@@ -123,7 +137,9 @@ struct BootStart {
             return nil
         }
         let present = tags.split { $0 == "," || $0.isWhitespace }.map { "@\($0)" }
-        let setting = system.output("lvm", "dumpconfig", "activation/volume_list")
+        let setting = system.output("lvm", "dumpconfig", "activation/volume_list").flatMap { output in
+            output.firstRange(of: "volume_list=").map { output[$0.upperBound...] }
+        }
         let entries = setting.map {
             $0.split(separator: "\"").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
         }

@@ -1,3 +1,4 @@
+import CmanTools
 import EngineKit
 import Glibc
 import LinuxRuntime
@@ -9,13 +10,20 @@ struct NodeSystem {
         fileprivate var commands: [String] = []
     }
 
+    enum Account {
+        case uid(UInt32)
+        case absent
+        /// That is among the `failures`.
+        case unknown
+    }
+
     private static let timeout = Interval.seconds(60)
 
     let failures = Failures()
 
     /// Nil if the program is missing, or has given no answer. The output has its errors if the second argument says so.
     var run: ([String], _ withErrors: Bool) -> (status: Int32, output: String)? = { words, withErrors in
-        let deadline = MonotonicClock.now() + timeout
+        let deadline = QueryDeadline.after(timeout)
         // ClusterTool looks only in PATH.
         let words = words[0].hasPrefix("/") && FilePaths.isExecutable(words[0]) ? ["env"] + words : words
         let answer = try? ClusterTool.run(words[0], Array(words.dropFirst()), withErrors: withErrors, until: deadline)
@@ -40,14 +48,24 @@ struct NodeSystem {
     /// The output of a command that succeeds.
     func output(_ words: String...) -> String? { run(words, false).flatMap { $0.status == 0 ? $0.output : nil } }
 
-    /// The same for a command without which something goes unchecked. Its failure is noted.
+    /// The same for a command without which something goes unchecked. Its failure is noted, and so is a success without
+    /// any output.
     func answer(_ words: [String], accepting statuses: Set<Int32> = [0]) -> String? {
         let result = run(words, false)
-        if let result, statuses.contains(result.status) { return result.output }
-        failures.commands.append(
-            "`\(Shell.line(words))` \(result.map { "exits with \($0.status)" } ?? "gives no answer")"
-        )
+        if let result, statuses.contains(result.status), result.status != 0 || !result.output.isEmpty {
+            return result.output
+        }
+        noteFailure(of: words, status: result?.status)
         return nil
+    }
+
+    /// `status` is nil if the command has not ended.
+    func noteFailure(of words: [String], status: Int32?) {
+        if status == nil, !FilePaths.isExecutable(words[0]), ClusterTool.path(of: words[0]) == nil {
+            return failures.commands.append(MissingProgram.cause(words[0]))
+        }
+        let fault = status.flatMap { $0 == 0 ? nil : "exits with \($0)" } ?? "gives no answer"
+        failures.commands.append("`\(Shell.line(words))` \(fault)")
     }
 
     /// The failures that `answer` has noted since the last call; nil if there are none.
@@ -57,13 +75,15 @@ struct NodeSystem {
     }
 
     /// getent also knows the users of a directory service, which a static program cannot ask.
-    func uid(of user: String) -> UInt32? {
+    func account(of user: String) -> Account {
         let unknownUser: Int32 = 2
-        let fields = answer(["getent", "passwd", "--", user], accepting: [0, unknownUser])?.split(
-            separator: ":",
-            omittingEmptySubsequences: false
-        )
-        return fields?.dropFirst(2).first.flatMap { UInt32($0) }
+        let command = ["getent", "passwd", "--", user]
+        let result = run(command, false)
+        if result?.status == unknownUser { return .absent }
+        let entry = result?.output.split(separator: "\n").last?.split(separator: ":", omittingEmptySubsequences: false)
+        if result?.status == 0, let uid = entry?.dropFirst(2).first.flatMap({ UInt32($0) }) { return .uid(uid) }
+        noteFailure(of: command, status: result?.status)
+        return .unknown
     }
 
     /// `path` with its links resolved, as far as they exist.

@@ -79,6 +79,13 @@ final class OperationRunner {
         case .systemctl(let verb, let unit):
             try Tool.run("systemctl", [verb.rawValue, unit.rawValue], seconds: Self.systemctlSeconds)
         case .setExpiring(let change): try CIBTools.setExpiring(change)
+        case .fenceAsConfigured(let node):
+            let query = ["--quiet", "--query", "--name=stonith-action", "--default=reboot"]
+            guard let action = try Tool.run("crm_attribute", query, isParsed: true).split(separator: "\n").last else {
+                throw Obstacle(.stepFailed, "`crm_attribute` prints no stonith-action: check that tool")
+            }
+            // The tolerance spares a node that the controller has had fenced in the meantime.
+            try Tool.run("stonith_admin", ["--\(action == "reboot" ? "reboot" : "fence")=\(node)", "--tolerance=60"])
         case .reloadCorosync: try Tool.repeatWhileRingChanges { try Tool.run("corosync-cfgtool", ["-R"]) }
         case .write(let file):
             guard let bytes = contents[file.name] else { throw Obstacle(.stepFailed, "\(file.name) was not sent") }

@@ -84,7 +84,7 @@ struct ResourceFitness {
         let command = ["blkid", "-c", "/dev/null", "-s", "UUID", "-o", "value"] + (search ?? [device])
         let notFound: Int32 = 2
         guard let answer = system.answer(command, accepting: [0, notFound]) else { return [] }
-        let found = Set(answer.split(whereSeparator: \.isWhitespace).map(String.init))
+        let found = Set(CmanOutput.rows(answer).filter { $0.count == 1 }.joined())
         // It appears only when its volume group is activated.
         guard found != [uuid], !found.isEmpty || !storage.hasVolumes else { return [] }
         let fault = found.isEmpty ? "has no file system" : "has the UUID \(Phrase.list(found.sorted()))"
@@ -149,14 +149,18 @@ struct ResourceFitness {
         return [Mismatch(.data, text)]
     }
 
-    /// The agent's validation objects to a user that is missing.
     private func owner(of directory: ServiceFacts.Directory, as user: String) -> [Mismatch] {
-        guard let uid = system.uid(of: user), uid != directory.uid, uid != 0 else { return [] }
-        let command = Shell.line(["usermod", "-u", "\(directory.uid)", user])
-        let text =
-            "\(directory.path) belongs to uid \(directory.uid), but \(user) has uid \(uid) there: "
-            + "run `\(command)`, and give that user's local files the new uid"
-        return [Mismatch(.data, text)]
+        // find gives the number of an owner who has no account on the old node either.
+        guard user != "\(directory.uid)" else { return [] }
+        let fact = "\(directory.path) belongs to uid \(directory.uid)"
+        func command(_ tool: String) -> String { Shell.line([tool, "-u", "\(directory.uid)", user]) }
+        switch system.account(of: user) {
+        case .unknown, .uid(0), .uid(directory.uid): return []
+        case .absent: return [Mismatch(.data, "\(fact), but there is no user \(user): run `\(command("useradd"))`")]
+        case .uid(let uid):
+            let remedy = "run `\(command("usermod"))`, and give that user's local files the new uid"
+            return [Mismatch(.data, "\(fact), but \(user) has uid \(uid) there: \(remedy)")]
+        }
     }
 
     private func version(of database: ServiceFacts.Database, installed: [String]) -> [Mismatch] {
@@ -169,8 +173,11 @@ struct ResourceFitness {
 
     /// As PG_VERSION has it: from version 10 on, the first number alone.
     private func postgresVersion(of program: String) -> String? {
-        let word = system.answer([program, "--version"])?.split(separator: " ").first { $0.first?.isNumber == true }
+        let command = [program, "--version"]
+        guard let output = system.answer(command) else { return nil }
+        let word = output.split(separator: "\n").last?.split(separator: " ").first { $0.first?.isNumber == true }
         let numbers = word?.split { !$0.isNumber }.compactMap { Int($0) } ?? []
+        if numbers.isEmpty { system.noteFailure(of: command, status: 0) }
         return numbers.first.map { numbers.prefix($0 < 10 ? 2 : 1).map(String.init).joined(separator: ".") }
     }
 

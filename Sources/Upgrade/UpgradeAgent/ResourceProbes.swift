@@ -21,6 +21,7 @@ struct ResourceProbes {
     private let system = NodeSystem()
     private let cib: CIBElement
     private let cibPath: String
+    private let scriptPath: String
     private let resources: [ConfiguredResource]
     private let boot: BootStart
     private let deadline = MonotonicClock.now() + totalTimeout
@@ -30,6 +31,7 @@ struct ResourceProbes {
         let original = try CIBElement(text)
         cib = NodeRules(for: node, in: original).applied(to: original)
         cibPath = "\(directory)/cib.xml"
+        scriptPath = "\(directory)/probe.sh"
         resources = ConfiguredResource.all(in: original, on: node)
         boot = BootStart(system: system, sharedGroups: Set(resources.compactMap(\.volumeGroup)))
         try SmallFile.replace(cibPath, with: Array((cib == original ? text : cib.text).utf8))
@@ -86,6 +88,9 @@ struct ResourceProbes {
             guard let method = methods[resource.id] else { return nil }
             let script = Self.script(of: resource, method)
             var result = try script.map(probe(script:)) ?? probe(resource, method)
+            if result.monitor == ProbeResult.notRunning, resource["rgmanager_type"] != nil {
+                try lookBehindWrapper(of: resource, hasRun: depth == .state, into: &result)
+            }
             if depth >= .boot { result.bootStarts = boot.causes(for: resource) }
             result.failedTools = system.takeFailures()
             guard depth >= .fitness else { return (resource.id, result) }
@@ -139,10 +144,53 @@ struct ResourceProbes {
     private func probe(script path: String) -> ProbeResult {
         // A script that fails exits with 1 or 2 too.
         let lsbStopped: Int32 = 3
-        let monitor = system.run(["env", path, "status"], true).map {
-            $0.status == lsbStopped ? ProbeResult.notRunning : min($0.status, 1)
+        let answer = system.run(["env", path, "status"], true)
+        let monitor = answer.map { $0.status == lsbStopped ? ProbeResult.notRunning : min(abs($0.status), 1) }
+        var result = ProbeResult(monitor: monitor, validation: nil, isInstalled: FilePaths.isExecutable(path))
+        if let answer, answer.status != 0, answer.status != lsbStopped {
+            result.reason = Self.failure(of: "\(path) status", answer)
         }
-        return ProbeResult(monitor: monitor, validation: nil, isInstalled: FilePaths.isExecutable(path))
+        return result
+    }
+
+    /// The wrapper's monitor knows only what Pacemaker has started, so this asks as on an old node.
+    private func lookBehindWrapper(of resource: ConfiguredResource, hasRun: Bool, into result: inout ProbeResult) throws
+    {
+        guard let command = ShellProbe(ofResource: resource.parameters)?.command(text: resource.id) else { return }
+        // A script that is missing has started nothing, and the validation names it.
+        if !hasRun, resource["rgmanager_type"] == "script", let file = resource["file"],
+            system.paths(String(file.prefix { $0 != " " })).isEmpty
+        {
+            return
+        }
+        // In a file, because the parameters may have passwords.
+        let script = "\(NodeScript.library(of: command.libraries))\n\(command.script)\n"
+        try SmallFile.replace(scriptPath, with: Array(script.utf8))
+        let answer = system.run(["sh", scriptPath], false).map {
+            ShellAnswer(status: $0.status, output: $0.output.utf8.dropLast())
+        }
+        switch answer?.verdict ?? .absent {
+        case .no: break
+        case .yes: if !isKeptActive(resource) { result.monitor = ProbeResult.success }
+        case .unknown(let cause): result.doubt = Secrets.masked(cause)
+        }
+    }
+
+    /// Whether Pacemaker runs the same share, script or program here for another service.
+    private func isKeptActive(_ resource: ConfiguredResource) -> Bool {
+        func subject(_ wrapped: ConfiguredResource) -> String? {
+            (wrapped["mountpoint"] ?? wrapped["file"]).map(system.resolving) ?? wrapped["name"]
+        }
+        return resources.contains { other in
+            other.id != resource.id && other["rgmanager_type"] == resource["rgmanager_type"]
+                && subject(other) != nil && subject(other) == subject(resource)
+                && ask(other, "--force-check")?.status == ProbeResult.success
+        }
+    }
+
+    private static func failure(of command: String, _ answer: (status: Int32, output: String)) -> String {
+        let words = Secrets.masked(ShellAnswer(status: answer.status, output: answer.output).lastLines)
+        return "`\(command)` exits with \(answer.status)\(words.isEmpty ? "" : ": \(words)")"
     }
 
     private func probe(_ resource: ConfiguredResource, _ method: Method) throws -> ProbeResult {
@@ -151,8 +199,11 @@ struct ResourceProbes {
         }
         switch method {
         case .agent(let path):
+            guard ClusterTool.path(of: "crm_resource") != nil else {
+                throw Obstacle(.stepFailed, "\(MissingProgram.cause("crm_resource")): install it")
+            }
             let answer = ask(resource, "--force-check")
-            let isInstalled = answer?.status != ProbeResult.notInstalled || FilePaths.isExecutable(path)
+            let isInstalled = ![nil, ProbeResult.notInstalled].contains(answer?.status) || FilePaths.isExecutable(path)
             var result = ProbeResult(monitor: answer?.status, validation: nil, isInstalled: isInstalled)
             if answer?.status != ProbeResult.notRunning { result.reason = answer?.reason }
             return result
@@ -169,16 +220,18 @@ struct ResourceProbes {
     }
 
     private func ask(_ resource: ConfiguredResource, _ action: String, variables: [String] = []) -> (
-        status: Int32, reason: String?
+        status: Int32?, reason: String?
     )? {
         // PAF refuses to answer without this attribute, which only the scheduler derives.
         let implied = resource.type == "pgsqlms" ? ["OCF_RESKEY_CRM_meta_master_max=1"] : []
         let tool = ClusterTool.path(of: "crm_resource") ?? "crm_resource"
         let command =
             ["env", "CIB_file=\(cibPath)"] + implied + variables + [tool, "--resource=\(resource.id)", action]
-        return system.run(command, true).map {
-            ($0.status, AgentMessages.exitReason(in: $0.output).map(Secrets.masked))
-        }
+        guard let answer = system.run(command, true) else { return nil }
+        if let reason = AgentMessages.exitReason(in: answer.output) { return (answer.status, Secrets.masked(reason)) }
+        // Each version prints "Operation ... returned" once it has run the agent.
+        if answer.output.contains(" returned") { return (answer.status, nil) }
+        return (nil, Self.failure(of: "crm_resource \(action)", answer))
     }
 
     /// From the output of `systemctl show`.

@@ -86,12 +86,13 @@ extension ResourceFitness {
         guard let file = resource["configfile"], !storage.contains(file), system.text(file) != nil,
             let program = ([resource["httpd"]].compactMap(\.self) + Self.apachePrograms).flatMap(system.paths).first
         else { return [] }
-        let script = #"for f in $0; do [ ! -f "$f" ] || . "$f"; done; exec "$@""#
         let command = [program, "-DSTATUS"] + Self.options(of: resource) + ["-f", file, "-t"]
         let variables = resource["envfiles"] ?? "/etc/apache2/envvars"
-        guard let answer = system.run(["sh", "-c", script, variables] + command, true), answer.status != 0 else {
+        guard let answer = system.run(["sh", "-c", EmbeddedFiles.with_variables_sh, variables] + command, true) else {
+            system.noteFailure(of: command, status: nil)
             return []
         }
+        guard answer.status != 0 else { return [] }
         let error = answer.output.split(whereSeparator: \.isNewline).suffix(2).joined(separator: " ")
         // Not every version names the directory that it misses.
         guard !storage.isMentioned(in: error), !error.contains("DocumentRoot") else { return [] }

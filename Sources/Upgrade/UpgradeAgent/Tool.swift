@@ -39,7 +39,7 @@ enum Tool {
         isParsed: Bool = false,
         seconds: Int64 = 120
     ) throws -> String {
-        let deadline = MonotonicClock.now() + .seconds(seconds)
+        let deadline = QueryDeadline.after(.seconds(seconds))
         let limit = AgentProtocol.lineLimit / 2
         let command = Shell.line([name] + arguments.filter { !$0.hasPrefix("--xml-text") })
         let answer = try Keepalive.running(command) {

@@ -192,7 +192,7 @@ import Testing
         var storage = ServiceStorage()
         storage.volumes = [.init(group: "vg", name: nil)]
         func facts(tag: String) -> ServiceFacts {
-            ServiceFacts(of: storage, answers: [ShellAnswer(status: 0, output: "  id;\(tag)")])
+            ServiceFacts(of: storage, answers: [ShellAnswer(listing: "  id;\(tag)")])
         }
         let cluster = try afterFirstNode { cluster in
             cluster.facts = facts(tag: "n1,n2")

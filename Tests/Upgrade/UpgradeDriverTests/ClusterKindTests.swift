@@ -110,13 +110,9 @@ import UpgradeModel
         var isInSync = true
         cluster.interceptor = { _, request in
             guard case .query(.probeByShell(let probes)) = request,
-                probes.values.contains(where: { $0.contains("drbdadm") })
+                probes.values.contains(where: { $0.rawValue.hasSuffix(" r0") })
             else { return nil }
-            return .probes(
-                probes.mapValues {
-                    ProbeResult(monitor: isInSync && $0 == StorageProbe.isInSync("r0") ? 0 : 7, validation: nil)
-                }
-            )
+            return .answers(probes.mapValues { ProbeAnswer(isInSync && $0 == StorageProbe.isInSync("r0")) })
         }
         func roles() -> [Substring] {
             cluster.trace.filter { $0.contains("drbd-clone") }.flatMap {
@@ -236,7 +232,7 @@ import UpgradeModel
         let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.editServices { service in
             guard service.group != "app" else { return }
-            service.probes["script of \(service.group)"] = "web"
+            service.probes["script of \(service.group)"] = ShellProbe(rawValue: "web")
             service.subjects = ["script of \(service.group)": isShared ? "/etc/init.d/common" : service.group]
         }
         _ = try cluster.driver().apply()

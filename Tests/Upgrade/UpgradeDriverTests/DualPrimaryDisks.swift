@@ -58,8 +58,8 @@ final class DualPrimaryDisks {
             make(change, on: node, isInUse: isInUse)
             checkSafety()
             return nil
-        case .query(.probeByShell(let probes)) where probes.values.contains { $0.contains("drbdadm") }:
-            return .probes(probes.mapValues { ProbeResult(monitor: holds($0, on: node) ? 0 : 7, validation: nil) })
+        case .query(.probeByShell(let probes)) where probes.values.contains { $0.rawValue.hasSuffix(" r0") }:
+            return .answers(probes.mapValues { ProbeAnswer(holds($0, on: node)) })
         default: return nil
         }
     }
@@ -72,7 +72,7 @@ final class DualPrimaryDisks {
         node.isNew ? isPromoted : oldPrimaries.contains(node.name)
     }
 
-    private func holds(_ probe: String, on node: TwoSidedCluster.Node) -> Bool {
+    private func holds(_ probe: ShellProbe, on node: TwoSidedCluster.Node) -> Bool {
         switch probe {
         case StorageProbe.isInSync("r0"): isInSync
         case StorageProbe.isPrimary("r0"): isPrimary(node) || node.name == strayPrimary

@@ -123,7 +123,9 @@ import Testing
         #expect(!cluster.journal.contains { $0.step == .republish })
     }
 
-    @Test(arguments: [true, nil]) func ccsdKeepsRunningWhileFencedMayBeAtWork(hasVictim: Bool?) throws {
+    @Test(arguments: [ProbeAnswer.yes, .absent]) func ccsdKeepsRunningWhileFencedMayBeAtWork(hasVictim: ProbeAnswer)
+        throws
+    {
         let cluster = TwoSidedCluster(.bridge, size: 4)
         _ = try cluster.driver().apply()
         cluster.interceptor = { [unowned cluster] node, request in

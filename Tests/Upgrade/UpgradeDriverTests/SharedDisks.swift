@@ -95,10 +95,10 @@ final class SharedDisks {
             if oldMounts.contains(node.name) { report.lockUsers = [CmanReport.lockUser(at: "/www")] }
             return .cman(report)
         case .query(.probeByShell(let probes)) where probes == StorageProbe.lockUse:
-            let status: Int32 = !hasProbes ? 127 : armed.contains(node.name) ? 0 : 7
-            return .probes(probes.mapValues { _ in ProbeResult(monitor: status, validation: nil) })
+            let answer = hasProbes ? ProbeAnswer(armed.contains(node.name)) : .absent
+            return .answers(probes.mapValues { _ in answer })
         case .query(.probeByShell(let probes)) where probes.values.contains(LockTable.hasTool):
-            return .probes(probes.mapValues { _ in ProbeResult(monitor: 0, validation: nil) })
+            return .answers(probes.mapValues { _ in .yes })
         case .query(.readDevices):
             guard hasProbes || !node.isNew || !hasBeenStarted else {
                 return .failure(Obstacle(.stepFailed, "not checked"))

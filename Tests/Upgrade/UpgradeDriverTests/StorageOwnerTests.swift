@@ -28,7 +28,7 @@ import Testing
         init(isMeasured: Bool = true) {
             var storage = ServiceStorage()
             storage.mounts = ["/m"]
-            let answers = ["/dev/sdb\n/dev/sdb: UUID=\"1-2\"", "", ""].map { ShellAnswer(status: 0, output: $0) }
+            let answers = ["/dev/sdb\n/dev/sdb: UUID=\"1-2\"", "", ""].map { ShellAnswer(listing: $0) }
             cluster.facts = ServiceFacts(of: storage, answers: answers)
             storage.volumes = [.init(group: "my-vg", name: nil)]
             cluster.editServices { service in
@@ -117,7 +117,7 @@ import Testing
         cluster.interceptor = { [unowned cluster] node, request in
             guard case .query(.observeCman) = request else { return nil }
             var report = cluster.oldSide.report(of: node)
-            report.hasClustatFailed = report.services == nil
+            if report.services == nil { report.clustatFailure = "Timed out" }
             return .cman(report)
         }
         #expect(try cluster.driver().apply().seen.map(\.check) == [.published] && !cluster.started.contains("web"))

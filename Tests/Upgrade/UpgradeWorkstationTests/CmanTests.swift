@@ -73,21 +73,40 @@ import UpgradeDriver
     }
 
     @Test func anAbortedRequestCountsOnlyIfRgmanagerStartsTheService() throws {
-        let script = ShellChange.enable(service: "service:db").commands(content: [])[0].script
+        let request = ShellChange.enable(service: "service:db").commands(content: [])[0]
         let commands = ["starting", "started", "stopped", "failed"].map { state in
             // As on RHEL 4, the answer has the other services too.
             let lines = [("service:db2", "started"), ("service:db", state)].map { name, state in
                 "echo '    <group name=\"\(name)\" state_str=\"\(state)\"/>'"
             }
             let clustat = "clustat() { \(lines.joined(separator: "; ")); }"
-            return ShellCommand("sleep() { :; }; clusvcadm() { return 254; }; \(clustat); \(script)")
+            return request.with("sleep() { :; }; clusvcadm() { return 254; }; \(clustat)")
         }
         #expect(try shell.ask(commands).map(\.status) == [0, 0, 254, 254])
     }
 
     @Test func probesTellStoppedFromUnknown() throws {
-        let probes = try ClusterConfDocument(Self.conf, file: "").services.flatMap(\.resources).compactMap(\.probe)
-        #expect(try shell.ask(probes.map { ShellCommand($0) }).map(\.status) == [7, 0, 127, 7, 7])
+        let probes = try ClusterConfDocument(Self.conf, file: "").services.flatMap {
+            $0.probes().sorted { $0.key < $1.key }
+        }
+        let expected: [ProbeAnswer] = [
+            .unknown(cause: "`/bin/false status` exits with 1"), .yes,
+            .unknown(cause: "/no/such/script is not installed"), .no, .no,
+        ]
+        #expect(try shell.ask(probes.map { $0.value.command(text: $0.key) }).map(\.verdict) == expected)
+    }
+
+    @Test func anEarlierPlanGainsTheProbes() throws {
+        let file = UpgradePlan.File(name: "cluster.conf", path: "", digest: "", isSecret: true)
+        var plan = CmanPlan(.corosync, clusterConf: file, version: 7)
+        var service = CmanPlan.Service(name: "service:log", group: "log")
+        service.probes = try JSON.read(
+            [String: ShellProbe].self,
+            from: #"{"fs log":"exit 7","netfs kept":"true"}"#.utf8
+        )
+        plan.handovers = [.init([service], position: 1)]
+        try plan.deriveProbes(from: Array(Self.conf.utf8))
+        #expect(plan.services[0].probes.mapValues(\.rawValue) == ["fs log": "is_mounted /no/such/mount"])
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>) func recognisesOnlyItsOwnEdits(seed: UInt64) throws {
@@ -184,15 +203,16 @@ import UpgradeDriver
         #expect(services?.mapValues(\.state) == ["service:db": .changing, "vm:x": .frozen])
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>) func readsTheVersionThatCCSDServes(seed: UInt64) {
+    @Test(arguments: 0..<20 as Range<UInt64>) func readsTheVersionThatCCSDServes(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let version = Int.random(in: 0...Int(Int32.max), using: &random)
         let output = "Get successful.\n Value = <\(version)>\nDisconnect successful."
-        #expect(CCSD.answer(ShellAnswer(status: 0, output: output)) == .serves(version))
+        #expect(try CCSD.answer(ShellAnswer(listing: output)) == .serves(version))
         // A part of it is never another version.
         let part = String(output.prefix(.random(in: 0..<output.count, using: &random)))
-        #expect([.silent, .serves(version)].contains(CCSD.answer(ShellAnswer(status: 0, output: part))))
-        #expect(CCSD.answer(ShellAnswer(status: 127, output: "")) == .notAsked)
+        let answer = try CCSD.answer(ShellAnswer(listing: part))
+        #expect([.silent, .serves(version)].contains(answer))
+        #expect(throws: UnknownAnswer.self) { try CCSD.answer(ShellAnswer(status: 0, output: output)) }
     }
 
     @Test func namesAllOptionsForAnOldSSHD() {

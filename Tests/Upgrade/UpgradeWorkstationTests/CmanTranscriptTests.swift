@@ -65,7 +65,7 @@ import Testing
 
     @Test(arguments: ["rhel4", "rhel5"]) func ccsTest(of generation: String) throws {
         for answer in try answers(to: "ccs_test get [0-9]+ /cluster/@config_version", of: generation) {
-            let version = CCSD.answer(answer).version
+            let version = try CCSD.answer(ShellAnswer(listing: answer.output)).version
             #expect(version.map { answer.output.hasSuffix("<\($0)>") } ?? (answer.status != 0), "\(answer)")
         }
     }

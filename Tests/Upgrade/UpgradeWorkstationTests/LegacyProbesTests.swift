@@ -10,13 +10,12 @@ import Testing
         let service = try ClusterConfDocument(text, file: "").services[0]
         let resource = try #require(service.resources.last)
         #expect(resource.needsProbe == isProbed)
-        #expect((resource.probe != nil) == isProbed)
         #expect(service.probes().isEmpty != isProbed)
     }
 
     @Test func aScriptLearnsWhichServiceIsMeant() throws {
         let text = "<cluster><rm><service name='a b'><script name='s' file='/opt/s'/></service></rm></cluster>"
         let probes = try ClusterConfDocument(text, file: "").services[0].probes()
-        #expect(probes["script s"]?.hasPrefix("export OCF_RESKEY_service_name='a b'; ") == true)
+        #expect(probes["script s"]?.rawValue == "script_runs /opt/s s 'a b'")
     }
 }

@@ -55,9 +55,13 @@ import UpgradeDriver
         storage.mounts = [folder.path]
         storage.files = ["\(data)/a.conf", "\(data)/missing.conf"]
         var answers = try shell.ask(storage.queries)
-        #expect(ServiceFacts(of: storage, answers: answers).gaps == ["the file system at \(folder.path)"])
+        #expect(
+            ServiceFacts(of: storage, answers: answers).gaps == [
+                "the file system at \(folder.path) (it is not mounted)"
+            ]
+        )
 
-        answers[0] = ShellAnswer(status: 0, output: "/dev/mapper/vg--a-data\n/dev/dm-1: LABEL=\"db\" UUID=\"1\"")
+        answers[0] = ShellAnswer(listing: "/dev/mapper/vg--a-data\n/dev/dm-1: LABEL=\"db\" UUID=\"1\"")
         let facts = ServiceFacts(of: storage, answers: answers)
         #expect(facts.fileSystems.map(\.volumeGroup) == ["vg-a"] && facts.fileSystems[0].label == "db")
         #expect(facts.databases.map(\.version) == ["8.4"] && facts.databases[0].directory.path == data)

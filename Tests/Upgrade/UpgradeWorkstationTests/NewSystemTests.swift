@@ -22,6 +22,7 @@ import UpgradeDriver
 
     /// A command that `outputs` lacks fails.
     private func system(_ outputs: [String: String] = [:], files: [String: String] = [:]) -> NodeSystem {
+        let outputs = outputs.merging(["getent passwd -- postgres": "postgres:x:26:26::/:/bin/sh\n"]) { own, _ in own }
         var system = NodeSystem()
         system.run = { words, _ in outputs[words.joined(separator: " ")].map { (0, $0) } ?? (2, "") }
         system.text = { files[$0] }
@@ -92,6 +93,33 @@ import UpgradeDriver
         let system = system(outputs, files: ["/usr/local/lib/libstonithd.so.26": ""])
         let mount = resource("Filesystem", ["fstype": "gfs2", "directory": "/www"])
         #expect(mismatches(of: mount, on: system, ServiceFacts()).isEmpty == isCached)
+    }
+
+    @Test(
+        arguments: [
+            (nil, 0, true), ("", 0, true), ("A notice\nenabled\n", 1, false), ("A notice\ndisabled\n", 0, false),
+        ] as [(String?, Int, Bool)]
+    )
+    func onlySystemctlCanCallAScriptDisabled(output: String?, count: Int, isUnknown: Bool) {
+        let system = system(
+            ["systemctl is-enabled -- shop": output].compactMapValues(\.self),
+            files: ["/etc/init.d/shop": ""]
+        )
+        let script = ConfiguredResource(id: "r", standard: "lsb", type: "shop")
+        #expect(BootStart(system: system, sharedGroups: []).causes(for: script).count == count)
+        #expect((system.takeFailures() != nil) == isUnknown)
+    }
+
+    @Test(
+        arguments: [(nil, "useradd"), ("Notice: a:b\nshop:x:9:9::/:\n", "usermod"), ("", nil)] as [(String?, String?)]
+    )
+    func theOwnerOfTheDataNeedsItsAccount(entry: String?, tool: String?) {
+        var facts = ServiceFacts()
+        facts.privateDirectories = [.init("/var/lib/pgsql/orders", uid: 501, user: "shop")]
+        let system = system(["getent passwd -- shop": entry].compactMapValues(\.self))
+        let found = mismatches(of: resource("script"), on: system, facts)
+        #expect(found.map { $0.contains("`\(tool ?? "") -u 501 shop`") } == (tool == nil ? [] : [true]))
+        #expect((system.takeFailures() != nil) == (tool == nil))
     }
 
     @Test func aToolThatFailsIsNoted() {
@@ -213,7 +241,7 @@ import UpgradeDriver
         var storage = ServiceStorage()
         storage.mounts = ["/var/lib/pgsql"]
         let listing = "/dev/sdb1\n/dev/sdb1: SEC_TYPE=\"ext2\" PARTUUID=\"p\" UUID=\"a1\" TYPE=\"ext3\""
-        let facts = ServiceFacts(of: storage, answers: [ShellAnswer(status: 0, output: listing)])
+        let facts = ServiceFacts(of: storage, answers: [ShellAnswer(listing: listing)])
         let outputs = ["blkid -c /dev/null -s UUID -o value /dev/sdb1": uuid].compactMapValues(\.self)
         #expect(mismatches(of: Self.mount, on: system(outputs), facts).count == count)
     }

@@ -6,23 +6,14 @@ import Testing
 
 /// The storage's commands in this host's shell, where functions stand in for the tools.
 @Suite struct StorageToolTests {
-    private func status(of script: String, with tools: String) throws -> Int32 {
-        try NodeShell.local.ask([ShellCommand("\(tools)\n\(script)")])[0].status
-    }
-
     @Test(arguments: [
-        ("echo '  none'", true), ("echo '  Skipping clustered volume group san' >&2; return 5", true),
-        ("return 5", false), ("return 127", false), ("echo '  dlm'", false),
+        ("echo '  san'", true), ("echo '  Skipping clustered volume group san' >&2; return 5", true),
+        ("return 5", false), ("return 127", false), ("echo '  san dlm'", false), (":", false),
     ])
     func aGroupLeavesLvmlockdOnlyIfLVMSaysSo(vgs: String, succeeds: Bool) throws {
         let command = ShellChange.storage(.setShared(false, groups: ["san"])).commands(content: [])[0]
-        #expect(try (status(of: command.script, with: "vgs() { \(vgs); }; vgchange() { :; }") == 0) == succeeds)
-    }
-
-    @Test(arguments: [("UpToDate/UpToDate UpToDate/UpToDate", 0), ("UpToDate/UpToDate Outdated/DUnknown", 7), ("", 1)])
-    func everyVolumeOfDRBDMustBeInSync(states: String, expected: Int32) throws {
-        let tool = "drbdadm() { printf '%s\\n' \(states); }"
-        #expect(try status(of: StorageProbe.isInSync("r0"), with: tool) == expected)
+        let answer = try NodeShell.local.ask([command.with("vgs() { \(vgs); }; vgchange() { :; }")])[0]
+        #expect((answer.status == 0) == succeeds)
     }
 
     @Test(arguments: 1...50 as ClosedRange<UInt64>) func aReportIsWholeOrUnknown(seed: UInt64) throws {

@@ -28,7 +28,7 @@ import Testing
         END
         cd "$OCF_RESKEY_spool" 2> /dev/null || { printf '\033[0;34mno spool\033[0m\n'; exit 5; }
         echo "$1 $OCF_RESOURCE_INSTANCE $OCF_RESKEY_service_name $OCF_RESKEY_workers$OCF_RESKEY_colour $OCF_CHECK_LEVEL" >> calls
-        case $1 in start) touch running ;; stop) rm -f running ;; status) [ -e running ] ;; esac
+        case $1 in start) touch running ;; stop) rm -f running ;; status) [ -e running ] || exit 7 ;; esac
         """#
 
     private let folder: TemporaryFolder
@@ -100,6 +100,12 @@ import Testing
         #expect(answer.status == status && answer.output.contains("/absent/httpd or /absent/apache2") == (status != 0))
     }
 
+    @Test func aLogThatCannotBeWrittenFailsNoAction() throws {
+        _ = try folder.write("log", "no directory")
+        #expect(try ["start", "stop"].map { try run($0).status } == [0, 0])
+        #expect(calls.map { $0.prefix { $0 != " " } } == ["start", "stop"])
+    }
+
     @Test func anIntervalIsNeverEvaluated() throws {
         #expect(try run("validate-all", checks: "a[$(exit)]=1").status == 6)
     }
@@ -107,7 +113,7 @@ import Testing
     @Test func aProbeAndAStopLeaveAnotherServiceAlone() throws {
         #expect(try run("start", "a").status == 0)
         #expect(try [run("monitor", "b"), run("stop", "b"), run("monitor", "a")].map(\.status) == [7, 0, 0])
-        #expect(try [run("status", "b"), run("status", "b", spool: "absent")].map(\.status) == [0, 7])
+        #expect(try [run("status", "b"), run("status", "b", spool: "absent")].map(\.status) == [0, 1])
     }
 
     @Test func theLastUserUnmountsAShare() throws {
@@ -130,15 +136,13 @@ import Testing
             <queue id='jobs' rgmanager_directory='\(folder.path)' note="it's $(x)"/></fs><oracledb name='NONE'/></service></rm></cluster>
             """
         let probes = try ClusterConfDocument(text, file: "").services[0].probes()
-        func ask() throws -> [Int32] {
-            let scripts = ["queue in line 2", "oracledb NONE"].compactMap { probes[$0] }.map(
-                LegacyService.script(ofProbe:)
-            )
-            return try NodeShell.local.ask(scripts.map { ShellCommand($0) }).map(\.status)
+        func ask() throws -> [ProbeAnswer] {
+            let commands = ["queue in line 2", "oracledb NONE"].compactMap { probes[$0]?.command(text: $0) }
+            return try NodeShell.local.ask(commands).map(\.verdict)
         }
-        #expect(try ask() == [7, 7])
+        #expect(try ask() == [.no, .no])
         _ = try folder.write("running", "")
-        #expect(try ask() == [0, 7])
+        #expect(try ask() == [.yes, .no])
     }
 
     @Test func servicesShareWhatTheirResourcesControl() throws {
@@ -169,6 +173,6 @@ import Testing
         #expect(OldAgents.files(in: answers[1])?.sorted { $0.path < $1.path } == files)
         let part = answers[1].bytes.prefix(.random(in: 0..<answers[1].bytes.count, using: &random))
         #expect(OldAgents.files(in: ShellAnswer(status: 0, output: part)) == nil)
-        #expect(OldAgents.files(in: ShellAnswer(status: 0, output: "644 x ./../../../etc/passwd\nend")) == nil)
+        #expect(OldAgents.files(in: ShellAnswer(listing: "644 x ./../../../etc/passwd")) == nil)
     }
 }

@@ -57,10 +57,12 @@ struct AgentTarget: FuzzTarget {
         _ = CmanStatus(text).membership(nodes: text)
         _ = CmanOutput.services(clustat: text)
         _ = CmanOutput.addresses(text)
-        _ = CCSD.answer(ShellAnswer(status: 0, output: text))
-        let answer = ShellAnswer(status: 0, output: input)
-        _ = StorageSurvey(answers: StorageSurvey.queries.map { _ in answer })
-        _ = CmanReport(answers: CmanReport.queries(for: nil).map { _ in answer }) { _ in nil }
+        _ = ShellAnswer(status: 127, output: input).reason
+        _ = MissingProgram.explaining(text)
+        let answer = ShellAnswer(listing: text)
+        _ = try? CCSD.answer(answer)
+        _ = try? StorageSurvey(answers: StorageSurvey.queries.map { _ in answer })
+        _ = try? CmanReport(of: .kernel, answers: CmanReport.queries(for: .kernel).map { _ in answer }) { _ in nil }
         _ = SystemService.list(properties: text)
         _ = PackageInventory(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }

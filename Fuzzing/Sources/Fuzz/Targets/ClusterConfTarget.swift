@@ -10,7 +10,9 @@ struct ClusterConfTarget: FuzzTarget {
         // What `plan` reads beside it: /etc/fstab, and the copy of the agents.
         var request = ConversionRequest()
         request.storage.mounts = HostStorage.mounts(in: text)
-        _ = OldAgents.files(in: ShellAnswer(status: 0, output: input)).map(AgentInstaller.text(installing:))
+        _ = OldAgents.files(in: ShellAnswer(listing: String(decoding: input, as: UTF8.self))).map(
+            AgentInstaller.text(installing:)
+        )
         guard let conversion = try? ClusterConversion(text: text, file: "cluster.conf", request: request) else {
             return
         }

@@ -158,10 +158,11 @@ run() {
     OCF_RESKEY_RGMANAGER_meta_timeout=${!timeout:-0} "$agent" "$1" < /dev/null
 }
 
-# The output goes to a file, because a daemon would keep a pipe open.
+# The output goes to a file, because a daemon would keep a pipe open. A log that cannot be written must not fail a stop.
 call() {
-    mkdir -p "${log%/*}"
-    (umask 077 && printf '%s %s\n' "$(date '+%F %T')" "$1" >> "$log")
+    for log in "$log" "$markers/.${marker##*/}.log" /dev/null; do
+        mkdir -p "${log%/*}" && (umask 077 && printf '%s %s\n' "$(date '+%F %T')" "$1" >> "$log") && break
+    done 2> /dev/null
     run "$1" >> "$log" 2>&1 9>&- || fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
 }
 

@@ -66,23 +66,15 @@ extension PacemakerTools.Result {
 }
 
 extension PacemakerTools {
-    /// Opens the private files, and clears the environment, in which `CIB_file` or `CIB_shadow` would select another
-    /// CIB.
-    private static let prepare = #"exec 3<>"$1" 4<>"$2" 2>"$3" 5<>"$4"; shift 4; exec env -i LC_ALL=C "$@""#
-
-    /// Runs in a mount namespace of its own. The root is read-only there, and /proc leads to the private files.
-    private static let enter = """
-        mount -n --make-rprivate / && mount -n --rbind "$0" "$0" && mount -n -o remount,bind,ro "$0" \
-        && mount -n --rbind /proc "$0/proc" && exec chroot "$0" "$@"
-        """
-
     /// Runs tools in the directory `root`, an absolute path, or on this host.
     static func runner(root: String?) -> Runner {
         { (command, input) throws(ClusterTool.Failure) -> Result in
             var command = command
             if let root {
                 command =
-                    ["unshare"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + ["--mount", "sh", "-c", enter, root]
+                    ["unshare"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + [
+                        "--mount", "sh", "-c", EmbeddedFiles.enter_root_sh, root,
+                    ]
                     + command
             } else {
                 guard let path = ClusterTool.path(of: command[0]) else {
@@ -94,7 +86,8 @@ extension PacemakerTools {
             // The scheduler's time grows with the CIB.
             let timeout = Interval.seconds(60 + Int64(input.utf8.count / 50_000))
             let arguments =
-                ["-c", prepare, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"] + command
+                ["-c", EmbeddedFiles.open_files_sh, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"]
+                + command
             let answer: ClusterTool.Answer
             do throws(ClusterTool.Failure) {
                 answer = try ClusterTool.run("sh", arguments, until: MonotonicClock.now() + timeout)

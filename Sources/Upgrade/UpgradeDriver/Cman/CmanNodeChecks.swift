@@ -46,6 +46,12 @@ extension CmanSnapshot {
         if cluster.state(of: node) == .unclean {
             found.append(Obstacle(Problem(.pacemakerNode, "\(node.name) is unclean: wait until it is fenced")))
         }
+        // A node that can be reached must show that its cman has stopped, unless its system has been replaced.
+        if let failure = survey.failures[node.name], !failure.isOf(.unreachable), !failure.isOf(.hostKey),
+            !state.progress.changedSystems.contains(node.name)
+        {
+            found.append(failure)
+        }
         if survey.cman[node.name]?.membership != nil {
             found.append(Obstacle(.cman, node: node.name, "cman still runs: stop it"))
         }

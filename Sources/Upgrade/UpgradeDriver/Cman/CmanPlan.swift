@@ -40,8 +40,8 @@ package struct CmanPlan: Codable, Sendable {
         package var needingStorage: [String] = []
         /// The nodes that may run it.
         package var nodes: [String] = []
-        /// For each of rgmanager's resources, a shell command that exits as an OCF monitor does.
-        package var probes: [String: String] = [:]
+        /// Whether each of rgmanager's resources is active. Each run derives them again from cluster.conf.
+        package var probes: [String: ShellProbe] = [:]
         package var wasRunning = false
 
         // A plan of release ccf11bb has none of the rest.

@@ -24,7 +24,7 @@ extension Check {
         phase: .probe
     )
 
-    static let fitToJoin = inactive.variant(parts: [.validation, .data, .firewall, .devicesKnown]) {
+    static let fitToJoin = inactive.variant(parts: [.stopKnown, .validation, .data, .firewall, .devicesKnown]) {
         try SystemChecks(snapshot: $0.sides, site: $0.site, accepted: $0.options.accepted).harm(from: $0.node)
     }
 

@@ -171,7 +171,9 @@ struct HandoverChecks {
         let lacksFiles =
             result?.monitor == ProbeResult.notInstalled && result?.isInstalled == true
             && service.needingStorage.contains(resource)
-        guard result?.monitor != ProbeResult.notRunning, !lacksFiles else { return nil }
+        guard result?.monitor != ProbeResult.notRunning, !lacksFiles else {
+            return result?.doubt(about: resource, on: node)
+        }
         if result?.isActive == true {
             return Obstacle(.resource, "\(resource) is still active: stop it by hand").lasting(lag)
         }
@@ -206,15 +208,12 @@ struct HandoverChecks {
     {
         services.flatMap { service in
             let nodes = state.oldNodes.map(\.name).filter(service.nodes.contains)
-            return site.ask(.probeByShell(service.probes), on: nodes, for: \.asProbes).flatMap { answer in
-                let expected = isActive(service, answer.node) ? ProbeResult.success : ProbeResult.notRunning
+            return site.ask(.probeByShell(service.probes), on: nodes, for: \.asAnswers).flatMap { answer in
+                let expected = ProbeAnswer(isActive(service, answer.node))
                 return [answer].obstacles { results in
-                    let surprises = service.probes.keys.sorted().filter { results[$0]?.monitor != expected }
-                    return surprises.filter {
-                        results[$0]?.monitor != ProbeResult.success || !isShared($0, of: service, on: answer.node)
-                    }.map {
-                        surprise(results[$0]?.monitor, from: $0, of: service)
-                    }
+                    let surprises = service.probes.keys.sorted().filter { results[$0] != expected }
+                    return surprises.filter { results[$0] != .yes || !isShared($0, of: service, on: answer.node) }
+                        .map { surprise(results[$0] ?? .absent, from: $0, of: service) }
                 }
             }
         }
@@ -229,21 +228,23 @@ struct HandoverChecks {
         }
     }
 
-    private func surprise(_ status: Int32?, from resource: String, of service: CmanPlan.Service) -> Obstacle {
+    private func surprise(_ answer: ProbeAnswer, from resource: String, of service: CmanPlan.Service) -> Obstacle {
         guard snapshot.rgmanager[service.name]?.state != .changing else {
             return Obstacle(.cman, "rgmanager is starting or stopping \(service.name): wait for it").found(
                 by: .stoppedByRgmanager
             )
         }
         let subject = "\(resource) of \(service.name)"
-        guard status == ProbeResult.success || status == ProbeResult.notRunning else {
-            let text =
-                "\(subject) does not say whether it runs: repair its tool, "
-                + "or let its script's `status` exit with 3 once it has stopped"
-            return Obstacle(.resource, text).lasting(Self.lag).offering(.stopKnown, "; to take that for stopped, pass")
+        if let cause = answer.cause {
+            let fault = "\(subject) does not say whether it runs"
+            let remedy = "repair its tool, or let its script's `status` exit with 3 once it has stopped"
+            // The cause differs between nodes and moments, and one waiver has to last for the whole handover.
+            let finding = Waiver(.stopKnown, saying: "\(fault): \(remedy)").finding
+            return Obstacle(.resource, "\(fault) (\(cause)): \(remedy)").lasting(Self.lag)
+                .offering(.stopKnown, of: finding, "; to take that for stopped, pass")
         }
         let text =
-            status == ProbeResult.success
+            answer == .yes
             ? "is active, although rgmanager does not run it there: stop it by hand"
             : "is not active, although rgmanager runs it there: check the service"
         var obstacle = Obstacle(.resource, "\(subject) \(text)").lasting(Self.lag).found(by: .stoppedByRgmanager)

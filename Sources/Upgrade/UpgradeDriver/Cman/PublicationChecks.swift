@@ -60,10 +60,10 @@ extension CmanSnapshot {
         let removed = state.revision.removedServices.sorted()
         let kept = state.oldServices.map(\.name)
         return obstacles(on: state.oldNodes) { report in
-            // It gives no list if it has no service, and also if it is too busy.
-            let isUnknown = report.services == nil && (!kept.isEmpty || report.hasClustatFailed)
+            // It gives no list once it has no service.
+            let isUnknown = report.services == nil && (!kept.isEmpty || report.clustatFailure != nil)
             if isUnknown, report.membership?.isQuorate == true, !removed.isEmpty {
-                return [Self.noList]
+                return [Self.noList(in: report)]
             }
             return removed.filter { report.services?[$0] != nil }.map {
                 Obstacle(.cman, "rgmanager still lists \($0): read its log")
@@ -75,10 +75,13 @@ extension CmanSnapshot {
     func pendingFencing(on nodes: [UpgradePlan.Node]) -> [Obstacle] {
         obstacles(on: nodes) { report in
             guard report.membership?.isQuorate == true, report.ccsd != .silent else { return [] }
-            guard let hasVictim = report.hasVictim else {
-                return [Obstacle(Problem(.unknown, "fenced does not say whether it has a node to fence: read its log"))]
+            switch report.hasVictim {
+            case .no: return []
+            case .yes: return [Obstacle(.cman, "fenced has a node to fence: wait for it, or read its log")]
+            case .unknown(let cause):
+                let text = "fenced does not say whether it has a node to fence (\(cause)): read its log"
+                return [Obstacle(Problem(.unknown, text))]
             }
-            return hasVictim ? [Obstacle(.cman, "fenced has a node to fence: wait for it, or read its log")] : []
         }
     }
 

@@ -4,12 +4,15 @@ import UpgradeModel
 
 /// The checks of the two sides, and of the bridge between them.
 extension CmanSnapshot {
-    static let noList = Obstacle(
-        Problem(.unknown, "`clustat -x` has given no list of services: check that rgmanager runs, and the node's load")
-    )
     private static let noCman = Obstacle(.cman, "cman does not run: start it")
     /// For how many seconds a change of the quorum may take to reach every member.
     private static let quorumLag = 90.0
+
+    static func noList(in report: CmanReport) -> Obstacle {
+        let cause = report.clustatFailure.map { " (\($0))" } ?? ""
+        let remedy = "check that rgmanager runs, and the node's load"
+        return Obstacle(Problem(.unknown, "`clustat -x` has given no list of services\(cause): \(remedy)"))
+    }
 
     /// Why `nodes` are not one quorate cman cluster.
     func membership(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
@@ -50,7 +53,7 @@ extension CmanSnapshot {
         }
         return locks
             + obstacles(on: managers) { report in
-                guard report.services != nil || services.isEmpty else { return [Self.noList] }
+                guard report.services != nil || services.isEmpty else { return [Self.noList(in: report)] }
                 return services.compactMap { name in
                     switch report.services?[name]?.state {
                     case nil: Obstacle(.cman, "`clustat` does not list \(name): read rgmanager's log")

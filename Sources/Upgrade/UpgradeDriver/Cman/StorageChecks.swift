@@ -115,16 +115,16 @@ struct StorageChecks {
     }
 
     /// `probes` are by the description of their condition.
-    private func ask(_ probes: [String: String], on nodes: [String], examine: (String, _ holds: Bool) -> [Obstacle])
+    private func ask(_ probes: [String: ShellProbe], on nodes: [String], examine: (String, _ holds: Bool) -> [Obstacle])
         -> [Obstacle]
     {
-        site.ask(.probeByShell(probes), on: nodes, for: \.asProbes).obstacles { results in
+        site.ask(.probeByShell(probes), on: nodes, for: \.asAnswers).obstacles { results in
             probes.keys.sorted().flatMap { condition -> [Obstacle] in
-                switch results[condition]?.monitor {
-                case ProbeResult.success: examine(condition, true)
-                case ProbeResult.notRunning: examine(condition, false)
-                default:
-                    [Obstacle(Problem(.unknown, "not checked: whether it \(condition), because the tool has failed"))]
+                switch results[condition] ?? .absent {
+                case .yes: examine(condition, true)
+                case .no: examine(condition, false)
+                case .unknown(let cause):
+                    [Obstacle(Problem(.unknown, "not checked: whether it \(condition) (\(cause)): fix that"))]
                 }
             }
         }

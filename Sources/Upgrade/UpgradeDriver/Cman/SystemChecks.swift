@@ -31,7 +31,7 @@ struct SystemChecks {
         }
         var obstacles = faults.map { Obstacle(.wrongSystem, node: node.name, $0).final.offering(.inactive) }
         obstacles += services.filter { $0.nodes.contains(node.name) }.flatMap {
-            $0.uncheckedParts(in: results, on: node.name, of: .inactive)
+            $0.uncheckedParts(in: results, on: node.name, of: .inactive) + $0.doubts(in: results, on: node.name)
         }
         guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
         // These can move or fail over to the node as soon as it has joined.
@@ -60,7 +60,19 @@ struct SystemChecks {
             [answer].obstacles { unfitness(of: answer.node, for: service, $0) }
         }
         let addresses = accepted.contains(.firewall) ? [] : group(of: service, with: nil).addresses
-        return faults + nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
+        let blocked = nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
+        guard let facts, !nodes.isEmpty else { return faults + blocked }
+        return faults + blocked + Self.gaps(in: facts, of: service)
+    }
+
+    /// What was not measured has not been compared.
+    private static func gaps(in facts: ServiceFacts, of service: CmanPlan.Service) -> [Obstacle] {
+        func gap(_ subject: String) -> Obstacle {
+            let text = "not measured on the node that runs \(service.name): \(subject): fix that"
+            return Obstacle(Problem(.unknown, text)).lasting(HandoverChecks.lag)
+        }
+        return facts.gaps.map { gap($0).offering(.data, ", or pass") }
+            + facts.unidentifiedMounts.map { gap("the UUID of \($0)").offering(.devicesKnown, of: $0, ", or pass") }
     }
 
     private func unfitness(of node: String, for service: CmanPlan.Service, _ results: [String: ProbeResult])
@@ -71,6 +83,7 @@ struct SystemChecks {
         }
         let invalid = service.faults(in: results) { Self.invalidity(of: $0, in: service, $1) }
         var faults = invalid.map { finding($0, of: .validation, lasting: HandoverChecks.lag) }
+        faults += service.doubts(in: results, on: node)
         for resource in service.resources {
             guard let result = results[resource] else { continue }
             if result.isActive {
@@ -147,7 +160,7 @@ struct SystemChecks {
         return group
     }
 
-    /// With `mayFail`, Pacemaker runs no service yet, and the CIB can be corrected once it is loaded.
+    /// With `mayFail`, Pacemaker runs no service yet, and a wrong parameter can be corrected once the CIB is loaded.
     private static func surprise(from resource: String, _ result: ProbeResult, mayFail: Bool) -> [String] {
         if result.isActive {
             return [
@@ -157,7 +170,7 @@ struct SystemChecks {
             ]
         }
         let isAnswered = [ProbeResult.notRunning, ProbeResult.notInstalled].contains(result.monitor)
-        guard !isAnswered, result.isInstalled, !mayFail || result.monitor == nil else { return [] }
+        guard !isAnswered, result.isInstalled, !mayFail || !result.isMisconfigured else { return [] }
         return ["the probe of \(resource) fails\(result.quotedReason), so Pacemaker would stop it: repair that"]
     }
 
@@ -168,16 +181,20 @@ struct SystemChecks {
             return ["the agent or script of \(resource) is missing: install it, and run `crm_resource --cleanup`"]
         }
         guard service.hiddenVolumes?.contains(resource) != true else { return [] }
-        if service.needingStorage.contains(resource) {
-            // Only the exit reason tells a missing program from a file that is still on the other side.
-            guard result.lacksOnlyStorage == false else { return [] }
-        } else if result.monitor != ProbeResult.notRunning, !result.isActive, result.validation == ProbeResult.success {
+        let needsStorage = service.needingStorage.contains(resource)
+        // Only the exit reason tells a missing program from a file that is still on the other side.
+        let isValid =
+            result.validation == ProbeResult.success
+            || result.validation != nil && needsStorage && result.lacksOnlyStorage != false
+        if isValid {
+            let isStopped =
+                result.monitor == ProbeResult.notRunning || needsStorage && result.monitor == ProbeResult.notInstalled
+            guard !isStopped, !result.isActive else { return [] }
             return [
                 "the probe of \(resource) does not report it as stopped\(result.quotedReason): "
                     + "repair its agent or script"
             ]
         }
-        guard result.validation != ProbeResult.success else { return [] }
         let command = Shell.line(["crm_resource", "--validate", "--resource", resource])
         return [
             "\(resource) is not valid\(result.quotedReason): correct the system or its parameters "
@@ -196,7 +213,21 @@ extension ProbeResult.Mismatch.Kind {
     }
 }
 
+extension ProbeResult {
+    func doubt(about resource: String, on node: String) -> Obstacle? {
+        guard let doubt else { return nil }
+        let text =
+            "\(resource) does not say whether it runs (\(doubt)): let its `status` exit with 3 once it has stopped"
+        return Obstacle(.resource, node: node, text).lasting(HandoverChecks.lag)
+            .offering(.stopKnown, of: "\(resource)@\(node)", "; to take that for stopped, pass")
+    }
+}
+
 extension CmanPlan.Service {
+    fileprivate func doubts(in results: [String: ProbeResult], on node: String) -> [Obstacle] {
+        resources.compactMap { results[$0]?.doubt(about: $0, on: node) }
+    }
+
     /// `check` is the guard of data that the failed tools leave without an answer.
     func uncheckedParts(in results: [String: ProbeResult], on node: String, of check: Check) -> [Obstacle] {
         let visible = resources.filter { hiddenVolumes?.contains($0) != true }

@@ -34,7 +34,7 @@ final class GateEvaluation {
                 if options.accepted.covers(obstacle) { waived.append(obstacle) } else { all.append(obstacle) }
             }
         }
-        return all.map(snapshot.explaining).distinct
+        return all.map(\.notingMissingProgram).map(snapshot.explaining).distinct
     }
 
     private func findings(of check: Check) -> [Obstacle] {

@@ -1,3 +1,4 @@
+import CmanTools
 import UpgradeModel
 
 /// Something that keeps a gate closed, or has made a step fail.
@@ -105,6 +106,16 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
 
     /// The same, for something that waiting does not change.
     var final: Obstacle { lasting(0) }
+
+    /// The same, but final and with the package, if a missing program is why there is no answer.
+    var notingMissingProgram: Obstacle {
+        guard isMissingAnswer || check == .stopKnown, let explained = MissingProgram.explaining(text) else {
+            return self
+        }
+        var obstacle = self.final
+        obstacle.text = explained
+        return obstacle
+    }
 
     func lasting(_ seconds: Double) -> Obstacle {
         var obstacle = self

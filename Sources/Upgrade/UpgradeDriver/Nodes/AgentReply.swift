@@ -35,6 +35,7 @@ package enum AgentReply: Codable, Sendable {
     case hostSetup(HostSetup)
     /// By resource.
     case probes([String: ProbeResult])
+    case answers([String: ProbeAnswer])
     case facts(ServiceFacts)
     case devices(DeviceReport)
     case listeners([Listener])
@@ -65,6 +66,7 @@ package enum AgentReply: Codable, Sendable {
     var asPackages: PackageInventory? { if case .packages(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
+    var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }
     package var asFacts: ServiceFacts? { if case .facts(let value) = self { value } else { nil } }
     package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }

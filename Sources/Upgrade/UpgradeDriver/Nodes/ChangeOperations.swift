@@ -14,10 +14,6 @@ extension NodeChange {
     private static let quorumRelease = Operation(
         .run(["corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"])
     )
-    /// The tolerance spares a node that the controller has had fenced in the meantime.
-    private static let configuredFencing =
-        #"a=$(crm_attribute --quiet --query --name=stonith-action --default=reboot) || exit; "#
-        + #"[ "$a" = reboot ] || a=fence; exec stonith_admin "--$a=$1" --tolerance=60"#
 
     package var operations: [NodeOperation] {
         switch self {
@@ -56,7 +52,7 @@ extension NodeChange {
         case .reopen: [Operation(.reopen)]
         case .confirmFencing(let node): [Operation(.run(["stonith_admin", "--confirm=\(node)"])), Self.quorumRelease]
         case .fence(let node): [Operation(.run(["stonith_admin", "--fence=\(node)"])), Self.quorumRelease]
-        case .hastenFencing(let node): [Operation(.run(["sh", "-c", Self.configuredFencing, "sh", node]))]
+        case .hastenFencing(let node): [Operation(.fenceAsConfigured(node: node))]
         case .updateScores(let resource, let kind):
             kind.application.scoringCommand(for: resource).map { [Operation(.run($0))] } ?? []
         case .makePromotable(let resource, let kind, let node):

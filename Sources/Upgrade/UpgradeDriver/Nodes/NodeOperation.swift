@@ -12,6 +12,7 @@ package struct NodeOperation: Sendable {
         case writeBridgeUnit(spareAddress: InterfaceAddress?)
         case systemctl(Verb, ServiceUnit)
         case reloadCorosync
+        case fenceAsConfigured(node: String)
         /// The node's own clock dates the end of the constraint.
         case setExpiring(CIBChange)
         case write(UpgradePlan.File)
@@ -105,6 +106,8 @@ package struct NodeOperation: Sendable {
         case .writeBridgeUnit: "write \(NodePaths.bridgeUnitFile)"
         case .systemctl(let verb, let unit): "systemctl \(verb.rawValue) \(unit.rawValue)"
         case .setExpiring(let change): Shell.line(change.command(until: "TIME"))
+        case .fenceAsConfigured(let node):
+            "stonith_admin --reboot=\(Shell.word(node)) # or --fence, as stonith-action says"
         case .reloadCorosync: "corosync-cfgtool -R"
         case .write(let file): "write \(Shell.word(file.path)) from the plan's \(file.name)"
         case .writeUnit(_, let path): "write \(path)"

@@ -23,6 +23,8 @@ package struct ProbeResult: Codable, Sendable, Equatable {
     package static let success: Int32 = 0
     package static let notInstalled: Int32 = 5
     package static let notRunning: Int32 = 7
+    /// Invalid parameters, insufficient privileges, and not configured.
+    private static let misconfigured: Set<Int32?> = [2, 4, 6]
     private static let promoted: Int32 = 8
 
     package var monitor: Int32?
@@ -41,6 +43,8 @@ package struct ProbeResult: Codable, Sendable, Equatable {
     package var mismatches: [Mismatch]?
     /// The commands without whose answer those two lists may be incomplete.
     package var failedTools: [String]?
+    /// Why a resource that the wrapper has not started may run all the same.
+    package var doubt: String?
 
     package init(monitor: Int32?, validation: Int32?, isInstalled: Bool = true) {
         self.monitor = monitor
@@ -50,6 +54,9 @@ package struct ProbeResult: Codable, Sendable, Equatable {
 
     /// Whether a later probe cannot be compared with this one, although the node may run the resource.
     var isInconclusive: Bool { isInstalled && monitor != Self.notRunning }
+
+    /// Whether the agent itself has refused the resource's settings.
+    var isMisconfigured: Bool { Self.misconfigured.contains(monitor) && reason != nil }
 
     var isActive: Bool { monitor == Self.success || monitor == Self.promoted }
 

@@ -147,7 +147,7 @@ extension UpgradeSite {
         return nodes.map { node in
             if case .failure(var obstacle) = replies[node] {
                 obstacle.text = Secrets.masked(obstacle.text)
-                return NodeAnswer(node: node, result: .failure(obstacle.on(node)))
+                return NodeAnswer(node: node, result: .failure(obstacle.on(node).notingMissingProgram))
             }
             if let answer = replies[node].flatMap(value) { return NodeAnswer(node: node, result: .success(answer)) }
             let text = "its reply is empty or does not answer the request: check that it runs this build of Ringbridge"

@@ -32,7 +32,8 @@ extension CmanPlanner {
             let answer = try? planner.site.shellAgent(on: name).shell.ask([OldAgents.query()])[0]
             guard let files = answer.flatMap(OldAgents.files) else {
                 let remedy = "check that it is readable, and holds less than 2 MB"
-                planner.fail("agents", "\(directory) cannot be copied from \(name)", remedy: remedy)
+                let cause = answer?.verdict.cause.map { " (\($0))" } ?? ""
+                planner.fail("agents", "\(directory) cannot be copied from \(name)\(cause)", remedy: remedy)
                 continue
             }
             let differing = files.filter { file in copies[file.path].map { $0.file.bytes != file.bytes } == true }

@@ -5,11 +5,8 @@ import Reporting
 enum CmanClients {
     /// The names of the processes that have loaded one of the cluster's libraries.
     static let query = ShellCommand(
-        """
-        for maps in $(grep -lE '/lib(cman|magma|dlm)[._]' /proc/[0-9]*/maps 2>/dev/null); do
-            sed -n 's/^Name:[[:space:]]*//p' "${maps%maps}status" 2>/dev/null
-        done; true
-        """,
+        .inventory,
+        ["list_cman_clients"],
         text: "the processes that use cman's libraries"
     )
 

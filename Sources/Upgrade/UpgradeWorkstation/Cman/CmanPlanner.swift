@@ -5,6 +5,7 @@ import Glibc
 import PreflightKit
 import Reporting
 import UpgradeDriver
+import WireFormat
 
 /// The options of `plan` for a cman cluster.
 package struct CmanRequest: Sendable, Equatable {
@@ -50,9 +51,12 @@ extension Planner {
 
 /// Plans the methods `bridge` and `cutover`, with nothing but the old nodes' stock tools.
 final class CmanPlanner {
+    /// How often rgmanager is asked again for its services, a second apart.
+    private static let listAttempts = 3
+
     let planner: Planner
     /// The node that --ssh names.
-    let first: CmanHost
+    private(set) var first: CmanHost
     let document: ClusterConfDocument
     let conf: ClusterConf
     var cman: CmanPlan
@@ -95,7 +99,8 @@ final class CmanPlanner {
     /// Each part relies on those before it.
     func run() throws {
         let parts: [() throws -> Void] = [
-            chooseMethod, arrange, inspectNodes, inspectStorage, checkDowntime, convert, measureServices, checkCluster,
+            chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime, convert, measureServices,
+            checkCluster,
             checkCmanClients,
         ]
         for part in parts where !planner.hasFailed { try part() }
@@ -106,6 +111,21 @@ final class CmanPlanner {
         first.report.services?[service].flatMap { $0.state == .started ? $0.owner : nil }
     }
 
+    /// A service that a busy rgmanager has left out would count as stopped, and get no baseline.
+    private func awaitServices() {
+        var unsettled: [String] {
+            document.serviceNames.filter { first.report.services?[$0]?.state ?? .changing == .changing }
+        }
+        for _ in 0..<Self.listAttempts where !unsettled.isEmpty {
+            planner.site.sleep(1)
+            first = (try? planner.site.shellAgent(on: request.ssh).inspect()) ?? first
+        }
+        guard !unsettled.isEmpty else { return }
+        let cause = first.report.clustatFailure.map { " (\($0))" } ?? ""
+        let summary = "`clustat -x` on \(request.ssh) shows no settled state of \(Phrase.shortList(unsettled))\(cause)"
+        planner.fail("services", summary, remedy: "check that rgmanager runs and has quorum, and plan again")
+    }
+
     private var canBridge: Bool { first.generation == .kernel && conf.nodes.count > 2 }
 
     /// Of a cutover that `plan` has chosen although the bridge is possible.
@@ -113,7 +133,7 @@ final class CmanPlanner {
         guard request.method == nil, plan.method == .cutover, canBridge else { return }
         let answers = plan.order.map { name in
             let answer = try? planner.site.shellAgent(on: name).shell.ask([CmanClients.query]).first
-            return (node: name, output: answer?.status == 0 ? answer?.output : nil)
+            return (node: name, output: try? answer?.listing())
         }
         planner.findings += CmanClients.findings(answers)
     }
@@ -191,6 +211,7 @@ final class CmanPlanner {
                 cman.nodes[node.name] = own
                 check(host, as: node)
                 try checkActivation(on: host, named: node.name, agent.shell)
+                if host.generation == .openais, plan.nodes.count > 1 { try checkRejoining(of: node.name, agent.shell) }
             } catch {
                 let remedy = error.isOf(.unreachable) ? "or pass --ssh-node \(node.name)=DESTINATION" : nil
                 planner.findings.append(
@@ -220,7 +241,9 @@ final class CmanPlanner {
         for script in needed where !host.scripts.contains(script) {
             planner.fail("nodes", "\(name) has no \(script.path)", remedy: "reinstall its package")
         }
-        let floating = document.services.flatMap(\.resources).compactMap(\.address)
+        let floating = document.services.flatMap(\.resources).compactMap(\.address).map {
+            IPAddress($0)?.description ?? $0
+        }
         let moving = floating + (plan.method == .bridge ? host.status.addresses.prefix(1) : [])
         if let address = host.connectionAddresses.first(where: moving.contains) {
             let summary = "ssh to \(name) depends on its address \(address), which the upgrade takes away"
@@ -235,8 +258,8 @@ final class CmanPlanner {
     private func checkActivation(on host: CmanHost, named name: String, _ shell: NodeShell) throws(Obstacle) {
         guard host.generation.hasCCSD else {
             let answer = try shell.ask([CmanHost.validation])[0]
-            guard answer.status != 0 else { return }
-            let summary = "cman on \(name) would refuse to reload cluster.conf (\(answer.lastLines))"
+            guard answer.verdict != .yes else { return }
+            let summary = "cman on \(name) would refuse to reload cluster.conf (\(answer.body.lastLines))"
             return planner.fail(
                 "files",
                 summary,
@@ -248,17 +271,15 @@ final class CmanPlanner {
             let summary = "ccsd on \(name) serves version \(version) of cluster.conf, which is not that on its disk"
             planner.fail("files", summary, remedy: "publish one version with `ccs_tool update`")
         case .serves: break
-        case .silent: planner.fail("nodes", "ccsd on \(name) does not answer `ccs_test connect`", remedy: "start it")
-        case .notAsked where plan.method == .bridge:
-            planner.fail(
-                "nodes",
-                "\(name) has no ccs_test, so its ccsd cannot be asked",
-                remedy: "reinstall its package"
-            )
-        case .notAsked:
-            let summary = "not checked: which version ccsd serves on \(name), because it has no ccs_test"
-            planner.findings.append(.warn(summary, remedy: "reinstall its package", about: "nodes"))
+        case .silent, .notAsked:
+            planner.fail("nodes", "ccsd on \(name) does not answer `ccs_test connect`", remedy: "start it")
         }
+    }
+
+    private func checkRejoining(of name: String, _ shell: NodeShell) throws(Obstacle) {
+        let (query, risk, remedy) = CmanHost.earlyFencing
+        guard try shell.read("its init script", [query], { try $0[0].holds() }) else { return }
+        planner.fail("nodes", "on \(name), \(risk)", remedy: remedy)
     }
 
     private func checkDowntime() {

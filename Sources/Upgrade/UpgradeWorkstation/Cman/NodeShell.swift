@@ -3,55 +3,68 @@ import EngineKit
 import Reporting
 import UpgradeAgent
 import UpgradeDriver
+import UpgradeModel
 
 /// Runs commands in a node's own `sh`. The connection stays open, because an old sshd can take seconds for a login.
 struct NodeShell: Sendable {
-    /// The most bytes of output that are kept of one command.
-    private static let outputLimit = 4 << 20
+    /// What follows the last answer once a command has been killed: "late", in hexadecimal.
+    private static let lateness = ",6c617465"
+    /// For how many seconds the connection waits beyond the node's own deadlines. That includes a login.
+    private static let grace = 60
 
     /// Sends a script, and returns the reply that it prints.
     let transport: @Sendable (_ script: String, _ isRepeatable: Bool, _ timeout: Interval) -> AgentReply
 
-    /// For how long queries may take together.
-    var queryTimeout = Interval.seconds(120)
+    /// After so many seconds, the node kills a query with its children.
+    var queryTimeout = Int(UpgradePlan.usualAnswerLifetime)
 
-    /// Returns an answer for each of `queries`.
-    func ask(_ queries: [ShellCommand]) throws(Obstacle) -> [ShellAnswer] {
-        try run(queries, isRepeatable: true, timeout: queryTimeout)
+    /// Returns an answer for each of `queries`. `waiting` is for how many seconds they wait on purpose.
+    func ask(_ queries: [ShellCommand], waiting: Int = 0) throws(Obstacle) -> [ShellAnswer] {
+        let deadline = queryTimeout + waiting
+        let timeout = Interval.seconds(Int64(deadline * queries.count + Self.grace))
+        return try run(queries, isRepeatable: true, timeout: timeout, deadline: deadline)
     }
 
-    func run(_ commands: [ShellCommand], isRepeatable: Bool, timeout: Interval) throws(Obstacle) -> [ShellAnswer] {
-        let reply = transport(Self.script(commands), isRepeatable, timeout)
+    /// The same for answers that are of use only if all are known. `subject` is what they show.
+    func read<Value>(_ subject: String, _ queries: [ShellCommand], _ value: ([ShellAnswer]) throws -> Value)
+        throws(Obstacle) -> Value
+    {
+        let answers = try ask(queries)
+        do { return try value(answers) } catch {
+            throw Obstacle(Problem(.unknown, "not checked: \(subject) (\(error)): fix that"))
+        }
+    }
+
+    /// Without a `deadline`, a command outlives the connection's `timeout`.
+    func run(_ commands: [ShellCommand], isRepeatable: Bool, timeout: Interval, deadline: Int? = nil) throws(Obstacle)
+        -> [ShellAnswer]
+    {
+        let reply = transport(Self.script(commands, deadline: deadline), isRepeatable, timeout)
         if case .failure(let obstacle) = reply { throw obstacle }
-        guard let answers = reply.asText.flatMap(Self.answers), answers.count == commands.count else {
-            throw Obstacle(.stepFailed, "its shell gave no usable answer: check that it has od, sed and tr")
+        let text = reply.asText ?? ""
+        if let deadline, text.hasSuffix(Self.lateness),
+            let command = commands.prefix(text.count(where: { $0 == "," })).last
+        {
+            let remedy = "check the node's load, or raise --query-timeout"
+            throw Obstacle(
+                Problem(.unknown, "`\(command.text)` has not ended within \(deadline) s, and was killed: \(remedy)")
+            )
+        }
+        guard !text.isEmpty, let answers = Self.answers(in: text), answers.count == commands.count else {
+            let cause = MissingProgram.explaining(text) ?? "check its od, sed and tr"
+            throw Obstacle(.stepFailed, "its shell gave no usable answer: \(cause)")
         }
         return answers
     }
 
-    /// It prints a reply as the agent does, with each status and output in hexadecimal, so that no output can pass for
-    /// one. The braces keep the shell from running a script that has arrived only in part. A shell variable cannot
-    /// hold a NUL, so that separates the outputs, and one pipeline encodes them all.
-    ///
-    /// Also like the agent, it names each command, and gives a sign of life every second.
-    static func script(_ commands: [ShellCommand]) -> String {
-        let runs = commands.map { command in
-            let name = AgentProtocol.activityMarker + command.text.prefix { !$0.isNewline }
-            return """
-                printf '\\n%s\\n' \(Shell.quoted(name)) >&3
-                out=$(exec 3>&-; eval \(Shell.quoted(command.script)) </dev/null 2>/dev/null)
-                printf '\\000%.\(outputLimit)s' "$?:$out"
-                """
-        }
+    /// The braces keep the shell from running a request that has arrived only in part.
+    static func script(_ commands: [ShellCommand], deadline: Int? = nil) -> String {
+        let library = NodeScript.quotedLibrary(of: commands.flatMap(\.libraries) + [.session])
+        let arguments = commands.flatMap { [String($0.text.prefix { !$0.isNewline }), $0.script] }
         return """
-            { case $PATH in *:/sbin:/usr/sbin) ;; *) PATH=$PATH:/sbin:/usr/sbin ;; esac; export PATH LC_ALL=C
-            (while sleep 1 >/dev/null && echo; do :; done) </dev/null 2>/dev/null & pulse=$!
-            ringbridge_run() { :
-            \(runs.joined(separator: "\n"))
-            }
-            { all=ok$(ringbridge_run | od -An -v -tx1 | sed 's/ 00/,/g' | tr -d ' \\n'); } 3>&1
-            { kill -9 $pulse; wait $pulse; } 2>/dev/null
-            printf '\\n\(AgentProtocol.marker){"reply":{"text":{"_0":"%s"}}}\\n' "$all"; }
+            { ringbridge_library=\(library)
+            eval "$ringbridge_library"
+            run_commands \(deadline ?? 0) \(Shell.line(arguments)); }
 
             """
     }
@@ -71,7 +84,8 @@ struct NodeShell: Sendable {
 }
 
 extension NodeShell {
-    init(over session: SSHSession) {
+    init(over session: SSHSession, queryTimeout: Double) {
         self.init { session.ask(Array($0.utf8), isRepeatable: $1, timeout: $2).reply }
+        self.queryTimeout = Int(queryTimeout)
     }
 }

@@ -107,8 +107,8 @@ extension CmanPlanner {
             service.facts = facts
             service.measuredOn = owner
             planner.findings += Self.descriptions(of: facts).map { .ok("\(service.name): \($0)", about: "storage") }
-            for gap in facts.gaps {
-                let remedy = "check it on the new systems yourself"
+            for gap in facts.gaps + facts.unidentifiedMounts.map({ "the UUID of \($0)" }) {
+                let remedy = "fix that before the handover, which measures it again"
                 planner.findings.append(
                     .warn("not measured: \(gap) of \(service.name)", remedy: remedy, about: "storage")
                 )

@@ -1,4 +1,3 @@
-import CmanConversion
 import CmanTools
 import EngineKit
 import Reporting
@@ -10,7 +9,7 @@ import UpgradeModel
 struct ShellAgent: Sendable {
     enum Request: Sendable {
         case observe
-        case probe([String: String])
+        case probe([String: ShellProbe])
         case facts(ServiceStorage)
         case devices(DeviceQuery)
         case mysqlServers
@@ -51,13 +50,9 @@ struct ShellAgent: Sendable {
         do {
             switch request {
             case .observe: return .init(.cman(try observe()), log: log)
-            case .probe(let commands):
-                let results = try shell.ask(
-                    commands.map { ShellCommand(LegacyService.script(ofProbe: $1), text: "the probe of \($0)") }
-                ).map {
-                    ProbeResult(monitor: $0.status, validation: nil)
-                }
-                return .init(.probes(Dictionary(uniqueKeysWithValues: zip(commands.keys, results))), log: log)
+            case .probe(let probes):
+                let answers = try shell.ask(probes.map { $1.command(text: "the probe of \($0)") }).map(\.verdict)
+                return .init(.answers(Dictionary(uniqueKeysWithValues: zip(probes.keys, answers))), log: log)
             case .facts(let storage):
                 return .init(.facts(ServiceFacts(of: storage, answers: try shell.ask(storage.queries))), log: log)
             case .devices(let query): return .init(.devices(try devices(query)), log: log)
@@ -75,25 +70,29 @@ struct ShellAgent: Sendable {
 
     func observe() throws(Obstacle) -> CmanReport {
         // The first is whether a step runs: one that ends meanwhile must not leave a report that looks settled.
-        let answers = try shell.ask([ShellCommand(isBusy, text: "kill -0")] + CmanReport.queries(for: generation))
-        var report = CmanReport(answers: answers.dropFirst()) { clusterConf?.compare($0) }
-        report.isBusy = answers[0].status == 0
-        return report
+        let isBusy = ShellCommand(.survey, ["step_runs", lockDirectory], text: "kill -0")
+        return try shell.read("the state of cman", [isBusy] + CmanReport.queries(for: generation)) { answers in
+            var report = try CmanReport(of: generation, answers: answers.dropFirst()) { clusterConf?.compare($0) }
+            report.isBusy = try answers[0].holds()
+            return report
+        }
     }
 
-    func inspect() throws(Obstacle) -> CmanHost { CmanHost(try observe(), answers: try shell.ask(CmanHost.queries)) }
+    /// The generation decides what the report needs.
+    func inspect() throws(Obstacle) -> CmanHost {
+        var host = try shell.read("its setup of cman", CmanHost.queries) { try CmanHost(answers: $0) }
+        var agent = self
+        agent.generation = host.generation
+        host.report = try agent.observe()
+        return host
+    }
 
     private func devices(_ query: DeviceQuery) throws(Obstacle) -> DeviceReport {
         let answer = try shell.ask([query.command])[0]
         guard answer.status == 0, let report = DeviceReport(answer.output) else {
-            throw Obstacle(Problem(.unknown, "not checked: which devices it uses (\(answer.lastLines)): fix that"))
+            throw Obstacle(Problem(.unknown, "not checked: which devices it uses (\(answer.reason)): fix that"))
         }
         return report
-    }
-
-    /// RHEL 4 has no flock(1), so a step records its shell and the boot.
-    private var isBusy: String {
-        #"read pid boot <\#(lockDirectory)/step && [ "$boot" = "$(\#(CmanReport.bootIDScript))" ] && kill -0 "$pid""#
     }
 
     private func make(_ change: ShellChange, log: inout [CommandRecord]) throws {
@@ -105,7 +104,7 @@ struct ShellAgent: Sendable {
             let answer = try shell.run([step(command)], isRepeatable: false, timeout: Self.changeTimeout)[0]
             log[log.count - 1] = CommandRecord(node: node, command: command.text, status: answer.status)
             guard answer.status != 0 else { continue }
-            let reason = answer.lastLines.isEmpty ? "" : ": \(answer.lastLines)"
+            let reason = answer.reason.isEmpty ? "" : ": \(answer.reason)"
             throw Obstacle(.stepFailed, "`\(command.text)` failed with exit status \(answer.status)\(reason)")
         }
     }
@@ -117,36 +116,25 @@ struct ShellAgent: Sendable {
         return try clusterConf.bytes(of: revision)
     }
 
-    /// The output goes to a file, so that the step survives the connection, and a daemon that it starts holds no pipe.
     private func step(_ command: ShellCommand) throws -> ShellCommand {
         let fields = try JSON.line(["node": node, "command": command.text]).dropFirst().dropLast()
-        let script = """
-            cd /; d=\(lockDirectory); echo $$ $(\(CmanReport.bootIDScript)) >$d/step || exit
-            rm -f $d/output; exec 4>$d/output 5<$d/output
-            (\(command.script)) >&4 2>&4 4>&- 5<&-; s=$?
-            rm -f $d/step; umask 077
-            printf '{"time":%s,"status":%s,%s\\n' $(date +%s) $s \(Shell.quoted(String(fields))) >>\(logPath)
-            tail -n 20 <&5; exit $s
-            """
-        return ShellCommand(script, text: command.text)
+        let call = ["run_step", lockDirectory, logPath, String(fields), command.script]
+        var step = ShellCommand(.steps, call, text: command.text)
+        step.libraries += command.libraries
+        return step
     }
 
     private func lock(takesOver: Bool) throws {
         let path = "\(lockDirectory)/owner.json"
-        let write = "printf %s \(Shell.quoted(try JSON.line(owner))) >\(path)"
-        let isHost = host.map { #"[ "$(uname -n)" = \#(Shell.quoted($0)) ]"# } ?? "true"
-        let creation = "umask 077; mkdir -p \(lockDirectory); (\(takesOver ? "" : "[ -s \(path) ] || ")\(write))"
-        // A step that a killed driver has left comes first.
-        let claim = "\(isHost) || exit; \(creation); while \(isBusy); do sleep 1; done; cat \(path)"
-        let commands = [ShellCommand("uname -n"), ShellCommand(claim, text: "wait # for an earlier step")]
+        let call = ["claim", lockDirectory, try JSON.line(owner), "\(takesOver)", host ?? ""]
+        let commands = [CmanReport.hostQuery, ShellCommand(.steps, call, text: "wait # for an earlier step")]
         let answers = try shell.run(commands, isRepeatable: true, timeout: Self.changeTimeout)
-        if let host, answers[0].output != host {
-            throw Obstacle(
-                .wrongSystem,
-                "ssh reaches \(answers[0].output), not \(host): check its address and its host name"
-            )
+        let name = try answers[0].listing()
+        if let host, name != host {
+            throw Obstacle(.wrongSystem, "ssh reaches \(name), not \(host): check its address and its host name")
         }
-        guard let holder = try? JSON.read(AgentProtocol.Owner.self, from: answers[1].output.utf8) else {
+        let record = try answers[1].listing()
+        guard let holder = try? JSON.read(AgentProtocol.Owner.self, from: record.utf8) else {
             throw Obstacle(.stepFailed, "\(path) cannot be written: check its file system, or pass --take-over")
         }
         guard holder.driver == owner.driver else {

@@ -14,15 +14,15 @@ extension CmanPlanner {
     func inspectStorage() {
         for name in plan.order {
             do {
-                let survey = StorageSurvey(
-                    answers: try planner.site.shellAgent(on: name).shell.ask(StorageSurvey.queries)
-                )
+                let shell = planner.site.shellAgent(on: name).shell
+                let survey = try shell.read("GFS2 and clvmd", StorageSurvey.queries) { try StorageSurvey(answers: $0) }
                 surveys[name] = survey
                 add(survey, of: name)
             } catch {
-                planner.fail("storage", "\(name): \(error.text)", remedy: "fix that")
+                planner.findings.append(Finding(.critical, about: "storage", "\(name): \(error.text)"))
             }
         }
+        guard !planner.hasFailed else { return }
         hostStorage.isMeasured = true
         for refusal in fileSystems.refusals { planner.fail("storage", refusal.summary, remedy: refusal.remedy) }
         for table in fileSystems.lockTables(in: conf.name) { hostStorage.uuids[table.old] = table.uuid }
@@ -32,13 +32,6 @@ extension CmanPlanner {
     }
 
     private func add(_ survey: StorageSurvey, of name: String) {
-        for query in survey.failures {
-            planner.fail(
-                "storage",
-                "not checked: GFS2 and clvmd on \(name), because `\(query)` fails",
-                remedy: "fix that"
-            )
-        }
         hostStorage.clusteredGroups.formUnion(survey.clusteredGroups)
         for group in survey.mirroredGroups.sorted() {
             let summary = "the clustered group \(group) on \(name) has a mirror, which lvmlockd cannot share"
@@ -177,7 +170,13 @@ extension CmanPlanner {
         let owner = plan.order.last { name in
             surveys[name]?.mounted.contains { storage.mounts.contains($0.directory) } == true
         }
-        clone.facts = owner.flatMap { try? planner.site.ask(.readFacts(storage), on: $0, for: \.asFacts) }
+        do throws(Obstacle) {
+            if let owner { clone.facts = try planner.site.ask(.readFacts(storage), on: owner, for: \.asFacts) }
+        } catch {
+            planner.fail("storage", "\(id) cannot be measured (\(error.sentence))", remedy: "fix that")
+        }
+        // No later gate measures a clone.
+        for gap in clone.facts?.gaps ?? [] { planner.fail("storage", "not measured: \(gap)", remedy: "fix that") }
         if clone.facts?.fileSystems.first?.uuid == nil, let mount = storage.mounts.first {
             planner.note(
                 "storage",

@@ -4,6 +4,9 @@ import UpgradeDriver
 
 /// Asks a node about TCP ports.
 extension NodeShell {
+    /// For how long probe.py may wait for a silent server.
+    private static let secondsPerPort = 8
+
     /// Probes for `seconds`, or with 0 until all ports have answered.
     func probe(_ targets: [PortTarget], for seconds: Int = 0, from node: String) throws(Obstacle)
         -> [PortRound]
@@ -11,7 +14,13 @@ extension NodeShell {
         let arguments = targets.flatMap {
             [$0.endpoint.address, "\($0.endpoint.port)", $0.asksStatus ? "http" : "tcp"]
         }
-        let output = try python(EmbeddedFiles.probe_py, ["\(seconds)"] + arguments, text: "the probe of the ports")
+        let waiting = seconds + Self.secondsPerPort * targets.count
+        let output = try python(
+            EmbeddedFiles.probe_py,
+            ["\(seconds)"] + arguments,
+            waiting: waiting,
+            text: "the probe of the ports"
+        )
         guard
             let rounds = PortRound.list(
                 output,
@@ -27,12 +36,18 @@ extension NodeShell {
 
     func listeners(mounts: [String]) throws(Obstacle) -> [Listener] {
         let output = try python(EmbeddedFiles.listeners_py, mounts, text: "the listing of the ports")
-        return Listener.list(output, mounts: mounts)
+        let end = "end"
+        guard output.hasSuffix(end) else {
+            throw Obstacle(.stepFailed, "the listing of the ports is incomplete: check its Python")
+        }
+        return Listener.list(String(output.dropLast(end.count)), mounts: mounts)
     }
 
-    private func python(_ source: String, _ arguments: [String], text: String) throws(Obstacle) -> String {
-        let answer = try ask([ShellCommand(python: source, arguments, text: text)])[0]
-        guard answer.status == 0 else { throw Obstacle(.stepFailed, "\(text) has failed (\(answer.lastLines))") }
+    private func python(_ source: String, _ arguments: [String], waiting: Int = 0, text: String) throws(Obstacle)
+        -> String
+    {
+        let answer = try ask([ShellCommand(python: source, arguments, text: text)], waiting: waiting)[0]
+        guard answer.status == 0 else { throw Obstacle(.stepFailed, "\(text) has failed (\(answer.reason))") }
         return answer.output
     }
 }

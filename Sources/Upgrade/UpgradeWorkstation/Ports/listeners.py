@@ -87,6 +87,7 @@ def main(mounts):
                 details.setdefault(name, {})[line] = True
     for name in listening:
         print("\n".join(["socket " + listening[name]] + list(details.get(name, {}))))
+    print("end")
 
 
 main([os.path.realpath(path) for path in sys.argv[1:]])

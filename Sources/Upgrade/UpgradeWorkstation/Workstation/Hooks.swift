@@ -15,10 +15,6 @@ struct Hooks {
     /// Those of the handover that is under way.
     var services: [String] = []
 
-    /// It inherits the lock on `$0.lock`, and so does the hook.
-    private static let supervisor =
-        #"trap '' HUP; : >"$0.started"; sync "$0.started"; "$@"; echo $? >"$0.new"; mv "$0.new" "$0.exit""#
-
     /// A dangling link counts, so that it is reported instead of being skipped.
     static func present(in directory: String?) -> [Hook] {
         guard let directory else { return [] }
@@ -139,8 +135,12 @@ struct Hooks {
                     let remedy = "read \(log.path), and check the node"
                     return unknownResult(hook, node, "\(cause), with an unknown result: \(remedy)")
                 }
-                do { starter = try start(command(hook, node, script: Self.supervisor, named: base), base: base) } catch
-                {
+                do {
+                    starter = try start(
+                        command(hook, node, script: EmbeddedFiles.supervise_hook_sh, named: base),
+                        base: base
+                    )
+                } catch {
                     return .failed("the hook \(hook.rawValue) cannot be started: \(error)")
                 }
             } else if MonotonicClock.now() >= deadline {

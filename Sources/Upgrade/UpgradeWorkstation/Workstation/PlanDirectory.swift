@@ -133,6 +133,7 @@ package final class PlanDirectory {
             )
         }
         for file in plan.files { _ = try content(of: file) }
+        if let file = plan.cman?.clusterConf { try plan.cman?.deriveProbes(from: content(of: file)) }
         // The directory may have been moved.
         if plan.shippedHooks != nil { plan.shippedHookDirectory = shippedHooksPath }
         return plan

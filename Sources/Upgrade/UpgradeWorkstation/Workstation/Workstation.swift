@@ -127,7 +127,9 @@ package final class Workstation: UpgradeSite {
     package func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
 
     package func watchPorts(_ endpoints: [Endpoint], from names: [String]) -> [PortRound] {
-        portWatcher.watch(endpoints, from: names) { NodeShell(over: shellSession(to: $0)) }
+        portWatcher.watch(endpoints, from: names) {
+            NodeShell(over: shellSession(to: $0), queryTimeout: answerLifetime)
+        }
     }
 
     package func slowestQuery(since time: Double) -> NodeActivity? {
@@ -157,10 +159,8 @@ package final class Workstation: UpgradeSite {
     func shellAgent(on name: String) -> ShellAgent {
         let session = shells[name] ?? shellSession(to: name)
         shells[name] = session
-        var shell = NodeShell(over: session)
-        shell.queryTimeout = max(shell.queryTimeout, longestQuery)
         var agent = ShellAgent(
-            shell: shell,
+            shell: NodeShell(over: session, queryTimeout: answerLifetime),
             node: name,
             host: nodes[name]?.host,
             owner: owner,

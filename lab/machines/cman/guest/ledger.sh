@@ -38,6 +38,6 @@ case $1 in
         while is_running; do kill -KILL "$(< "$pidfile")" && sleep 0.2; done
         rm -f "$pidfile"
         ;;
-    status) is_running ;;
+    status) is_running || exit 7 ;;
     *) exit "$OCF_ERR_UNIMPLEMENTED" ;;
 esac

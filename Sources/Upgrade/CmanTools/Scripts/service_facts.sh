@@ -1,0 +1,110 @@
+# shellcheck shell=dash
+# shellcheck disable=SC2154 # common.sh sets the other variables.
+# Measures a service on the node that runs it, for `ServiceFacts` and `MySQLServers`.
+
+# How many directories of each depth are searched on a file system.
+search_limit=500
+
+shows_tags() {
+    case $#:$1 in 1:?*';'*) ;; *) return 1 ;; esac
+}
+
+# Usage: describe_volume VOLUME FIELDS
+describe_volume() {
+    capture lvs --noheadings --separator ';' -o "$2" "$1"
+    any_line shows_tags || unusable
+    printf %s "$line"
+    answer yes
+}
+
+# Prints the device, and then what blkid knows. Its cache may be stale.
+describe_mount() {
+    find_mount "$1" || unknown 'it is not mounted'
+    printf '%s\n' "$device"
+    case $device in /dev/*) need blkid && blkid -c /dev/null "$device" ;; esac
+    answer yes
+}
+
+# A share may keep root out, and a running service removes directories.
+keep_findings() {
+    local entry count=0 has_worked=false is_excused=false
+    while IFS= read -r entry && [ $count -lt $search_limit ]; do
+        case $entry in
+            /dev/null) has_worked=true ;;
+            'found '*) printf '%s\n' "${entry#found }" && count=$((count + 1)) ;;
+            *': Permission denied' | *': No such file or directory') is_excused=true ;;
+            failed) $is_excused || return 1 ;;
+        esac
+    done
+    $has_worked
+}
+
+# Usage: search DIRECTORY DEPTH FORMAT TEST... It may rightly find nothing, so /dev/null shows that find works.
+search() {
+    local top="$1" depth="$2" format="found $3\\n"
+    shift 3
+    {
+        find /dev/null "$top" -maxdepth "$depth" -xdev -path /dev/null -print -o -type d "$@" -printf "$format" 2>&1 ||
+            echo failed
+    } | keep_findings
+}
+
+# The directories that only their owner can read. The slash follows a link.
+list_private_directories() {
+    need find
+    search "$1/" 2 '%U %u %p' ! -perm -005 ! -uid 0 -prune && answer yes
+    unknown "\`find $1\` fails"
+}
+
+describe_database() {
+    local kind version=''
+    if [ -f "$1/global/pg_control" ]; then
+        kind=postgresql
+        read -r version < "$1/PG_VERSION"
+        [ -n "$version" ] || unknown "$1/PG_VERSION cannot be read"
+    elif [ -f "$1/mysql/user.frm" ] || [ -f "$1/mysql.ibd" ]; then
+        kind=mysql
+        read -r version < "$1/mysql_upgrade_info"
+    else
+        return 0
+    fi
+    version=${version%%[!0-9.]*}
+    capture_value stat -L -c '%u %U' "$1"
+    are_numbers "${line%% *}" || unusable
+    printf '%s\n' "$kind ${version:--} $line $1"
+}
+
+# Usage: list_databases MOUNT DIRECTORY... The directories are those that the agents' parameters name.
+list_databases() {
+    local mount="$1" directory found
+    need find
+    found=$(search "$mount/" 1 /%P && search "$mount/." 2 /%P -path '*/./*/*') || unknown "\`find $mount\` fails"
+    shift
+    for directory in "$@"; do describe_database "$directory"; done
+    printf '%s\n' "$found" | while IFS= read -r directory; do
+        describe_database "$mount$directory"
+    done && answer yes
+}
+
+# Prints the lines of a configuration file that the checks read. Any other might have a password.
+list_settings() {
+    local pattern='^[[:space:]]*(listen|include|serverroot|documentroot|lc_|shared_preload_libraries|unix_socket_dir)'
+    [ -e "$1" ] || answer no
+    attempt grep -iE "$pattern" "$1" && [ -n "$output" ] && answer_with_output
+    attempt grep -ciE "$pattern" "$1"
+    any_line are_numbers && [ "$line" = 0 ] && answer yes
+    unknown "grep cannot read $1"
+}
+
+shows_server() { [ "$2" = Ver ]; }
+
+list_mysql_servers() {
+    local server
+    for server in /usr/libexec/mysqld /usr/libexec/mariadbd /usr/sbin/mysqld /usr/sbin/mariadbd \
+        /usr/local/*/bin/mysqld /opt/*/bin/mysqld /opt/rh/*/root/usr/libexec/mysqld; do
+        [ -x "$server" ] || continue
+        attempt "$server" --no-defaults --version && any_line shows_server || line=unknown
+        printf '%s\n' "$line"
+    done
+    echo end
+}
