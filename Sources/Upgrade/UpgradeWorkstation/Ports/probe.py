@@ -15,6 +15,10 @@ INTERVAL = 0.4
 ATTEMPTS = 3
 HTTP_TIMEOUT = 2
 TCP_QUICKACK = 12
+ICMP_PROTOCOLS = {socket.AF_INET: 1, socket.AF_INET6: 58}
+# Where an error quotes the ports of the packet that caused it. IPv4 delivers two IP headers, and IPv6 one long one.
+QUOTED_PORTS = slice(48, 52)
+ICMP_LIMIT = 1000
 
 
 def create(address, kind):
@@ -40,18 +44,46 @@ def result(error):
     return {0: "open", errno.ECONNREFUSED: "refused"}.get(error, "silent")
 
 
+def listen_for_icmp():
+    # type: () -> list[socket.socket]
+    listeners = []
+    for family, protocol in ICMP_PROTOCOLS.items():
+        try:
+            listeners.append(socket.socket(family, socket.SOCK_RAW, protocol))
+        except socket.error:
+            continue
+    return listeners
+
+
+def rejections(listeners):
+    # type: (list[socket.socket]) -> list[bytes]
+    """The pairs of ports in ICMP's errors. A firewall's "port unreachable" gives the same errno as a reset."""
+    pairs = []  # type: list[bytes]
+    for listener in listeners:
+        while len(pairs) < ICMP_LIMIT and select.select([listener], [], [], 0)[0]:
+            try:
+                pairs.append(listener.recv(1024, socket.MSG_DONTWAIT)[QUOTED_PORTS])
+            except socket.error:
+                break
+        listener.close()
+    return pairs
+
+
 def probe(ports):
     # type: (list[tuple[str, int, str]]) -> list[str]
     """The kernel delays its ACK, and a reset goes out instead. So the server never has a connection to count or log."""
     deadline = time.time() + INTERVAL
     results = ["silent"] * len(ports)
     waiting = {}
+    pairs = []
+    listeners = listen_for_icmp()
     for index, (address, port, _) in enumerate(ports):
         sock = create(address, socket.SOCK_STREAM)
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, TCP_QUICKACK, 0)
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         error = sock.connect_ex((address, port))
+        pairs.append(struct.pack("!HH", sock.getsockname()[1], port))
         if error == errno.EINPROGRESS:
             waiting[sock] = index
         else:
@@ -66,6 +98,10 @@ def probe(ports):
             break
     for sock in waiting:
         sock.close()
+    rejected = rejections(listeners)
+    for index, pair in enumerate(pairs):
+        if results[index] == "refused" and pair in rejected:
+            results[index] = "silent"
     return results
 
 
