@@ -114,7 +114,7 @@ final class CmanPlanner {
     /// A service that a busy rgmanager has left out would count as stopped, and get no baseline.
     private func awaitServices() {
         var unsettled: [String] {
-            document.serviceNames.filter { first.report.services?[$0]?.state ?? .changing == .changing }
+            document.serviceNames.filter { (first.report.services?[$0]?.state ?? .changing) == .changing }
         }
         for _ in 0..<Self.listAttempts where !unsettled.isEmpty {
             planner.site.sleep(1)

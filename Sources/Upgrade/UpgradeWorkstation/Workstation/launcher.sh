@@ -16,6 +16,7 @@ safe() {
 # directory.
 trust() {
     for part in "$1" "$(readlink -m "$1")"; do
+        case $part in /*) ;; *) say untrusted "$1"; exit ;; esac
         while :; do
             if [ -e "$part" ]; then safe "$part" || { say untrusted "$part"; exit; }; fi
             [ "$part" = / ] && break
