@@ -424,7 +424,7 @@ Part.outages.tests(
 
 // MARK: Upgrade
 
-Part.upgrade.module("Applications", ["Reporting"])
+Part.upgrade.module("Applications", ["Reporting"], embedsFiles: true)
 Part.upgrade.module(
     "PacemakerPreflight",
     ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"],

@@ -103,7 +103,9 @@ package struct DaemonQuery: Sendable {
     }
 
     package func pacemakerGroups() throws(ClusterTool.Failure) -> PacemakerGroups {
-        PacemakerGroups(try output(of: "corosync-cpgtool", ["-d", "|"]))
+        let listing = try output(of: "corosync-cpgtool", ["-d", "|"])
+        guard listing.contains("GRP_NAME|") else { throw ClusterTool.Failure("corosync-cpgtool printed no list") }
+        return PacemakerGroups(listing)
     }
 
     package func output(of tool: String, _ arguments: [String]) throws(ClusterTool.Failure) -> String {
@@ -134,10 +136,12 @@ package struct DaemonQuery: Sendable {
                 $0 == "S_IDLE"
             }
             if let watchdog {
-                guard let option = watchdog.value, option.status == 0 else {
+                guard let option = watchdog.value, option.status == 0,
+                    let value = option.output.split(whereSeparator: \.isNewline).last
+                else {
                     return (groups, .unknown("crm_attribute did not answer"))
                 }
-                state.hasWatchdog = option.output.hasPrefix("true")
+                state.hasWatchdog = value.hasPrefix("true")
             }
             replicas?(&state, answer.output, tools)
             return (groups, .running(state))

@@ -8,6 +8,8 @@ package struct DRBDResource: Codable, Sendable, Equatable {
     /// By name.
     package static func all(on host: ApplicationHost) throws -> [String: DRBDResource] {
         let events = try host.lines(of: "drbdsetup", ["drbdsetup", "events2", "--now", "--statistics", "all"])
+        // This line ends every listing, also one without resources.
+        guard events.contains("exists -") else { throw QueryFailure.unreadable("drbdsetup") }
         let label = "name:"
         let byName = Dictionary(grouping: events) { line in line.split(separator: " ").first { $0.hasPrefix(label) } }
         var resources: [String: DRBDResource] = [:]

@@ -17,8 +17,11 @@ enum CIBTools {
         // No match is CRM_EX_NOSUCH, and ENXIO in Pacemaker 1.1.
         let noMatch: [Int32] = [105, 6]
         let options = ["--query", "--xpath=\(xpath)"]
-        let text = try Tool.run("cibadmin", options, accepting: [0] + noMatch, isParsed: true, seconds: 10)
-        return text.contains("<") ? text : nil
+        do {
+            return try Tool.run("cibadmin", options, isParsed: true, seconds: 10)
+        } catch let failure as Tool.Failure where noMatch.contains(failure.status) {
+            return nil
+        }
     }
 
     /// Pacemaker removes a recurring monitor from the history when its resource stops.

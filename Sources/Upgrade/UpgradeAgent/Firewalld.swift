@@ -1,5 +1,6 @@
 import ClusterTransport
 import LinuxRuntime
+import Reporting
 import UpgradeDriver
 import WireFormat
 
@@ -21,7 +22,7 @@ final class Firewalld {
 
     /// Nil if firewalld does not run.
     static func running(for ring: RingAddresses) throws -> Firewalld? {
-        guard ClusterTool.path(of: "firewall-cmd") != nil else { return nil }
+        if ClusterTool.path(of: "firewall-cmd") == nil, HostProcesses.named(["firewalld"]).isEmpty { return nil }
         do { try Tool.run("firewall-cmd", ["--state"]) } catch let failure as Tool.Failure {
             // firewall-cmd cannot answer without D-Bus.
             let state = try Tool.run("systemctl", ["show", "--property=ActiveState", "firewalld.service"])
@@ -29,7 +30,15 @@ final class Firewalld {
             guard isStopped || failure.status == Self.notRunning && !state.contains("=activ") else { throw failure }
             return nil
         }
-        return Firewalld(ring: ring) { try Tool.run("firewall-cmd", $0, isParsed: true) }
+        return Firewalld(ring: ring) { options in
+            let answer = try Tool.run("firewall-cmd", options, isParsed: true)
+            // At `plan`, an empty listing would leave nothing to compare the new system with.
+            let listsPorts = options.contains { $0 == "--list-all" || $0.hasPrefix("--info-service=") }
+            guard !listsPorts || answer.contains("ports:") else {
+                throw Tool.unreadable(Shell.line(["firewall-cmd"] + options))
+            }
+            return answer
+        }
     }
 
     /// What the zone of each ring's interface admits from each other node, with the zones for that node's address.
@@ -79,14 +88,22 @@ final class Firewalld {
         // The label of an alias is not an interface.
         let interface = try NetworkInterface.holding(parsed).interface.name.prefix { $0 != ":" }
         let noZone: Int32 = 2
-        do { return try ask("--get-zone-of-interface=\(interface)").filter { !$0.isWhitespace } } catch let failure
+        do { return try askName("--get-zone-of-interface=\(interface)") } catch let failure
             as Tool.Failure where failure.status == noZone
         {
             return try defaultZone()
         }
     }
 
-    private func defaultZone() throws -> String { try ask("--get-default-zone").filter { !$0.isWhitespace } }
+    private func defaultZone() throws -> String { try askName("--get-default-zone") }
+
+    /// An empty name would select the default zone.
+    private func askName(_ option: String) throws -> String {
+        guard let name = try ask(option).split(whereSeparator: \.isWhitespace).last else {
+            throw Tool.unreadable("firewall-cmd \(option)")
+        }
+        return String(name)
+    }
 
     private func zone(_ name: String, for peer: IPAddress?, _ isPermanent: Bool) throws -> FirewallZone {
         let listing = try ask((isPermanent ? ["--permanent"] : []) + ["--zone=\(name)", "--list-all"])

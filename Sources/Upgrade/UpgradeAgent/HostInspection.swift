@@ -7,6 +7,8 @@ import WireFormat
 /// Looks at what a node needs besides the cluster stack.
 enum HostInspection {
     private static let probeMilliseconds: Int32 = 5000
+    /// The exit status of certutil. Any other failure says nothing about the certificates.
+    private static let refusedByNSS: Int32 = 255
     /// It holds 0 for TCP, and 1 for SCTP.
     private static let dlmProtocol = "/sys/kernel/config/dlm/cluster/protocol"
 
@@ -26,7 +28,7 @@ enum HostInspection {
             }
             setup.unsaved = Set(unsaved).sorted()
         }
-        setup.certificates = certificates()
+        setup.certificates = try certificates()
         setup.watchdog = watchdog()
         let lines = (NodeFiles.text(of: HostSetup.dlmConfiguration) ?? "").split(whereSeparator: \.isNewline)
         let options = lines.map { String($0.prefix { $0 != "#" }.filter { !$0.isWhitespace }) }
@@ -41,12 +43,17 @@ enum HostInspection {
         return access(device, F_OK) == 0 ? device : nil
     }
 
-    private static func certificates() -> HostSetup.Certificates? {
+    private static func certificates() throws -> HostSetup.Certificates? {
         let directory = HostSetup.certificateDirectory
         let hasNewFormat = access("\(directory)/cert9.db", F_OK) == 0
         guard hasNewFormat || access("\(directory)/cert8.db", F_OK) == 0 else { return nil }
         // The nickname is the default of corosync-qdevice. Its package depends on certutil.
-        guard (try? Tool.run("certutil", ["-L", "-d", directory, "-n", "Cluster Cert"])) != nil else {
+        guard ClusterTool.path(of: "certutil") ?? ClusterTool.path(of: "corosync-qdevice") != nil else {
+            return .unreadable
+        }
+        do {
+            try Tool.run("certutil", ["-L", "-d", directory, "-n", "Cluster Cert"])
+        } catch let failure as Tool.Failure where failure.status == refusedByNSS {
             return .unreadable
         }
         return hasNewFormat ? .readable : .oldFormat

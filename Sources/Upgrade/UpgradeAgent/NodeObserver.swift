@@ -31,7 +31,14 @@ final class NodeObserver {
         report.units = try Systemd.states()
         report.addresses = try NetworkInterface.localAddresses().map(\.description).sorted()
         for path in paths { report.digests[path] = (try? SmallFile.read(path)).map(AgentProtocol.digest) }
-        guard report.system.corosync != nil else { return report }
+        guard report.system.corosync != nil else {
+            if report[.corosync].isActive {
+                let cause = "`corosync -v` gives no version"
+                report.observed.corosync = .unknown(cause)
+                report.observed.pacemaker = .unknown(cause)
+            }
+            return report
+        }
         let outputs = Outputs()
         let deadline = MonotonicClock.now() + .milliseconds(Int64(lifetime * 1000) * 2 / 3)
         let query = DaemonQuery { (name, arguments, withErrors) throws(ClusterTool.Failure) in
@@ -46,6 +53,10 @@ final class NodeObserver {
         }
         note(try StatusClient(nil, needsNoRelay: true).ask(observe: query.observe), in: &report)
         let printed = outputs.byTool.withLock { $0 }
+        // The journal would keep a version against which no DC counts as newer.
+        if report.observed.pacemaker.value != nil, report.system.featureSet == nil {
+            report.observed.pacemaker = .unknown("`pacemakerd --features` gives no feature set")
+        }
         if report.observed.pacemaker.value != nil {
             report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "")
             let status = try CIBElement(printed["crm_mon"] ?? "")
@@ -63,9 +74,11 @@ final class NodeObserver {
             }
         }
         report.ringID = ToolOutput.ringID(quorumtool: printed["corosync-quorumtool"] ?? "")
-        if withLinks, let own = report.observed.corosync.value?.node {
-            let statistics =
-                (try? Tool.run("corosync-cmapctl", ["-m", "stats", "stats.knet."], isParsed: true, seconds: 10)) ?? ""
+        let runsCorosync2 = printed["corosync-cmapctl"]?.contains("runtime.totem.pg.") == true
+        if withLinks, !runsCorosync2, let own = report.observed.corosync.value?.node {
+            let statistics = try Tool.run("corosync-cmapctl", ["-m", "stats", "stats."], isParsed: true, seconds: 10)
+            // A ring without knet has these keys too.
+            guard statistics.contains("stats.srp.") else { throw Tool.unreadable("corosync-cmapctl -m stats") }
             report.links = ToolOutput.links(statistics: statistics, besides: own)
         }
         return report
@@ -193,7 +206,7 @@ final class NodeObserver {
         let file = [Int(truncatingIfNeeded: status.st_ino), Int(status.st_ctim.tv_sec), Int(status.st_ctim.tv_nsec)]
         if let known = versions[program], known.file == file { return known.text }
         guard let text = try? Tool.run(program, [option], isParsed: true, seconds: 10) else { return "" }
-        versions[program] = (file, text)
+        if !text.isEmpty { versions[program] = (file, text) }
         return text
     }
 }

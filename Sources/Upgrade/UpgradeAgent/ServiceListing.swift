@@ -10,7 +10,7 @@ extension SystemService {
         let text = try Tool.run("systemctl", options + (names ?? ["*.service"]), isParsed: true, seconds: 20)
         let services = list(properties: text)
         guard services.count == names?.count ?? max(services.count, 1) else {
-            throw Obstacle(.stepFailed, "the output of `systemctl show` cannot be read")
+            throw Tool.unreadable("systemctl show")
         }
         return services
     }

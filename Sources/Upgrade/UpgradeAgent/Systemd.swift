@@ -19,13 +19,14 @@ enum Systemd {
     /// Reads a block of `NAME=VALUE` lines for each unit, in the order in which they were asked for.
     static func states(from text: String) throws -> [ServiceUnit: NodeReport.UnitState] {
         let blocks = text.split(separator: "\n\n").map(String.init)
-        guard blocks.count == ServiceUnit.allCases.count else {
-            throw Obstacle(.stepFailed, "the output of `systemctl show` cannot be read")
+        let areComplete = blocks.allSatisfy { $0.contains("LoadState=") && $0.contains("ActiveState=") }
+        guard blocks.count == ServiceUnit.allCases.count, areComplete else {
+            throw Tool.unreadable("systemctl show")
         }
         let states = blocks.map { block in
             var state = NodeReport.UnitState()
-            state.isInstalled = !["not-found", nil].contains(NodeFiles.variable("LoadState", in: block))
-            state.isActive = !["inactive", "failed", nil].contains(NodeFiles.variable("ActiveState", in: block))
+            state.isInstalled = NodeFiles.variable("LoadState", in: block) != "not-found"
+            state.isActive = !["inactive", "failed"].contains(NodeFiles.variable("ActiveState", in: block))
             state.isMasked = NodeFiles.variable("LoadState", in: block) == "masked"
             state.isEnabled = NodeFiles.variable("UnitFileState", in: block) == "enabled"
             return state

@@ -17,6 +17,10 @@ enum Tool {
         }
     }
 
+    static func unreadable(_ command: String) -> Obstacle {
+        Obstacle(.stepFailed, "the output of `\(command)` cannot be read")
+    }
+
     /// corosync refuses requests while a ring forms, as it does just after a node has left. This waits for about a
     /// minute.
     static func repeatWhileRingChanges(pause: UInt32 = 500_000, _ request: () throws -> Void) throws {

@@ -233,6 +233,12 @@ import UpgradeModel
         #expect(kinds(observe(hanging: [tool])) == [.unknown])
     }
 
+    @Test func silenceOrANoticeHidesNeitherPacemakerNorItsWatchdog() {
+        #expect(observe(["corosync-cpgtool": ""]).pacemaker != .absent)
+        #expect(observe(["crm_attribute": ""]).pacemaker.state == .unknown)
+        #expect(observe(["crm_attribute": "a notice\ntrue\n"]).pacemaker.value?.hasWatchdog == true)
+    }
+
     @Test func aToolThatHangsIsKilled() {
         let failure = #expect(throws: ClusterTool.Failure.self) {
             try ClusterTool.run("sleep", ["600"], until: MonotonicClock.now() + .milliseconds(50))

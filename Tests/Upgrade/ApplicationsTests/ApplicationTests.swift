@@ -119,6 +119,11 @@ import Testing
         #expect(verdict(answer.states["node2"]) == expected)
     }
 
+    @Test func aSilentDRBDHasNotSaidThatItHasNoResource() throws {
+        #expect(try DRBDResource.all(on: ApplicationHost(node: "node1") { _ in (0, "exists -\n") }).isEmpty)
+        #expect(throws: (any Error).self) { try DRBDResource.all(on: ApplicationHost(node: "node1") { _ in (0, "") }) }
+    }
+
     @Test func drbdMayLoseItsDisklessTiebreaker() {
         var drbd = service(.drbd, scores: [10_000, 1000])
         drbd.clients = 1

@@ -210,7 +210,7 @@ import UpgradeModel
             "node2": "exists resource name:r0 role:Primary\nexists device name:r0 disk:UpToDate",
         ]
         let answers = try events.mapValues { text in
-            try DRBDResource.all(on: ApplicationHost(node: "") { _ in (0, text) })
+            try DRBDResource.all(on: ApplicationHost(node: "") { _ in (0, text + "\nexists -") })
         }
         admin.cluster.interceptor = { node, _, reply in reply.asDRBD == nil ? reply : answers[node].map { .drbd($0) } }
         let outcome = try admin.apply()

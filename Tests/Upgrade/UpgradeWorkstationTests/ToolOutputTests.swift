@@ -72,6 +72,8 @@ import UpgradeModel
         )
         #expect(states[.sbd]?.isInstalled == false)
         #expect(throws: Obstacle.self) { try Systemd.states(from: blocks[0]) }
+        let cut = (blocks.dropLast() + ["LoadState=loaded"]).joined(separator: "\n\n")
+        #expect(throws: Obstacle.self) { try Systemd.states(from: cut) }
     }
 
     @Test func aSettingIsTheObjectsOwn() throws {

@@ -1,24 +1,5 @@
 /// MariaDB under `galera`. Lines refer to heartbeat/galera of resource-agents 4.12.0.
 struct Galera: Application {
-    /// Logs in as the agent does (lines 78 and 1057). The password stays on the node, and out of argument lists.
-    /// An option file outranks MYSQL_PWD, and the client reads `$HOME/.my.cnf` last.
-    private static let script = #"""
-        for file in /etc/sysconfig/clustercheck /etc/default/clustercheck; do [ -f $file ] && { . $file; break; }; done
-        password=$(crm_resource --resource="$1" --get-parameter=check_passwd 2>/dev/null) || password=
-        password=${password:-$MYSQL_PASSWORD}
-        case $5 in [Yy][Ee][Ss] | [Tt][Rr][Uu][Ee] | [Oo][Nn] | 1) password= empty=yes ;; *) empty= ;; esac
-        own=$(mktemp -d /dev/shm/ringbridge.XXXXXX) || exit
-        trap 'rm -rf "$own"' EXIT
-        {
-            [ ! -f "$HOME/.my.cnf" ] || printf '!include %s/.my.cnf\n' "$HOME"
-            [ -z "$password$empty" ] ||
-                printf '[client]\npassword="%s"\n' "$(printf %s "$password" | sed 's/[\\"]/\\&/g')"
-        } > "$own/.my.cnf"
-        HOME=$own "${2:-$(command -v mariadb || echo mysql)}" -N -B --user="${3:-${MYSQL_USERNAME:-root}}" \
-            ${4:+"--socket=$4"} ${MYSQL_HOST:+"--host=$MYSQL_HOST"} ${MYSQL_PORT:+"--port=$MYSQL_PORT"} \
-            -e "SHOW GLOBAL STATUS LIKE 'wsrep%'"
-        """#
-
     let olderReplica = OlderReplica.follows
     let respondents = Respondents.everyCopy
     let answersQuickly = true
@@ -40,7 +21,7 @@ struct Galera: Application {
             return ApplicationAnswer([host.node: .notInSync("its server has not been started")])
         }
         let arguments = [service.resource] + parameterNames.map { service.parameters[$0] ?? "" }
-        let lines = try host.lines(of: "mysql", ["sh", "-c", Self.script, "sh"] + arguments)
+        let lines = try host.lines(of: "mysql", ["sh", "-c", EmbeddedFiles.ask_galera_sh, "sh"] + arguments)
         func value(_ name: String) throws -> Substring {
             guard let line = lines.first(where: { $0.hasPrefix("\(name)\t") }) else {
                 throw QueryFailure.unreadable("mysql")

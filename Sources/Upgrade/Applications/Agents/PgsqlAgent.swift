@@ -1,3 +1,4 @@
+import Glibc
 import Reporting
 
 /// PostgreSQL under `pgsql` with a `rep_mode`. Lines refer to heartbeat/pgsql of resource-agents 4.12.0.
@@ -61,12 +62,14 @@ struct PgsqlAgent: Application {
 
     /// A promotion creates the file (line 716), and a start fails while it exists (line 653).
     func manualStep(for service: ReplicatedService, on host: ApplicationHost) throws -> ManualStep? {
-        let (status, output) = try host.run(["test", "-e", lockFile(of: service)])
-        guard status == 0 || status == 1 else { throw QueryFailure(tool: "test", status: status, output: output) }
+        guard access(lockFile(of: service), F_OK) == 0 else {
+            guard errno == ENOENT else { throw QueryFailure("\(lockFile(of: service)) cannot be examined") }
+            return nil
+        }
         let reason =
             "the former primary of \(service.resource) is locked: verify its data against the new primary, "
             + "or rebuild it with pg_basebackup, and then remove the lock"
-        return status == 0 ? ManualStep(reason, command: ["rm", lockFile(of: service)]) : nil
+        return ManualStep(reason, command: ["rm", lockFile(of: service)])
     }
 
     func findings(for service: ReplicatedService) -> [Finding] {
