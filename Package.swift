@@ -424,10 +424,11 @@ Part.outages.tests(
 
 // MARK: Upgrade
 
-Part.upgrade.module("Applications", ["Reporting"])
+Part.upgrade.module("Applications", ["Reporting"], embedsFiles: true)
 Part.upgrade.module(
     "PacemakerPreflight",
-    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"]
+    ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"],
+    embedsFiles: true
 )
 Part.upgrade.module(
     "Preflight",
@@ -454,7 +455,7 @@ Part.upgrade.module(
 )
 Part.upgrade.module(
     "CmanTools",
-    ["CmanConversion", "Configuration", "DaemonQueries", "LinuxRuntime", "Reporting"],
+    ["CmanConversion", "Configuration", "DaemonQueries", "Reporting", "WireFormat"],
     embedsFiles: true
 )
 Part.upgrade.module(

@@ -17,6 +17,10 @@ enum Tool {
         }
     }
 
+    static func unreadable(_ command: String) -> Obstacle {
+        Obstacle(.stepFailed, "the output of `\(command)` cannot be read")
+    }
+
     /// corosync refuses requests while a ring forms, as it does just after a node has left. This waits for about a
     /// minute.
     static func repeatWhileRingChanges(pause: UInt32 = 500_000, _ request: () throws -> Void) throws {
@@ -39,7 +43,7 @@ enum Tool {
         isParsed: Bool = false,
         seconds: Int64 = 120
     ) throws -> String {
-        let deadline = MonotonicClock.now() + .seconds(seconds)
+        let deadline = QueryDeadline.after(.seconds(seconds))
         let limit = AgentProtocol.lineLimit / 2
         let command = Shell.line([name] + arguments.filter { !$0.hasPrefix("--xml-text") })
         let answer = try Keepalive.running(command) {
