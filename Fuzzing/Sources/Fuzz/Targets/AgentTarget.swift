@@ -47,6 +47,7 @@ struct AgentTarget: FuzzTarget {
         _ = Listener.list(text, mounts: ["/m"])
         _ = ServiceFacts(everyOutput: text)
         _ = DeviceReport(text)
+        _ = Waiver(parsing: text)
         _ = MySQLServers.format(in: text)
         _ = PostgresSettings(text)
         _ = ApacheDirectives(text)
