@@ -31,7 +31,7 @@ package struct CmanHost {
     package init(answers: [ShellAnswer]) throws(UnknownAnswer) {
         var rest = answers[...]
         status = CmanStatus(try rest.removeFirst().listing())
-        clusterConf = rest.removeFirst().bytes + "\n".utf8
+        clusterConf = CmanReport.content(of: rest.removeFirst()) + "\n".utf8
         addresses = CmanOutput.addresses(try rest.removeFirst().listing())
         connectionAddresses = Array(CmanOutput.rows(try rest.removeFirst().listing()).joined())
         let hasCCSD = try rest.removeFirst().holds()

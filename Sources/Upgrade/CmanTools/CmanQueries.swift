@@ -1,8 +1,12 @@
 /// How a node is asked for its report.
 extension CmanReport {
     static let statusQuery = ShellCommand(.survey, ["cman_status"], text: "cman_tool status")
-    /// A file that does not arrive whole is no XML.
-    static let fileQuery = ShellCommand("cat \(ClusterConfRevision.path)")
+    /// A file that does not arrive whole is no XML. bash 3.0 drops DEL from an output, so that travels as STX, which XML
+    /// forbids.
+    static let fileQuery = ShellCommand(
+        #"tr '\177' '\002' < \#(ClusterConfRevision.path)"#,
+        text: "read \(ClusterConfRevision.path)"
+    )
     package static let hostQuery = ShellCommand(.survey, ["host_name"], text: "uname -n")
 
     /// The entries of `lockUsers`.
@@ -45,12 +49,17 @@ extension CmanReport {
             services = CmanOutput.services(clustat: clustat.body.output)
             if services == nil, clustat.output.contains("<group") { clustatFailure = "its output is not well-formed" }
         }
-        file = describe(rest.removeFirst().bytes)
+        file = describe(Self.content(of: rest.removeFirst()))
         lockUsers = try rest.removeFirst().listing().split(separator: "\n").map {
             Self.lockUser(at: String($0).replacing("\\040", with: " "))
         }
         if try rest.removeFirst().holds() { lockUsers.append(Self.volumeDaemon) }
         hasVictim = rest.first?.verdict ?? .absent
+    }
+
+    /// From the answer to `fileQuery`.
+    static func content(of answer: ShellAnswer) -> [UInt8] {
+        answer.bytes.map { $0 == UInt8(ascii: "\u{02}") ? UInt8(ascii: "\u{7F}") : $0 }
     }
 
     private static func fencingQuery(_ generation: CmanGeneration) -> ShellCommand {

@@ -208,7 +208,7 @@ struct ResourceProbes {
             if answer?.status != ProbeResult.notRunning { result.reason = answer?.reason }
             return result
         case .unit(let name):
-            let state = try? Tool.run("systemctl", ["show", "--property=LoadState,ActiveState", "--", name])
+            let state = try? Tool.run("systemctl", ["show", "--property=LoadState,ActiveState,SourcePath", "--", name])
             return Self.result(ofUnit: state ?? "")
         }
     }
@@ -239,6 +239,14 @@ struct ResourceProbes {
         guard let load = NodeFiles.variable("LoadState", in: text),
             let state = NodeFiles.variable("ActiveState", in: text)
         else { return ProbeResult(monitor: nil, validation: nil) }
+        // Pacemaker runs an init script itself, so the unit that systemd has generated from it knows nothing.
+        if let script = NodeFiles.variable("SourcePath", in: text), script.contains("/init.d/"),
+            !FilePaths.isExecutable(script)
+        {
+            var result = ProbeResult(monitor: nil, validation: nil, isInstalled: false)
+            result.reason = "\(script) cannot be run"
+            return result
+        }
         let stopped = load == "loaded" ? ProbeResult.notRunning : ProbeResult.notInstalled
         return ProbeResult(
             monitor: ["inactive", "failed"].contains(state) ? stopped : ProbeResult.success,

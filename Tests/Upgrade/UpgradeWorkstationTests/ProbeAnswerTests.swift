@@ -134,6 +134,20 @@ import UpgradeDriver
         #expect(ShellAnswer(status: 1, output: whole.bytes).verdict == .absent)
     }
 
+    @Test func noShellSeesTheDELOfClusterConf() throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write("cluster.conf", "<a\u{7F}/>")
+        var queries = CmanReport.queries(for: nil)
+        for index in queries.indices { queries[index].script.replace(ClusterConfRevision.path, with: path) }
+        let answers = try shell.ask(queries)
+        var content: [UInt8] = []
+        _ = try CmanReport(of: nil, answers: answers) { bytes in
+            content = bytes
+            return nil
+        }
+        #expect(content == Array("<a\u{7F}/>".utf8) && !answers.contains { $0.output.contains("\u{7F}") })
+    }
+
     @Test func theLauncherSuitsCsh() {
         let command = Launcher.asRoot(Launcher.packaged(version: "1"))
         #expect(!command.contains("\n") && !command.contains("!"))

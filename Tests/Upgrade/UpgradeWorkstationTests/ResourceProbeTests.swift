@@ -25,6 +25,13 @@ import UpgradeDriver
         #expect(ResourceProbes.methods(in: cib, on: "node1") == expected)
     }
 
+    @Test func theUnitOfAMissingScriptIsNoAnswer() {
+        let result = ResourceProbes.result(
+            ofUnit: "LoadState=loaded\nActiveState=inactive\nSourcePath=/no/init.d/shop\n"
+        )
+        #expect(result.monitor == nil && result.reason == "/no/init.d/shop cannot be run")
+    }
+
     @Test(arguments: [("loaded", "inactive", 7), ("loaded", "activating", 0), ("not-found", "inactive", 5)])
     func aUnitAnswersLikeAnAgent(load: String, state: String, status: Int) {
         let result = ResourceProbes.result(ofUnit: "LoadState=\(load)\nActiveState=\(state)\n")
