@@ -68,6 +68,7 @@ help:
 	@echo "make test-comparison  single faults beside the bridge and on pure Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-migration  ringbridge upgrade from cman and rgmanager to real Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
+	@echo "make test-sweep  the driver's gates with broken tools, on mock nodes (root, hours); CASES=..., SAMPLE=n, OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
@@ -183,6 +184,10 @@ test-comparison: setup-interop build-tests
 .PHONY: test-migration
 test-migration: setup-interop build-tests
 	python3 -m lab.migration $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+.PHONY: test-sweep
+test-sweep: setup-interop build-tests
+	python3 -m lab.sweep $(addprefix --sample=,$(filter-out all,$(SAMPLE))) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 campaign: setup-interop build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)

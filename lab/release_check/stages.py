@@ -12,6 +12,7 @@ from lab.machines.plan import FIXED_SCENARIOS, SEEDED_SCENARIO
 from lab.migration import cases as migration
 from lab.patching.__main__ import CASES as PATCHING_CASES
 from lab.regressions import suite as regressions
+from lab.sweep.hazards import HAZARDS
 
 RELAY_CRASHES = 10
 """The default of lab.regressions, on which the names of its cases depend."""
@@ -56,6 +57,7 @@ def _named_cases() -> Iterator[Stage]:
     yield from _slices("driver", "test-upgrade", driver.CASES, 8)
     yield from _slices("patching", "test-patching", PATCHING_CASES, 6)
     yield from _slices("faults", "test-faults", (case.name for case in regressions.cases(RELAY_CRASHES)), 30)
+    yield from _slices("sweep", "test-sweep", HAZARDS, 6)
     compare = 'test-comparison OPTIONS="--runs 1 --output $OUTPUT"'
     yield from _slices("comparison", compare, (case.name for case in comparison.cases()), 6)
     yield Stage("playbook", PREPARE + "scripts/setup playbook && python3 -m lab.playbook")

@@ -84,7 +84,7 @@ class CoverageTests(unittest.TestCase):
         self.assertEqual(programs().keys() - set(re.findall(r"python3 -m lab\.(\S+)", self.text)), TOOLS)
 
     def test_the_release_check_runs_every_case(self):
-        for program in ("bridged", "driver", "migration", "patching", "regressions"):
+        for program in ("bridged", "driver", "migration", "patching", "regressions", "sweep"):
             listing = subprocess.check_output(["python3", "-m", f"lab.{program}", "--list"], cwd=REPOSITORY, text=True)
             calls = " ".join(line for line in self.release if f"-m lab.{program} " in line)
             self.assertCountEqual(re.findall(r"'(\S+)'", calls), re.findall(r"^(\S+):", listing, re.MULTILINE))

@@ -18,27 +18,28 @@ LOCATION = struct.Struct("<40xQQ")
 """The offset and size of the current metadata, in the area's header (lvm2, lib/format_text/layout.h)."""
 
 
+def attach(image: int, offset: int, resources: contextlib.ExitStack) -> Path:
+    """A loop device for the open file `image`."""
+    output = run(["losetup", "--find", "--show", f"--offset={offset}", f"/proc/{os.getpid()}/fd/{image}"])
+    if output.code:
+        raise LaboratoryError(f"the shared disks need loop devices: {output.errors.strip()}")
+    device = Path(output.text.strip())
+    resources.enter_context(device.open("rb"))
+    # The kernel defers this until the device is closed.
+    run(["losetup", "--detach", str(device)])
+    return device
+
+
 class Disk:
     """The physical volume of one service. A second loop device covers the extents of its logical volume."""
 
     def __init__(self, service: Service, resources: contextlib.ExitStack) -> None:
         self.service = service
-        self._resources = resources
         self._image = os.memfd_create(service.group)
         resources.callback(os.close, self._image)
         os.truncate(self._image, FIRST_EXTENT + VOLUME_MEBIBYTES * MEBIBYTE)
-        self._whole = self._attach(0)
-        self._extents = self._attach(FIRST_EXTENT)
-
-    def _attach(self, offset: int) -> Path:
-        output = run(["losetup", "--find", "--show", f"--offset={offset}", f"/proc/{os.getpid()}/fd/{self._image}"])
-        if output.code:
-            raise LaboratoryError(f"the shared disks need loop devices: {output.errors.strip()}")
-        device = Path(output.text.strip())
-        self._resources.enter_context(device.open("rb"))
-        # The kernel defers this until the device is closed.
-        run(["losetup", "--detach", str(device)])
-        return device
+        self._whole = attach(self._image, 0, resources)
+        self._extents = attach(self._image, FIRST_EXTENT, resources)
 
     def connect(self, host: Host) -> None:
         """Gives a host that has just booted its device files, and /dev/disk/by-id/GROUP."""

@@ -1,0 +1,1 @@
+"""The sweep of broken tools. See docs/internals/sweep.md."""

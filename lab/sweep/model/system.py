@@ -1,0 +1,161 @@
+"""systemd, firewalld, the packages, the agents, and the hooks that replace a node's system."""
+
+import os
+import re
+
+from lab.legacy.system import Generation
+from lab.sweep.calls import DONE, RUN, WORKSTATION, Call, Reply, failure
+from lab.sweep.model import cman, corosync, pacemaker, programs, storage
+from lab.sweep.model.state import MOUNT, PROCESSES, Cluster, Node, Part
+
+UNITS = {"corosync", "pacemaker", "corosync-qdevice", "firewalld", "shop", "backup", "pacemaker_remote"}
+AGENTS = "/usr/lib/ocf/resource.d"
+OTHER_AGENTS = ("drbd", "controld", "lvmlockd", "pgsql", "pgsqlms", "galera", "Stateful")
+NEW_TOOLS = ("systemctl", "firewall-cmd", "rpm", "certutil")
+RELAY_DROP_IN = "/etc/systemd/system/corosync.service.d/corosync-ringbridge.conf"
+USER = 501
+LSB_STOPPED = 3
+OCF_STOPPED = 7
+FIREWALLD_STOPPED = 252
+METADATA = (
+    '<resource-agent name="{}"><parameters><parameter name="port"/></parameters><actions>'
+    '<action name="status"/><action name="reboot"/><action name="monitor"/></actions></resource-agent>\n'
+)
+
+
+def answer(cluster: Cluster, call: Call) -> Reply:
+    """What a sound tool does. Those that the model lacks are the real ones of Debian."""
+    for pattern, fixed in cluster.state.answers.items():
+        if re.match(pattern, call.line):
+            return fixed
+    if call.host == WORKSTATION:
+        return _hook(cluster, call)
+    if call.cib_file and call.tool in (*pacemaker.TOOLS, "crm_simulate"):
+        return pacemaker.answer_on_copy(cluster, call)
+    for family in (_system, _agents, cman.answer, storage.answer, corosync.answer, pacemaker.answer):
+        if reply := family(cluster, cluster.state.nodes[call.host], [call.tool, *call.words]):
+            return reply
+    return RUN
+
+
+def install(cluster: Cluster, node: Node) -> None:
+    """What every system has."""
+    machines = cluster.machines
+    for tool in (*storage.TOOLS, "fence_mock"):
+        machines.write(node.name, f"/usr/sbin/{tool}")
+    for agent in (*pacemaker.PARTS, *OTHER_AGENTS):
+        provider = {"drbd": "linbit", "controld": "pacemaker"}.get(agent, "heartbeat")
+        machines.write(node.name, f"{AGENTS}/{provider}/{agent}")
+    machines.write(node.name, "/etc/init.d/shop")
+    files = {
+        "/etc/hosts": "".join(f"192.0.2.{each.number} {each.name}\n" for each in cluster.state.nodes.values()),
+        "/etc/fstab": "/dev/sda / ext4 defaults 1 1\n",
+        "/etc/passwd": machines.read(node.name, "/etc/passwd") + f"shop:x:{USER}:{USER}::/:/bin/sh\n",
+        "/proc/stat": "btime 1\n",
+        "/usr/sbin/dlm_stonith": "libstonithd.so.26\n",
+        "/sys/block/sdb/holders/.none": "",
+        f"{MOUNT}/orders/first": "",
+    }
+    for path, text in files.items():
+        machines.write(node.name, path, text)
+    machines.remove(node.name, "/etc/systemd/system/multi-user.target.wants")
+    os.chown(machines.path(node.name, f"{MOUNT}/orders"), USER, USER)
+    machines.path(node.name, f"{MOUNT}/orders").chmod(0o700)
+
+
+def boot(cluster: Cluster, node: Node, is_upgraded: bool) -> None:
+    machines = cluster.machines
+    node.is_upgraded = is_upgraded
+    node.boots += 1
+    generation = cluster.state.generation
+    has_cman = generation is not None and not is_upgraded
+    old = [f"/usr/sbin/{tool}" for tool in cman.TOOLS] + ["/etc/init.d/cman", "/etc/init.d/rgmanager"]
+    if generation is Generation.RHEL4:
+        old += ["/usr/sbin/ccs_test", "/usr/sbin/ccs_tool", "/usr/sbin/ccsd", "/etc/init.d/ccsd", "/etc/init.d/fenced"]
+    new = [f"/usr/bin/{tool}" for tool in NEW_TOOLS]
+    for path in new if has_cman else old:
+        machines.remove(node.name, path)
+    for path in old if has_cman else new:
+        machines.write(node.name, path)
+    machines.write(node.name, "/etc/os-release", "" if has_cman else f'ID="rhel"\nVERSION_ID="9.{1 + is_upgraded}"\n')
+    if not generation:
+        node.package = "1.1" if is_upgraded else "1.0"
+
+
+def _hook(cluster: Cluster, call: Call) -> Reply:
+    if call.tool in ("upgrade-system", "restore-system"):
+        boot(cluster, cluster.state.nodes[call.words[0]], is_upgraded=call.tool == "upgrade-system")
+    if call.tool == "convert-data" and call.tool not in cluster.state.nodes[call.words[0]].stuck:
+        cluster.machines.write(call.words[0], f"{MOUNT}/orders/PG_VERSION", "15\n")
+    return DONE
+
+
+def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
+    match words:
+        case ["systemctl", "show", *options]:
+            names = [each for each in options if not each.startswith("-")]
+            units = sorted(node.daemons) if names == ["*.service"] else names
+            return Reply("\n".join(_properties(node, unit.removesuffix(".service")) for unit in units))
+        case ["systemctl", "is-enabled", *_, unit]:
+            return Reply("enabled\n") if unit.removesuffix(".service") in node.enabled else Reply("disabled\n", 1)
+        case ["systemctl", "enable" | "disable" as verb, unit]:
+            (node.enabled.add if verb == "enable" else node.enabled.discard)(unit.removesuffix(".service"))
+        case ["systemctl", "start" | "stop" as verb, *_, unit]:
+            node.run(unit.removesuffix(".service"), verb == "start")
+            if unit == "corosync.service" and cluster.machines.path(node.name, RELAY_DROP_IN).exists():
+                node.run(programs.RELAY, verb == "start")
+            pacemaker.settle(cluster)
+        case (
+            ["systemctl", "daemon-reload" | "mask" | "unmask", *_]
+            | ["certutil", *_]
+            | ["ip", "addr", "add" | "del", *_]
+        ):
+            pass
+        case ["pidof", *_, name]:
+            return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
+        case ["rpm", *_]:
+            return Reply(f"bash 5.1-1\nshop {node.package}-1\n")
+        case ["firewall-cmd", *options]:
+            return _firewalld(node, options[-1])
+        case _:
+            return None
+    return DONE
+
+
+def _properties(node: Node, unit: str) -> str:
+    activity = "active\nSubState=running" if unit in node.daemons else "inactive\nSubState=dead"
+    return (
+        f"Id={unit}.service\nLoadState={'loaded' if unit in UNITS | node.daemons else 'not-found'}\n"
+        f"ActiveState={activity}\nUnitFileState={'enabled' if unit in node.enabled else 'disabled'}\n"
+    )
+
+
+def _firewalld(node: Node, option: str) -> Reply:
+    if "firewalld" not in node.daemons:
+        return failure("not running", FIREWALLD_STOPPED)
+    services = "high-availability" * node.has_firewall_open
+    answers = {
+        "--state": "running\n",
+        "--get-active-zones": "public\n  interfaces: eth0\n",
+        "--get-zone-of-interface": "public\n",
+        "--get-default-zone": "public\n",
+        "--list-all": f"public (active)\n  target: default\n  services: {services}\n  ports: 22/tcp\n",
+        "--info-service": "high-availability\n  ports: 2224/tcp 5404-5412/udp 21064/tcp\n",
+    }
+    return Reply(answers.get(option.partition("=")[0], "success\n"))
+
+
+def _agents(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
+    match words:
+        case ["fence_mock", *options] if any("metadata" in each for each in options):
+            return Reply(METADATA.format("fence_mock"))
+        case ["fence_mock", *_]:
+            return (
+                Reply("Status: ON\n") if node.reaches_switch else failure("Unable to connect/login to fencing device")
+            )
+        case ["shop", "status"]:
+            return Reply("shop is running\n") if Part.DAEMON in node.parts else Reply("shop is stopped\n", LSB_STOPPED)
+        case [agent, action] if agent in (*pacemaker.PARTS, *OTHER_AGENTS):
+            is_stopped = action == "monitor" and pacemaker.PARTS.get(agent) not in node.parts
+            return Reply(METADATA.format(agent) * (action == "meta-data"), OCF_STOPPED * is_stopped)
+    return None
