@@ -124,7 +124,10 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
 
 def _properties(node: Node, unit: str) -> str:
     activity = "active\nSubState=running" if unit in node.daemons else "inactive\nSubState=dead"
+    # systemd generates a unit for an init script, and keeps it until its next reload.
+    source = "/etc/rc.d/init.d/shop" if unit == "shop" else ""
     return (
+        f"SourcePath={source}\n"
         f"Id={unit}.service\nLoadState={'loaded' if unit in UNITS | node.daemons else 'not-found'}\n"
         f"ActiveState={activity}\nUnitFileState={'enabled' if unit in node.enabled else 'disabled'}\n"
     )
