@@ -105,6 +105,8 @@ class Agent:
                 return {"units": []}
             case "probeResources":
                 return {"probes": {SERVICE: {"monitor": 7, "validation": 0, "isInstalled": True}}}
+            case "probeFencing":
+                return {"probes": {"power": {"monitor": 0, "isInstalled": True, "mismatches": []}}}
             case "readServices":
                 return {"services": [self._database()] if model.state.primary else []}
             case "askApplication":

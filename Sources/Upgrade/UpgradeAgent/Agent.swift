@@ -88,7 +88,9 @@ package final class Agent {
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))
         case .probeFencing(let running, let cib):
-            return .probes(try FenceProbes.run(cib: cib ?? CIBTools.query(), on: envelope.node, running: running))
+            let text = try cib ?? CIBTools.query()
+            let probes = try FenceProbes(cib: text, on: envelope.node, running: running, isJoining: cib != nil)
+            return .probes(probes.results())
         case .readMonitors: return .instances(try CIBTools.passedMonitors())
         case .readBridge: return .bridge(BridgeReport(try StatusClient.ask(NodePaths.bridgeSocket)))
         case .readCIB: return .text(try CIBTools.query())

@@ -2,7 +2,7 @@ import CmanTools
 import DaemonQueries
 
 /// A primitive with the parameters that Pacemaker will give it on one node.
-package struct ConfiguredResource: Equatable {
+package struct ConfiguredResource: Equatable, Sendable {
     package var id: String
     package var standard: String
     package var type: String

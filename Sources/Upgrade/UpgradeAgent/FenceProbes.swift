@@ -1,126 +1,155 @@
 import DaemonQueries
-import FoundationEssentials
-import LinuxRuntime
+import PacemakerPreflight
 import UpgradeDriver
 
-/// Validates each fence device with this node's agent, and asks it for the status of each plug.
+/// Whether this node can fence each of its running peers.
+///
+/// Its own plug is left out, because a node often cannot reach its own BMC. So are the plugs of nodes that are down,
+/// whose services may be waiting for this node.
 struct FenceProbes {
-    /// Runs an agent with these parameters on its standard input. Nil if it has given no answer.
-    typealias Run = (_ agent: String, _ input: [String: String]) -> (status: Int32, output: String)?
+    private typealias Verdicts = [String: [String: FenceDevice.Verdict]]
 
-    /// The exit status of `status` for a plug that is off.
-    private static let off: Int32 = 2
-    private static let notInstalled: ClosedRange<Int32> = 126...127
+    /// Pacemaker lets another node use a device that this one may not. One of them will be away for its upgrade.
+    private static let neededDelegates = 2
 
-    let run: Run
-    /// The nodes that are known to be on.
-    let running: [String]
+    private let node: String
+    private let targets: [FenceDevice.Target]
+    private let routes: FenceRoutes
+    /// Without the watchdog, for which the fencer runs no agent.
+    private let devices: [String: ConfiguredResource]
 
-    /// The passwords pass through a private file, and never through a command line.
-    static func run(cib text: String, on node: String, running: [String]) throws -> [String: ProbeResult] {
-        let directory = try NodeFiles.privateDirectory()
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        let path = "\(directory)/input"
-        let probes = FenceProbes(
-            run: { agent, input in
-                let lines = input.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)\n" }
-                guard (try? SmallFile.replace(path, with: Array(lines.joined().utf8))) != nil else { return nil }
-                return NodeSystem().run(["sh", "-c", "\"$0\" <\"$1\"", "/usr/sbin/\(agent)", path], true)
-            },
-            running: running
-        )
-        return probes.results(for: ConfiguredResource.all(in: try CIBElement(text), on: node))
+    /// With `isJoining`, `text` is a peer's CIB, and this node's cluster stack does not run yet.
+    init(cib text: String, on node: String, running: [String], isJoining: Bool) throws {
+        let cib = try CIBElement(text)
+        let entries = Dictionary(grouping: cib.descendants("node")) { $0["uname"] }
+        let members = cib.descendants("node_state").filter { $0["join"] == "member" }.map { $0["uname"] }
+        self.node = node
+        targets = Set(running).subtracting([node]).sorted().map {
+            .init(name: $0, id: entries[$0]?.first?["id"], isInRing: !isJoining && members.contains($0))
+        }
+        let nodes = zip(1..., Set(running + [node]).sorted()).map { id, name in
+            CIBElement(
+                name: "node",
+                attributes: ["id": "\(id)", "uname": name],
+                children: entries[name]?.first?.children ?? []
+            )
+        }
+        let completed = Self.configuration(of: cib, with: nodes, admitting: isJoining ? node : nil)
+        routes = FenceRoutes(try PacemakerCIB(text: completed.text, file: "live CIB"))
+        let resources = ConfiguredResource.all(in: cib, on: node).filter {
+            $0.standard == "stonith" && $0.type != "fence_watchdog"
+        }
+        devices = Dictionary(resources.map { ($0.id, $0) }) { first, _ in first }
     }
 
-    /// A device that has no `status` gets no `monitor` in its result, and each fault is a mismatch.
-    func results(for resources: [ConfiguredResource]) -> [String: ProbeResult] {
-        Dictionary(resources.filter { $0.standard == "stonith" }.map { ($0.id, result(for: $0)) }) { first, _ in first }
+    /// Until a node has moved from cman, the CIB lists it as a remote node, and bans every resource from it.
+    private static func configuration(of element: CIBElement, with nodes: [CIBElement], admitting joiner: String?)
+        -> CIBElement
+    {
+        var result = element
+        switch element.name {
+        case "cib", "configuration":
+            result.children = element.children.map { configuration(of: $0, with: nodes, admitting: joiner) }
+        case "status": result.children = []
+        case "nodes": result.children = nodes
+        case "constraints" where joiner != nil:
+            result.children.removeAll { $0["rsc-pattern"] == ".*" && $0["node"] == joiner }
+        default: break
+        }
+        return result
     }
 
-    private func result(for device: ConfiguredResource) -> ProbeResult {
+    /// By device, or by the peer that none covers.
+    func results(on host: FenceHost = FenceHost()) -> [String: ProbeResult] {
+        guard !targets.isEmpty, !routes.onlyVotes(node) else { return [:] }
+        if let option = routes.disablingOption {
+            return [option: Self.gap("fencing is disabled (\(option) is false)")]
+        }
+        let verdicts = askDevices(on: host)
+        var results: [String: ProbeResult] = [:]
+        for target in targets {
+            results.merge(judge(target.name, verdicts)) { earlier, later in
+                var merged = earlier.monitor == nil ? earlier : later
+                merged.mismatches = [earlier, later].compactMap(\.mismatches).first { !$0.isEmpty } ?? []
+                return merged
+            }
+        }
+        return results
+    }
+
+    /// Devices with one address take turns, because many accept only one login at a time.
+    private func askDevices(on host: FenceHost) -> Verdicts {
+        var questions: [String: [FenceDevice.Target]] = [:]
+        for target in targets {
+            for id in Set(routes.routes(to: target.name).routes.joined())
+            where routes.nodes(thatMayUse: id).contains(node) {
+                questions[id, default: []].append(target)
+            }
+        }
+        let queues = Dictionary(grouping: questions.keys.sorted().compactMap { devices[$0] }) {
+            $0["ip"] ?? $0["ipaddr"]
+        }
+        let jobs = queues.values.map { queue -> @Sendable () -> [(String, [String: FenceDevice.Verdict])] in
+            { [questions] in queue.map { ($0.id, FenceDevice.verdicts(of: $0, on: questions[$0.id] ?? [], host: host)) }
+            }
+        }
+        return Dictionary(uniqueKeysWithValues: Parallel.run(jobs).joined())
+    }
+
+    /// A device may fail if another route has reached the plug, as with a VM that runs on one of several hosts.
+    private func judge(_ target: String, _ verdicts: Verdicts) -> [String: ProbeResult] {
+        let (all, gap) = routes.routes(to: target)
+        if let gap { return [target: Self.gap("no fence device covers \(target): \(gap)")] }
+        let delegates = targets.filter { $0.isInRing && $0.name != target }.map(\.name)
+        func verdict(_ id: String) -> FenceDevice.Verdict? { verdicts[id]?[target] }
+        func refusal(_ id: String) -> String? {
+            if let verdict = verdict(id) { return verdict == .notCovered ? "\(id) does not list it" : nil }
+            let isDelegated = routes.nodes(thatMayUse: id).intersection(delegates).count >= Self.neededDelegates
+            return devices[id] == nil || isDelegated ? nil : "constraints keep \(id) off \(node)"
+        }
+        let usable = all.filter { $0.allSatisfy { refusal($0) == nil } }
+        guard !usable.isEmpty else {
+            let reasons = Set(all.joined().compactMap(refusal)).sorted().joined(separator: "; ")
+            return [
+                target: Self.failure("cannot fence \(target) (\(reasons.isEmpty ? "no device lists it" : reasons))")
+            ]
+        }
+        let isProven = usable.contains { route in
+            route.allSatisfy { verdict($0)?.fault == nil } && route.contains { verdict($0) == .reached }
+        }
+        var results: [String: ProbeResult] = [:]
+        for id in usable.joined() {
+            switch verdict(id) {
+            case .reached: results[id] = Self.pass(remark: nil)
+            case .fails(let text) where isProven:
+                results[id] = Self.pass(remark: "\(node) can fence \(target) only with another device: \(text).")
+            case .fails(let text), .wrongPlug(let text): results[id] = Self.failure(text)
+            case .unproven: results[id] = Self.pass(remark: "Not checked: the plugs of \(id), which gives no `status`.")
+            case nil where devices[id] == nil:
+                results[id] = Self.pass(remark: "Not checked: fencing by watchdog, which only a reset could prove.")
+            case nil, .notCovered: break
+            }
+        }
+        return results
+    }
+
+    private static func pass(remark: String?) -> ProbeResult {
+        var result = ProbeResult(monitor: remark == nil ? ProbeResult.success : nil, validation: nil)
+        result.reason = remark
+        result.mismatches = []
+        return result
+    }
+
+    private static func failure(_ text: String) -> ProbeResult {
         var result = ProbeResult(monitor: nil, validation: nil)
-        func failing(_ faults: [String]) -> ProbeResult {
-            result.mismatches = faults.map { .init(.system, $0) }
-            return result
-        }
-        let answer = run(device.type, ["action": "metadata"])
-        if let answer, Self.notInstalled.contains(answer.status) {
-            return failing(["/usr/sbin/\(device.type), the agent of \(device.id), is not installed"])
-        }
-        // A warning may precede it.
-        guard let answer, answer.status == 0, let metadata = try? CIBElement(String(answer.output.drop { $0 != "<" }))
-        else {
-            return failing(["not checked: \(device.id), because \(device.type) gives no metadata"])
-        }
-        let actions = Set(metadata.descendants("action").compactMap { $0["name"] })
-        let inputs = Self.inputs(
-            of: device,
-            parameters: Set(metadata.descendants("parameter").compactMap { $0["name"] })
-        )
-        func fault(_ action: String, _ input: [String: String], _ subject: String, accepting: Set<Int32> = [0])
-            -> String?
-        {
-            guard let answer = run(device.type, input.merging(["action": action]) { $1 }) else {
-                return "not checked: \(subject), because \(device.type) has not answered"
-            }
-            guard !accepting.contains(answer.status) else { return nil }
-            guard answer.status != Self.off || action != "status" else {
-                return "\(subject) is off, although that node runs"
-            }
-            return "\(subject) fails\(Self.reason(in: answer.output, hiding: input))"
-        }
-        let first = inputs.first?.input ?? device.parameters.filter { !$0.key.hasPrefix("pcmk_") }
-        if actions.contains("validate-all"), let fault = fault("validate-all", first, "the validation of \(device.id)")
-        {
-            return failing([fault])
-        }
-        guard actions.contains("status"), !inputs.isEmpty else {
-            let monitor = actions.contains("monitor") ? fault("monitor", first, "the monitor of \(device.id)") : nil
-            return failing([monitor].compactMap(\.self))
-        }
-        result.monitor = ProbeResult.success
-        // A device without `reboot` cuts off the storage, and a node can run while it is off there.
-        let switchesPower = actions.contains("reboot")
-        // A device that does not answer would take its whole timeout for each further plug.
-        for (node, input) in inputs {
-            let accepted: Set<Int32> = switchesPower && running.contains(node) ? [0] : [0, Self.off]
-            if let fault = fault("status", input, "the plug of \(node) on \(device.id)", accepting: accepted) {
-                return failing([fault])
-            }
-        }
-        return failing([])
+        result.mismatches = [.init(.system, text)]
+        return result
     }
 
-    /// What Pacemaker's fencer passes for each node that the device lists.
-    private static func inputs(of device: ConfiguredResource, parameters: Set<String>) -> [(
-        node: String, input: [String: String]
-    )] {
-        func entries(_ name: String) -> [Substring] { (device[name] ?? "").split { $0.isWhitespace || $0 == ";" } }
-        let mapped = entries("pcmk_host_map").map { $0.split(maxSplits: 1) { $0 == ":" || $0 == "=" } }.filter {
-            $0.count == 2
-        }
-        let listed = entries("pcmk_host_list").flatMap { $0.split(separator: ",") }.filter { node in
-            !mapped.contains { $0[0] == node }
-        }
-        let argument = device["pcmk_host_argument"] ?? ["plug", "port"].first(where: parameters.contains) ?? "none"
-        return (mapped + listed.map { [$0, $0] }).map { pair in
-            var input = device.parameters.filter { !$0.key.hasPrefix("pcmk_") }
-            input["nodename"] = input["nodename"] ?? String(pair[0])
-            if argument != "none", input[argument] == nil { input[argument] = String(pair[1]) }
-            return (String(pair[0]), input)
-        }
-    }
-
-    /// The last line that says more than where to find the usage.
-    private static func reason(in output: String, hiding input: [String: String]) -> String {
-        let lines = output.split(whereSeparator: \.isNewline).filter {
-            !$0.contains("for usage") && !$0.contains("validate-all failed")
-        }
-        guard var line = lines.last.map(String.init) else { return "" }
-        for (key, value) in input
-        where !value.isEmpty && ["passw", "community", "_kg"].contains(where: { key.contains($0) }) {
-            line = line.replacing(value, with: "...")
-        }
-        return " (\(Secrets.masked(String(line.prefix(200)))))"
+    /// A failure that `plan` reports too.
+    private static func gap(_ text: String) -> ProbeResult {
+        var result = failure(text)
+        result.validation = ProbeResult.notConfigured
+        return result
     }
 }

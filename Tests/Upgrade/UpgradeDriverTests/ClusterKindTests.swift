@@ -266,6 +266,7 @@ import UpgradeModel
         broken.mismatches = [.init(.system, "the plug of n2 on pdu fails")]
         var mute = broken
         mute.mismatches = []
+        mute.reason = "Not checked: the plugs of kdump."
         cluster.interceptor = { _, request in
             if case .query(.probeFencing) = request { .probes(["pdu": broken, "kdump": mute]) } else { nil }
         }

@@ -50,7 +50,7 @@ struct Fencing {
     let upgrade: PacemakerUpgrade
     /// For each node of the upgrade.
     private(set) var methods: [Method] = []
-    private var devices: [Device] = []
+    private(set) var devices: [Device] = []
     private var cib: PacemakerCIB { upgrade.cib }
 
     /// The version that renamed `stonith-enabled` and `stonith-watchdog-timeout`. Earlier ones ignore the new names.
@@ -267,7 +267,7 @@ struct Fencing {
     }
 
     /// All of `devices` must succeed, and one of them must cut the node off.
-    private func attempt(_ devices: [Device], on index: Int) -> Attempt {
+    func attempt(_ devices: [Device], on index: Int) -> Attempt {
         guard devices.contains(where: { !$0.isPassive }) else {
             let names = devices.isEmpty ? "an empty fencing level" : Phrase.shortList(devices.map(\.resource.label))
             return Attempt(devices: devices, ability: .no(reason: "\(names) cannot power off or cut off a node"))

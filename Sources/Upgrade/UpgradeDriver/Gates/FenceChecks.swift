@@ -14,18 +14,23 @@ struct FencingProofs {
     fileprivate static let lifetime = 600.0
 
     fileprivate var byNode: [String: Proof] = [:]
-    /// The devices that cannot be asked for the status of a plug.
-    fileprivate var unchecked: Set<String> = []
+    /// What could not be checked, or has failed without harm.
+    fileprivate var remarks: Set<String> = []
 
     mutating func forget(_ node: String) { byNode[node] = nil }
 
-    var notes: [String] { unchecked.sorted().map { "Not checked: the plugs of \($0), which gives no `status`." } }
+    var notes: [String] { remarks.sorted() }
 }
 
 /// Whether the nodes can use the fence devices. Nothing is switched.
 extension GateEvaluation {
     /// For how many seconds a device may fail. Many refuse a login while Pacemaker monitors them.
     private static let fenceTimeout = 15.0
+
+    /// Whether `plan` has been told to go without fencing. Its findings, unlike those of a gate, have no node.
+    private var isGapAccepted: Bool {
+        options.accepted.all.contains { $0.check == .fencing && $0.finding?.contains("@") != true }
+    }
 
     /// Asks the node that returns, the nodes that stay when one leaves, or at the end all of them.
     func fenceFaults() -> [Obstacle] {
@@ -36,9 +41,11 @@ extension GateEvaluation {
             }
             return node == subject
         }
+        // A guest node is fenced by the stop of its resource.
+        let targets = snapshot.plan.pacemakerNodes + snapshot.plan.nodes.filter { $0.kind == .remote }
         let faults = fenceFaults(
             on: fencers.map(\.name),
-            against: snapshot.plan.order.filter(snapshot.survey.hasAnswer)
+            against: targets.map(\.name).filter(snapshot.survey.hasAnswer)
         )
         return faults.map { $0.isMissingAnswer ? $0 : snapshot.blamingUpdate($0) }
     }
@@ -55,7 +62,8 @@ extension GateEvaluation {
             let answers = site.ask(.probeFencing(running: running, cib: cib), on: [node], for: \.asProbes)
             let faults = answers.obstacles { results in
                 results.sorted { $0.key < $1.key }.flatMap { device, result -> [Obstacle] in
-                    if result.monitor == nil, result.mismatches == [] { fencingProofs.unchecked.insert(device) }
+                    if let remark = result.reason { fencingProofs.remarks.insert(remark) }
+                    if result.validation == ProbeResult.notConfigured, isGapAccepted { return [] }
                     return (result.mismatches?.map(\.text) ?? ["not checked: \(device)"]).map {
                         Obstacle(.resource, "\($0): correct that").lasting(Self.fenceTimeout).offering(
                             .fencing,

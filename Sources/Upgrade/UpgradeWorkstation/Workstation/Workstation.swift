@@ -1,19 +1,13 @@
 import CmanTools
-import Dispatch
 import EngineKit
 import Glibc
 import LinuxRuntime
 import Reporting
-import Synchronization
 import UpgradeAgent
 import UpgradeDriver
 
 /// The real surroundings of the driver: nodes over ssh, hooks, and the plan's directory.
 package final class Workstation: UpgradeSite {
-    private final class Results<Value: Sendable>: Sendable {
-        let byIndex = Mutex<[Int: Value]>([:])
-    }
-
     /// The seconds between two surveys during a hook.
     private static let watchInterval = 5.0
     /// A node is reported as silent once it has missed three keepalives.
@@ -111,7 +105,7 @@ package final class Workstation: UpgradeSite {
                 return { .init(.failure(failure), log: []) }
             }
         }
-        let results = Self.inParallel(jobs) { reportProgress(of: names) }
+        let results = Parallel.run(jobs) { reportProgress(of: names) }
         reportProgress(of: names)
         var responses = Dictionary(uniqueKeysWithValues: zip(names, results))
         if case .change(let change) = request {
@@ -230,30 +224,11 @@ package final class Workstation: UpgradeSite {
         -> [HookResult]
     {
         let runner = hookRunner
-        return Self.inParallel(
+        return Parallel.run(
             nodes.map { node in
                 { runner.ask(hook, about: node, standby: standby, timeout: .seconds(Int64(timeout))) }
             }
         )
-    }
-
-    /// Returns the results in the order of `jobs`. A job that gets no thread runs on this one, as does `meanwhile`.
-    private static func inParallel<Value: Sendable>(_ jobs: [@Sendable () -> Value], meanwhile: () -> Void = {})
-        -> [Value]
-    {
-        let results = Results<Value>()
-        let group = DispatchGroup()
-        for (index, job) in jobs.enumerated() {
-            group.enter()
-            let work: @Sendable () -> Void = {
-                let value = job()
-                results.byIndex.withLock { $0[index] = value }
-                group.leave()
-            }
-            do { try BackgroundThread.start(work) } catch { work() }
-        }
-        while group.wait(timeout: .now() + .milliseconds(250)) == .timedOut { meanwhile() }
-        return results.byIndex.withLock { values in jobs.indices.compactMap { values[$0] } }
     }
 
     package func load<Record: PlanRecord>() -> Record { directory.load() }
