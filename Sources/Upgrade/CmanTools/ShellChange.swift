@@ -13,6 +13,8 @@ package enum ShellChange: Codable, Sendable {
     case join(CmanGeneration)
     case enableAtBoot([InitScript])
     case expectVotes(Int)
+    /// Withdraws fenced's pending reboot of a node that is off. That of RHEL 4 cannot be told.
+    case acknowledgeFencing(node: String, id: UInt32, CmanGeneration)
     case write(ClusterConfRevision, path: String)
     case activate(Activation)
     case addAddress(InterfaceAddress)
@@ -52,6 +54,14 @@ package enum ShellChange: Codable, Sendable {
         case .join(let generation): Self.joining(generation)
         case .enableAtBoot(let scripts): scripts.map { .settingBoot(of: $0.rawValue, to: true) }
         case .expectVotes(let votes): [ShellCommand("cman_tool expected -e \(votes)")]
+        case .acknowledgeFencing(let node, let id, let generation):
+            [
+                ShellCommand(
+                    python: EmbeddedFiles.acknowledge_fencing_py,
+                    [generation.rawValue, "\(id)", node],
+                    text: "tell fenced that \(node) is off"
+                )
+            ]
         case .addAddress(let address): Self.adding(address)
         case .removeAddress(let address): [Self.removing(address)]
         case .release(let directories): [ShellCommand(Shell.line(["rm", "-rf"] + directories))]

@@ -109,6 +109,7 @@ final class OldSide {
         case .write(let revision, NodePaths.clusterConf): node.file = revision
         case .write(let revision, _): if cluster.bridges.isEmpty { bridgeVersion = revision.version }
         case .activate(let activation): return activate(activation, on: node)
+        case .acknowledgeFencing(let name, _, _): cluster.expect(!cluster[name].isOn, else: "fenced spared \(name)")
         case .claim, .addAddress, .removeAddress, .release, .storage, .stopQuorumDisk, .startQuorumDisk: break
         }
         return true

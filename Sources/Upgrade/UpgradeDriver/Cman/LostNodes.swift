@@ -8,7 +8,7 @@ extension CmanMethod {
         "Boot a fenced node without cman and rgmanager, and repeat the command, which updates its cluster.conf."
 
     func proceed(without lost: String) throws -> DriverOutcome? {
-        if !state.journal.fencedNodes.contains(lost) { try giveUp(lost) }
+        let hold = state.journal.fencedNodes.contains(lost) ? nil : try giveUp(lost)
         if let visit = progress.visit, state.oldServices.contains(where: state.isOrphaned) {
             // The services now need the visited node on the side that it can still return to.
             if visit.purpose == .rollback { driver.options.cancelsRollback = true }
@@ -21,11 +21,13 @@ extension CmanMethod {
         let mayVisitedRunCman = progress.visit.map { $0.purpose != .upgrade || !$0.hasDone(.stop) } == true
         if plan.method == .cutover, !progress.upgraded.contains(lost), !mayVisitedRunCman, !state.oldNodes.isEmpty {
             try driver.run([state.loweringQuorum])
+            return hold
         }
         return nil
     }
 
-    private func giveUp(_ lost: String) throws {
+    /// Returns a hold if the return of the quorum may switch the node on.
+    private func giveUp(_ lost: String) throws -> DriverOutcome? {
         let isUpgraded = progress.upgraded.contains(lost)
         guard let node = plan[lost], isUpgraded || !progress.changedSystems.contains(lost) else {
             throw DriverOutcome(.unusable, "--fence and --confirm-fenced need a node of the old or the new side.")
@@ -37,13 +39,30 @@ extension CmanMethod {
             throw DriverOutcome(.failed, "\(lost) still answers, or is still a member.", node: lost, remedy: remedy)
         }
         if options.fences { try fence(node, in: sides) }
+        let members = sides.survey.cman.compactMapValues(\.membership)
+        let warning = isUpgraded ? nil : tellFenced(on: members.keys.sorted(), about: node)
         var entry = JournalEntry(time: site.now, step: .confirmFencing, state: .done, node: lost)
         let rule =
             isUpgraded
             ? "must not start Pacemaker once a rollback has begun."
             : "its old system must not start cman. \(Self.returnOfFencedNode)"
-        entry.warnings = ["\(lost) was fenced, and \(rule)"]
+        entry.warnings = ["\(lost) was fenced, and \(rule)"] + [warning].compactMap(\.self)
         try driver.record(entry, "is confirmed as fenced")
+        // A fenced with quorum has made its attempt. That is not known if it still had the node as a member.
+        guard let warning, sides.isMember(node) || members.values.contains(where: { !$0.isQuorate }) else { return nil }
+        let remedy =
+            "If \(lost) boots, let it rejoin. Otherwise keep it from booting. Then run `ringbridge upgrade apply`."
+        return .held(.alone, "The old side has quorum again. \(warning)", node: lost, remedy: remedy)
+    }
+
+    /// fenced reboots a lost node as soon as it has quorum and reaches the device. Returns a warning if it still may.
+    private func tellFenced(on members: [String], about node: UpgradePlan.Node) -> String? {
+        guard !members.isEmpty else { return nil }
+        let warning = "cman's fenced may switch \(node.name) on, unless it has fenced that node already"
+        // It spares only a node that has rejoined (fence/fenced/recover.c:307@ccs4).
+        guard cman.generation != .kernel else { return "\(warning): that of RHEL 4 takes no confirmation." }
+        let change = ShellChange.acknowledgeFencing(node: node.name, id: node.id, cman.generation)
+        return site.make(.shell(change), on: members).first.map { "\(warning). \($0.sentence)." }
     }
 
     /// Takes a fenced node in again if it answers. An old one gets the cluster.conf that it has missed.
