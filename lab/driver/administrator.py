@@ -149,7 +149,8 @@ class Administrator:
                     self._release_former_primary(self._site.named(result["node"]))
                 verb = "rollback" if ending is Ending.FAILURE and verb == "apply" else verb
                 # The laboratory knows that its own fault has cost the node, and not the update.
-                extra = ["--accept", "lost-node"] * any(node.times_fenced for node in self._site.servers.values())
+                fenced = [node.host.name for node in self._site.servers.values() if node.times_fenced]
+                extra = [f"--accept=lost-node:{name}" for name in fenced]
             else:
                 break
         self.faults.pending = []

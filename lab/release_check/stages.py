@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from lab.bridged import cases as bridged
 from lab.bridged import comparison
 from lab.driver import cases as driver
+from lab.machines.cman.deaths import Death
 from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS
 from lab.machines.plan import FIXED_SCENARIOS, SEEDED_SCENARIO
 from lab.migration import cases as migration
@@ -106,6 +107,9 @@ def _guests() -> Iterator[Stage]:
     yield Stage("mounts-control", f"{cman} --control plain-gfs2")
     yield Stage("mounts", f"{PREPARE}{cman} {mounts}")
     yield Stage("rhel6-mounts", f"{PREPARE}{rhel6} {mounts}", needs="RINGBRIDGE_RHEL6")
+    for death in Death:
+        command = f"{PREPARE}{rhel6} --no-ports --death {death} own-agent"
+        yield Stage(f"rhel6-death-{death}", command, needs="RINGBRIDGE_RHEL6")
     for name, feature in FEATURES.items():
         # A run needs a service.
         command = f"{rhel6} {name}" + ("" if feature.services else " own-agent")

@@ -5,7 +5,8 @@ import unittest
 from dataclasses import replace
 
 from lab.patching.harm.cases import CASES, DRAWN, draw
-from lab.patching.harm.judge import Facts, check, check_switchovers, switchover_pauses
+from lab.patching.harm.judge import Facts, check, check_switchovers, check_web, switchover_pauses
+from lab.patching.strikes.standby import check_last_words
 
 
 def report(**item):
@@ -27,6 +28,23 @@ RETREAT = Facts(
 class HarmJudgeTests(unittest.TestCase):
     def findings(self, case, **changes):
         return " ".join(check(replace(CASES[f"harm-{case}"], is_measured=True), replace(RETREAT, **changes)))
+
+    def test_a_node_that_cannot_fence_must_be_in_standby(self) -> None:
+        self.assertIn("standby", self.findings("fence-device"))
+        self.assertNotIn("standby", self.findings("fence-device", standby=(2,)))
+
+    def test_a_web_server_must_return_in_time_and_first(self) -> None:
+        database = [(0.0, 1), (5, 2), (30, 2), (35, 1)]
+        self.assertEqual(list(check_web(10, [10, 22], [(9, 1), (24, 1)], database)), [])
+        self.assertIn("failed for 24 s", str(list(check_web(10, [0, 22], [(24, 1)], database))))
+        self.assertIn("failed for inf", str(list(check_web(10, [10], [(9, 1)], database))))
+        self.assertIn("database", str(list(check_web(10, [25, 31], [(32, 1)], database))))
+        self.assertTrue(list(check_web(None, [10], [(11, 1)], database)))
+
+    def test_the_last_words_after_a_fence(self) -> None:
+        self.assertEqual(list(check_last_words({"summary": "node2 was fenced at 10:00:00"}, "finish run")), [])
+        stale = {"seen": [{"text": "corosync does not run on this node: start it"}]}
+        self.assertEqual(len(list(check_last_words(stale, "apply run --accept lost-node"))), 3)
 
     def test_a_retreat_passes(self):
         self.assertEqual(self.findings("monitor"), "")

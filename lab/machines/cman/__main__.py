@@ -13,7 +13,8 @@ from lab.harness import BUILD, Laboratory, LaboratoryError
 from lab.machines import images
 from lab.machines.cman import control, judge, mounts
 from lab.machines.cman.course import Choices, Course
-from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS
+from lab.machines.cman.deaths import Death, DeathCourse
+from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS, NODES
 from lab.machines.cman.site import Site
 from lab.machines.cman.storage_course import StorageCourse, expectation
 from lab.machines.errors import SetupError, StepError
@@ -29,6 +30,7 @@ def _options() -> argparse.Namespace:
     course.add_argument("--mounts", action="store_true", help="try to mount after each storage step; only roll back")
     course.add_argument("--control", action="store_true", help="mount on both sides; succeed if the judge fails that")
     course.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
+    course.add_argument("--death", type=Death, choices=list(Death), help="lose an old node, and follow the advice")
     parser.add_argument("--reset", action="store_true", help="reset the old node before the rollback")
     parser.add_argument("--no-ports", action="store_true", help="spare the guests the driver's probes of the ports")
     parser.add_argument("--pause", action="store_true", help="after a failed command, wait and then repeat it")
@@ -39,6 +41,8 @@ def _options() -> argparse.Namespace:
         parser.error("choose only one feature with DRBD")
     if options.control and options.features != ["plain-gfs2"]:
         parser.error("--control takes only plain-gfs2")
+    if options.death and options.features != ["own-agent"]:
+        parser.error("--death takes only own-agent")
     if options.mounts and not set(options.features) <= set(GFS2_LAYOUTS):
         parser.error(f"--mounts takes only {', '.join(GFS2_LAYOUTS)}")
     if not (options.daemons or options.mounts or options.control):
@@ -48,7 +52,8 @@ def _options() -> argparse.Namespace:
 
 async def _play(site: Site, program: Callable[[], Program], options: argparse.Namespace) -> None:
     choices = Choices(options.kill, options.reset, not options.no_ports, options.pause)
-    course = None if options.control else (StorageCourse if options.mounts else Course)(site, program, choices)
+    kind = StorageCourse if options.mounts else DeathCourse if options.death else Course
+    course = None if options.control else kind(site, program, choices)
     tasks = []
     try:
         await site.start()
@@ -57,8 +62,11 @@ async def _play(site: Site, program: Callable[[], Program], options: argparse.Na
         survivor = site.nodes[0]
         await site.owners([service.name for service in site.services])
         await mounts.try_on(site, survivor, judge.Moment.START)
-        await (course.roll_back() if course else control.mount_twice(site))
-        if course and options.kill is None and not options.mounts:
+        if isinstance(course, DeathCourse):
+            survivor = await course.lose_old_node(options.death)
+        else:
+            await (course.roll_back() if course else control.mount_twice(site))
+        if course and options.kill is None and kind is Course:
             await course.upgrade()
             survivor = await course.fail_over()
         for client in clients:
@@ -87,7 +95,8 @@ def _run(options: argparse.Namespace) -> int:
 
     try:
         with Laboratory(directory / "switch") as laboratory:
-            site = Site(features, systems, directory, recorder, laboratory.switch)
+            size = options.death.nodes if options.death else len(NODES)
+            site = Site(features, systems, directory, recorder, laboratory.switch, size)
             asyncio.run(_play(site, program, options))
     finally:
         shutil.rmtree(directory / "share/program", ignore_errors=True)

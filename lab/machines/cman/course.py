@@ -84,13 +84,18 @@ class Course:
         checks.append("""clustat -x | grep 'local="1".* rgmanager="1"'""")
         await site.on_all(lambda node: node.retry(";".join(checks)))
 
-    async def _hand_over(self, plan: str) -> None:
+    async def _plan(self, plan: str) -> None:
         site = self._site
-        options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", "--order=node2,node1"]
+        order = ",".join(reversed(site.names))
+        options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", f"--order={order}"]
         options += self._program.options
         if not self._choices.probes_ports:
             options.append("--accept=ports")
         await self._drive("plan", *options, f"--output={plan}", outcome=None)
+
+    async def _hand_over(self, plan: str) -> None:
+        site = self._site
+        await self._plan(plan)
         for hold in (Moment.FIRST_HOLD, Moment.SECOND_HOLD):
             await self._drive("apply", plan, outcome="held")
             await self._at_hold(hold)

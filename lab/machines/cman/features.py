@@ -233,23 +233,25 @@ GFS2_LAYOUTS = ("plain-gfs2", "gfs2", "gfs2-on-drbd")
 """The features of the storage course. They fit into one cluster."""
 
 
-def cluster_conf(features: Sequence[Feature]) -> str:
+def cluster_conf(features: Sequence[Feature], members: Sequence[str]) -> str:
     """The timeouts are the defaults, unless there is a quorum disk. Each node's outlet is a file."""
     quorum = '<cman transport="udpu" two_node="1" expected_votes="1"/>'
+    if len(members) > len(NODES):
+        quorum = '<cman transport="udpu"/>'
     if QUORUMD in features:
         heuristic = f'<heuristic program="ping -c1 -w3 {address(WORKSTATION_NUMBER, 0)}" interval="4" tko="3"/>'
         quorum = '<cman transport="udpu" expected_votes="3"/><totem token="42000"/>'
         quorum += f'<quorumd device="{QUORUM_DISK}" votes="1" interval="2" tko="10">{heuristic}</quorumd>'
     lines = [f'<cluster name="{CLUSTER_NAME}" config_version="1">', quorum, "<clusternodes>"]
-    for number, node in enumerate(NODES, 1):
+    for number, node in enumerate(members, 1):
         fence = f'<fence><method name="power"><device name="{node}-outlet"/></method></fence>'
         lines.append(f'<clusternode name="{node}" nodeid="{number}">{fence}</clusternode>')
     lines.append("</clusternodes><fencedevices>")
-    for node in NODES:
+    for node in members:
         outlet = f'status_file="/lab/{node}.outlet" power_wait="2"'
         lines.append(f'<fencedevice name="{node}-outlet" agent="fence_dummy" {outlet}/>')
     lines.append("</fencedevices><rm><failoverdomains>")
-    for name, nodes in (("both", NODES), *((node, (node,)) for node in NODES)):
+    for name, nodes in (("both", members), *((node, (node,)) for node in members)):
         lines.append(f'<failoverdomain name="{name}" restricted="1" ordered="1" nofailback="1">')
         lines += [f'<failoverdomainnode name="{node}" priority="{rank}"/>' for rank, node in enumerate(nodes, 1)]
         lines.append("</failoverdomain>")

@@ -1,4 +1,4 @@
-"""Two guests with their old and new systems, outlets and clients. Nothing here involves Ringbridge."""
+"""The guests with their old and new systems, outlets and clients. Nothing here involves Ringbridge."""
 
 import asyncio
 import shutil
@@ -43,9 +43,11 @@ class Site(Guests):
         directory: Path,
         recorder: Recorder,
         switch: Sequence[str],
+        size: int = len(NODES),
     ) -> None:
         self._is_dual_primary = any(feature.is_dual_primary for feature in features)
-        super().__init__(Plan(nodes=len(NODES), upgrade="none"), directory, recorder, switch)
+        super().__init__(Plan(nodes=size, upgrade="none"), directory, recorder, switch)
+        self.names = [node.name for node in self.nodes]
         self.features = features
         self.services = [service for feature in features for service in feature.services]
         self.gfs2 = {name: device for feature in features for name, device in feature.gfs2.items()}
@@ -61,7 +63,7 @@ class Site(Guests):
         return [own, self._data_disk(node), quorum, self._disk("plain.disk", _PLAIN_DISK_SIZE)]
 
     def node(self, name: str) -> Machine:
-        return self.nodes[NODES.index(name)]
+        return self.nodes[self.names.index(name)]
 
     async def start(self) -> None:
         """Installs and starts the old cluster."""
@@ -103,7 +105,7 @@ class Site(Guests):
         off: set[str] = set()
         while True:
             await asyncio.sleep(_OUTLET_PERIOD)
-            for name in set(NODES) - off:
+            for name in set(self.names) - off:
                 if (self.share / f"{name}.outlet").read_text() == "off":
                     off.add(name)
                     self.recorder.event(name, Kind.FENCED)
@@ -157,7 +159,7 @@ class Site(Guests):
             (self.share / f"{node.name}.outlet").write_text("on")
             unit = _NETWORK_UNIT.format(configuration.address(node.number, 0))
             (self.share / f"{node.name}.service").write_text(unit)
-        (self.share / "cluster.conf").write_text(cluster_conf(self.features))
+        (self.share / "cluster.conf").write_text(cluster_conf(self.features, self.names))
         (self.share / "r0.res").write_text(configuration.drbd_resource(self.plan, self._is_dual_primary))
 
     async def _install(self, node: Machine, image: Image) -> None:

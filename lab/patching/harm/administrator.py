@@ -9,11 +9,12 @@ from datetime import datetime
 from pathlib import Path
 
 from lab.cluster.database import TIMEOUT, require
+from lab.cluster.shape import CLIENT
 from lab.driver import switchover
 from lab.driver.command import Command, Line
 from lab.driver.site import Site
 from lab.harness import LaboratoryError
-from lab.patching.harm.cases import Accident, Harm
+from lab.patching.harm.cases import GUEST, WEB_ADDRESS, Accident, Harm
 
 HOOK = """#!/bin/sh -e
 echo "${1#node}" >> /root/updated
@@ -42,6 +43,8 @@ class Administrator:
         self.result: Line = {}
         self.excused = math.inf
         self.peer_lost_at: float | None = None
+        self.standby: list[int] = []
+        """The nodes that the first `apply` has left in standby."""
         self._harm = harm
         self._site = site
         self._directory = directory
@@ -64,6 +67,10 @@ class Administrator:
             if xml:
                 require(host.run("cibadmin", "--create", "--scope", scope, "--xml-text", xml), f"add {scope}")
                 self._site.await_promotion_scores()
+        if update.victim == "web":
+            client = self._site.hosts[CLIENT]
+            client.write("/root/web-client", (GUEST / "web-client").read_text())
+            client.start_program("web-client", f"/usr/bin/python3 /root/web-client {WEB_ADDRESS}")
 
     def patch(self) -> list[int]:
         """Returns the nodes that got the update."""
@@ -71,12 +78,15 @@ class Administrator:
             if self._harm.manual_rounds:
                 switchover.by_hand(self._site)
             self._apply(f"patch{number}")
+        if self._harm.update.ends_in_standby:
+            status = self._site.servers[1].crm_mon()
+            self.standby = [int(node) for node in re.findall(r'<node name="node(\d+)"[^>]* standby="true"', status)]
         if self._harm.accident is Accident.DEAD_DRIVER:
             self._outlast_ban()
         elif self._harm.accident:
             self._start_survivor(self._harm.accident)
         self.statuses += [status for _, status in self.run_as_root()]
-        if line := self.advice("finish"):
+        if line := self.advice(None if self._harm.update.ends_in_standby else "finish"):
             self.statuses.append(self.call(line)[0])
         time.sleep(LAST_WRITES)
         return self.updated
@@ -110,10 +120,10 @@ class Administrator:
         status, self.result = self.call(f"apply {plan} --timeout {30 if loses_peer else 120}")
         self.statuses.append(status)
 
-    def advice(self, word: str) -> str | None:
-        """The first of the driver's own commands in the latest result that has this word."""
+    def advice(self, word: str | None = None) -> str | None:
+        """The first of the driver's own commands in the latest result, or the first that has this word."""
         lines: list[str] = re.findall("`ringbridge upgrade ([^`]*)`", self.result.get("remedy", ""))
-        return next((line for line in lines if word in line.split()), None)
+        return next((line for line in lines if word in (None, *line.split())), None)
 
     def _start_survivor(self, option: str) -> None:
         """With a database, the first command only says which writes are missing. A failing update needs a third."""

@@ -13,6 +13,9 @@ TWO = Layout(nodes=2, token=10_000, pacemaker=True, knet=True, names=True, coeff
 POSTGRESQL = replace(TWO, postgresql=True)
 AGENTS = "/usr/lib/ocf/resource.d"
 WRITER = f"{AGENTS}/lab/writer"
+FENCE_AGENT = "/usr/sbin/fence_lab"
+WEB_ADDRESS = TWO.address(95)
+GUEST = Path(__file__).parents[1] / "guest"
 PAF = f"{AGENTS}/heartbeat/pgsqlms"
 
 
@@ -48,6 +51,8 @@ class Update:
     rings: int = 1
     cause: str = ""
     """A regular expression that the driver's last message must match."""
+    ends_in_standby: bool = False
+    """The updated node must be in standby when `apply` ends."""
 
 
 def _insert(agent: str, after: str, line: str) -> str:
@@ -79,7 +84,21 @@ cat > /etc/init.d/shop << 'END'
 systemctl show --all -- shop.service | grep -qx ActiveState=active || exit 3
 END
 chmod +x /etc/init.d/shop"""
-_PODMAN = shlex.quote((Path(__file__).parents[1] / "guest/podman").read_text())
+_WEB = f"""<group id="web"><primitive id="web-address" class="ocf" provider="heartbeat" type="IPaddr2">
+<instance_attributes id="w"><nvpair id="w-ip" name="ip" value="{WEB_ADDRESS}"/><nvpair id="w-nic" name="nic" value="eth0"/>
+<nvpair id="w-mask" name="cidr_netmask" value="24"/></instance_attributes></primitive>
+<primitive id="nginx" class="lsb" type="web"/></group>"""
+_WEB_SETUP = f"""printf %s {shlex.quote((GUEST / "nginx").read_text())} > /usr/sbin/nginx
+cat > /etc/init.d/web << 'END'
+#!/bin/sh
+case $1 in
+    start) setsid /usr/sbin/nginx {WEB_ADDRESS} > /dev/null 2>&1 & echo $! > /run/nginx.pid ;;
+    stop) kill "$(cat /run/nginx.pid)"; rm -f /run/nginx.pid ;;
+    status) [ -e /run/nginx.pid ] || exit 3 ;;
+esac
+END
+chmod +x /usr/sbin/nginx /etc/init.d/web"""
+_PODMAN = shlex.quote((GUEST / "podman").read_text())
 _PG_CTL = shlex.join([*AS_POSTGRES, f"{PROGRAMS}/pg_ctl", "--pgdata", DATA])
 
 UPDATES = {
@@ -134,6 +153,24 @@ UPDATES["enabled-unit"] = Update(
     setup=_SHOP_SETUP,
     resource=_SHOP,
     cause=r"unit shop|shop\.service",
+)
+UPDATES["fence-agent"] = Update(
+    _insert(FENCE_AGENT, "^action=", "python3 -S -c 'import pycurl' || exit"),
+    Shows.BEFORE_SERVICE,
+    "pgsqld",
+    cause="No module named .*pycurl",
+    ends_in_standby=True,
+)
+# It fails only after the node has passed its checks, and has got a service.
+UPDATES["fence-device"] = Update(
+    _insert(FENCE_AGENT, "^done", "[ $action = metadata ] || [ ! -e /run/writer.pid ] || exit 1"),
+    Shows.IN_SERVICE,
+    "pgsqld",
+    cause="fence-node",
+    ends_in_standby=True,
+)
+UPDATES["web-backend"] = Update(
+    "touch /etc/no-backend", Shows.IN_SERVICE, "web", _WEB_SETUP, _WEB, cause=r"\b502\b", ends_in_standby=True
 )
 UPDATES["voter"] = Update(
     "true",
@@ -191,7 +228,11 @@ def draw(seed: int) -> Harm:
     return replace(harm, prefers_first=prefers_first, is_measured=True)
 
 
-CASES = {f"harm-{name}": _harm(name) for name in (*DRAWN, "listen-addresses", "enabled-unit")} | {
+CASES = {
+    f"harm-{name}": _harm(name) for name in (*DRAWN, "listen-addresses", "enabled-unit", "fence-agent", "fence-device")
+} | {
+    "harm-nothing-postgresql": Harm("nothing", POSTGRESQL),
+    "harm-web-backend": Harm("web-backend", POSTGRESQL),
     # The new primary acknowledges writes, which the old one must get before it takes over again.
     "harm-after-switchover": Harm("monitor", POSTGRESQL),
     "harm-after-return": Harm("promotion", POSTGRESQL, prefers_first=True),

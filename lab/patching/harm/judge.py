@@ -23,6 +23,8 @@ ANNOUNCEMENT_LIMIT = 12.0
 PAUSE_RATIO = 1.2
 """How many times as long as a manual switchover the driver's may pause the client, by their medians."""
 WRITE_PERIOD = 0.25
+RETURN_TIME = 10.0
+"""The seconds that a web server may take beyond the printed limit: for the driver's next look, and for its move."""
 NEEDS = {"writer": ("writer",), "pgsqld": ("pgsqld", "pgsql-address"), "pgsql": ("pgsql", "pgsql-address")}
 """The resources that each client depends on."""
 
@@ -50,6 +52,7 @@ class Facts:
     """In seconds. None unless there was a failure in the CIB and a retreat."""
     announcement_delay: float | None = None
     """In seconds. None unless the serving node was lost."""
+    standby: tuple[int, ...] = ()
 
 
 class Episode(NamedTuple):
@@ -78,6 +81,8 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
         yield f"the advised commands exited with {facts.statuses[1:]}"
     if not re.search(harm.update.cause, str([facts.result.get(key) for key in ("summary", "seen", "remedy")])):
         yield "the cause is not named"
+    if harm.update.ends_in_standby and list(facts.standby) != facts.updated:
+        yield f"the nodes in standby are {facts.standby}"
     if lost := [time for time in facts.lost if time < facts.excused]:
         yield f"{len(lost)} acknowledged writes are lost"
     if shows is Shows.IN_SERVICE and harm.is_measured:
@@ -101,6 +106,19 @@ def check(harm: Harm, facts: Facts) -> Iterator[str]:
                 yield f"{WRONG_REPORT}: {resource} {episode}"
             if shows is Shows.BEFORE_SERVICE and episode.paused > NOTICED:
                 yield f"{resource} was interrupted without need"
+
+
+def check_web(limit: float | None, errors: list[float], answers: list[Write], database: list[Write]) -> Iterator[str]:
+    """`limit` is what `plan` has printed. `errors` are the times of the answers with 502, and `answers` the others."""
+    if limit is None or not errors:
+        yield "`plan` has printed no limit, or the client has seen no error"
+        return
+    back = min((time for time, _ in answers if time > errors[-1]), default=math.inf)
+    if back - errors[0] > limit + RETURN_TIME:
+        yield f"the web server failed for {back - errors[0]:.0f} s, with a limit of {limit:g} s"
+    home = database[0][1]
+    if any(old != new == home and left < back for (left, old), (_, new) in itertools.pairwise(database)):
+        yield "the database was switched back before the web server"
 
 
 def switchover_pauses(writes: list[Write]) -> list[float]:

@@ -19,6 +19,7 @@ from lab.patching.harm.cases import Accident, Harm
 
 FAILURE = re.compile(r"^(\w+ +\d+ [\d:]+)(\.\d+) .*cib_perform_op.*_last_failure_0", re.MULTILINE)
 """How the CIB manager logs that it has recorded a failed action."""
+WEB_LIMIT = re.compile(r"HTTP 200\), and must again within (\d+) s")
 
 
 def conduct(harm: Harm, installation: Installation, directory: Path, keeps_everything: bool) -> Result:
@@ -56,6 +57,7 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         end=end,
         retreat_delay=_retreat_delay(directory, administrator.lines, start),
         announcement_delay=_announcement_delay(administrator.lines, administrator.peer_lost_at),
+        standby=tuple(administrator.standby),
     )
     findings = list(judge.check(harm, facts))
     if harm.accident is Accident.PEER_TO_FENCE and not evidence.events("fence"):
@@ -67,6 +69,13 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         figures.append(f"the retreat began {facts.retreat_delay:.1f} s after the failure")
     if facts.announcement_delay is not None:
         figures.append(f"the outage was announced after {facts.announcement_delay:.1f} s")
+    if harm.update.victim == "web":
+        lines = [line.split() for log in directory.rglob("web-client.log") for line in log.read_text().splitlines()]
+        errors = [float(when) for when, _, status, _ in lines if status != "200"]
+        answers = [(float(when), int(host.removeprefix("node"))) for when, _, status, host in lines if status == "200"]
+        limit = WEB_LIMIT.search(str(administrator.lines))
+        findings += judge.check_web(float(limit[1]) if limit else None, errors, answers, clients["pgsqld"])
+        figures += [f"web: paused {until - since:.1f} s" for since, until in judge.pauses(answers)]
     if harm.manual_rounds:
         seconds = judge.switchover_pauses(clients["pgsqld"])
         findings += judge.check_switchovers(harm.manual_rounds, seconds)

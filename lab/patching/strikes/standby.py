@@ -3,6 +3,7 @@
 The database goes on taking writes until its node is fenced, while the DC still lists that node as online.
 """
 
+import re
 import shutil
 import signal
 import threading
@@ -46,6 +47,8 @@ class Crash:
     delay: float
     is_unnoticed: bool = False
     """No monitor of the primary sees the replica's absence, and the replica is slow to connect again."""
+    boots_at_once: bool = False
+    """The fenced node is back before `apply` ends. The administrator then runs the first advised command."""
 
     def __str__(self) -> str:
         return (
@@ -64,6 +67,7 @@ _CRASHES = (
     *(Crash(2, "online:done", delay, is_unnoticed=True) for delay in (0, 3)),
 )
 CASES = {f"standby-crash-{number}": crash for number, crash in enumerate(_CRASHES, 1)}
+CASES["crash-and-return"] = Crash(1, "standby:done", 1.5, boots_at_once=True)
 
 
 def check(cost: Cost, has_rows: bool, was_fenced: bool) -> Iterator[str]:
@@ -76,6 +80,17 @@ def check(cost: Cost, has_rows: bool, was_fenced: bool) -> Iterator[str]:
         yield "a stale copy was promoted"
 
 
+def check_last_words(result: Line, advised: str | None) -> Iterator[str]:
+    """`result` is that of an `apply` during which the updated node was fenced, and has returned."""
+    words = str([result.get("summary"), result.get("seen")])
+    if not re.search(r"was fenced at \d\d:\d\d:\d\d", words):
+        yield "the fence is not named"
+    if "start it" in words:
+        yield "the advice is out of date"
+    if not advised or "--accept" in advised:
+        yield "the way back is not advised first"
+
+
 def conduct(crash: Crash, installation: Installation, directory: Path, keeps_everything: bool) -> Result:
     """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
     result = repeat_while_spoiled(lambda: _attempt(crash, installation, directory), directory)
@@ -85,12 +100,15 @@ def conduct(crash: Crash, installation: Installation, directory: Path, keeps_eve
 
 
 def _attempt(crash: Crash, installation: Installation, directory: Path) -> Result:
-    with cluster(Plan(LAYOUT), installation, directory) as (site, _):
-        administrator = Administrator(Harm("nothing", LAYOUT), site, directory)
+    # With a long token timeout, the driver sees the crash before Pacemaker does.
+    layout = POSTGRESQL if crash.boots_at_once else LAYOUT
+    with cluster(Plan(layout), installation, directory) as (site, _):
+        administrator = Administrator(Harm("nothing", layout), site, directory)
         administrator.prepare()
         if crash.is_unnoticed:
             require(site.servers[1].host.run("sh", "-ec", RARE_MONITOR, timeout=TIMEOUT), "change the monitor")
-        site.boot_time = faults.BOOT_TIME
+        if not crash.boots_at_once:
+            site.boot_time = faults.BOOT_TIME
         victim = next(node for node in site.servers.values() if node.number != crash.replica)
         timer = threading.Timer(crash.delay, victim.signal, ("corosync", signal.SIGKILL))
 
@@ -105,8 +123,17 @@ def _attempt(crash: Crash, installation: Installation, directory: Path) -> Resul
         administrator.plan(PLAN)
         status, result = administrator.call(f"apply {PLAN} --timeout {GATE_TIMEOUT}", react)
         was_fenced = wait_until(lambda: victim.times_fenced > 0, GATE_TIMEOUT)
-        await_return(site, victim.number)
-        clean_up(site)
+        findings: list[str] = []
+        if crash.boots_at_once:
+            administrator.result = result
+            findings += check_last_words(result, advised := administrator.advice())
+            if advised:
+                administrator.call(advised)
+            if administrator.updated != [victim.number]:
+                findings.append("the update reached the last good node")
+        else:
+            await_return(site, victim.number)
+            clean_up(site)
         time.sleep(LAST_WRITES)
         end = time.time()
         site.record_rows()
@@ -114,6 +141,6 @@ def _attempt(crash: Crash, installation: Installation, directory: Path) -> Resul
     if spoiled := evidence.events("spoiled"):
         return Result(Outcome.SPOILED, [spoiled[0]["text"]])
     cost = faults.cost(directory, start, end)
-    findings = list(check(cost, evidence.events("rows")[-1]["ids"] is not None, was_fenced))
+    findings += check(cost, evidence.events("rows")[-1]["ids"] is not None, was_fenced)
     figures = [str(crash), f"{cost} of {len(evidence.writes)}", f"exit {status}: {result.get('summary')}"]
     return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)
