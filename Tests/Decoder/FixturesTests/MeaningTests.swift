@@ -23,6 +23,15 @@ import Testing
         #expect(failure("invariants", of: result)?.contains("node 1 is still a member, but said LEAVING") == true)
     }
 
+    @Test(arguments: [
+        ("always-quorate", "says QUORATE, but knows of only 1 of 3"),
+        ("never-quorate", "does not say QUORATE, but has kept 2 of 3"),
+    ])
+    func theQuorumFlagFollowsTheVotes(_ capture: String, _ complaint: String) throws {
+        let result = try verify("corosync-3/3.1.7-udpu-form", with: capture)
+        #expect(failure("invariants", of: result)?.contains(complaint) == true)
+    }
+
     @Test func aRingNeedNotBreakUnderRandomLoss() throws {
         #expect(try verify("corosync-3/3.1.7-knet-loss", with: "loss-unchanged").failures == [])
     }

@@ -24,6 +24,7 @@ struct InvariantCheck {
     /// By node id, for Totem and for kernel cman.
     private var ringFarewells: [UInt32: Farewell] = [:]
     private var cmanFarewells: [UInt32: Farewell] = [:]
+    private var quorum = QuorumInvariant()
     private var checked = 0
     private var violations = 0
     private var first: String?
@@ -39,6 +40,7 @@ struct InvariantCheck {
 
     mutating func record(_ packet: Dissection) {
         guard packet.dialect != nil, packet.problems.isEmpty, packet.earlierRecording == nil else { return }
+        quorum.follow(packet)
         if let cman = packet.facts.cman {
             check(cman, packet)
         } else if packet.message.isEqual(to: "token") {
@@ -128,14 +130,17 @@ struct InvariantCheck {
     }
 
     private mutating func check(_ message: PacketPayloads.Message, _ packet: Dissection) {
+        if message.kind == .voteQuorumReconfigure { quorum.noteReconfiguration(in: packet) }
         guard message.kind == .voteQuorumNodeInfo, message.generation >= .corosync2 else { return }
         var info: VoteQuorumNodeInfo?
         packet.payloads.withBytes(of: message) {
             info = try? VoteQuorumNodeInfo(reading: $0, byteOrder: message.byteOrder)
         }
-        guard let info, info.nodeid == message.sender, VoteQuorumFlags(rawValue: info.flags).contains(.leaving),
-            ringFarewells[message.sender] == nil
-        else { return }
+        guard let info, info.nodeid == message.sender else { return }
+        if let complaint = quorum.contradiction(in: info, of: packet) { require(false, packet, complaint) }
+        guard VoteQuorumFlags(rawValue: info.flags).contains(.leaving), ringFarewells[message.sender] == nil else {
+            return
+        }
         ringFarewells[message.sender] = Farewell(frame: packet.frame, time: packet.time, word: "LEAVING")
     }
 
