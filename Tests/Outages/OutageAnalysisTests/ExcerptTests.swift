@@ -57,6 +57,32 @@ import Testing
         #expect(quotes.count == 10 && quotes[0].hasPrefix("sudo") && quotes[1].contains("Timed Out"), "\(quotes)")
     }
 
+    @Test func theDLMsFenceRequestIsQuotedBeforeOtherProgramsErrors() throws {
+        let noise = "abcdefghijklmnopqrstuvwxyz".map { "10 elm sshd[7]: error: Failed password for \($0)" }
+        let request = "90 elm dlm_controld[8]: 512 fence request 2 pid 99 nodedown time 1 fence_all dlm_stonith"
+        #expect(try ChainTests.analysis(noise + [request]).report().quotes.last?.text.hasPrefix("dlm_controld") == true)
+    }
+
+    @Test func aWrappedErrorIsQuotedWithItsReason() throws {
+        let lines = [
+            "599 elm mount[8]: error: mounting /srv has stopped, because\nits journal is in use", Self.timeout,
+        ]
+        #expect(try ChainTests.analysis(lines).report().quotes.map(\.text).contains("its journal is in use"))
+    }
+
+    @Test func aQuotedLineIsNotListedAgain() throws {
+        #expect(text(try excerpt("start-only")).ranges(of: "SCHED_RR").count == 1)
+        #expect(text(try excerpt("early-corosync-2")).ranges(of: "A processor failed").count == 2)
+    }
+
+    @Test func aStartIsNoJoin() throws {
+        #expect(try excerpt("start-only").numberedFindings.map(\.summary) == ["n1 started"])
+    }
+
+    @Test func earlyCorosync2FormsARingWithoutNamingWhoLeft() throws {
+        #expect(states(try excerpt("early-corosync-2")).contains("n1: running"))
+    }
+
     @Test func quotedLinesChangeNoFinding() throws {
         let forged = ["599 elm logger[2]: corosync[9]: [TOTEM ] FAILED TO RECEIVE", "599 elm app[3]: PANIC: it failed"]
         let reports = try [forged, []].map { try ChainTests.analysis($0 + [Self.timeout]).report() }

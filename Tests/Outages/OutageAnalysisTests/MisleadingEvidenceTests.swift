@@ -202,6 +202,41 @@ import WireFormat
         #expect(try alarms("pacemaker-crash-then-reset", from: .logs).map(\.cause) == ["pacemaker-died"])
     }
 
+    @Test func aQuickDropDoesNotHideACrashOfPacemaker() throws {
+        let alarms = try OutcomeTests.alarms([
+            "0 elm corosync[1]: [QUORUM] Members[3]: 1 2 3",
+            "59 fir pacemakerd[2]: warning: pacemaker-based[51] terminated with signal 9 (Killed)",
+            "59 elm pacemaker-based[3]: notice: Node fir state is now lost | nodeid=2 previous=member",
+            "60 elm pengine[4]: warning: Cluster node fir will be fenced: peer process is no longer available",
+            "60 elm pacemaker-controld[5]: notice: Requesting fencing (reboot) of node fir",
+            "61 elm corosync[1]: [TOTEM ] A processor failed, forming new configuration.",
+            "62 elm corosync[1]: [TOTEM ] A new membership (1.d) was formed. Members left: 2",
+            "62 elm corosync[1]: [TOTEM ] Failed to receive the leave message. failed: 2",
+            "62 elm corosync[1]: [QUORUM] Members[2]: 1 3",
+            "62 elm pacemaker-controld[5]: notice: Peer fir was terminated (reboot) by elm on behalf of crmd.5: OK",
+        ])
+        #expect(alarms.map(\.cause) == ["pacemaker-died"])
+    }
+
+    @Test(arguments: [false, true]) func aFenceOfAJoiningNodeCountsOnlyIfItIsRequested(isRequested: Bool) throws {
+        let lines = [
+            "0 elm corosync[1]: [MAIN  ] Corosync Cluster Engine 3.1.9 starting up",
+            "0 elm corosync[1]: [TOTEM ] A new membership (1.5) was formed. Members joined: 1",
+            "0 elm corosync[1]: [QUORUM] Members[1]: 1",
+            "6 elm corosync[1]: [TOTEM ] A new membership (1.9) was formed. Members joined: 2",
+            "6 elm corosync[1]: [QUORUM] Members[2]: 1 2",
+            "6 elm crmd[5]: notice: Node fir state is now member | nodeid=2 previous=unknown",
+            "6 elm pengine[4]: warning: Cluster node fir will be fenced: peer has not been seen by the cluster",
+            "7 elm crmd[5]: notice: " + (isRequested ? "Requesting fencing (reboot) of node fir" : "Quorum acquired"),
+        ]
+        #expect(try OutcomeTests.alarms(lines).map(\.cause) == (isRequested ? ["startup-fencing"] : []))
+    }
+
+    /// With a token timeout of 30 s, node 2 stops before its first ping of the capture.
+    @Test func aShortMessageIsNoPingWithAnotherHash() throws {
+        #expect(try alarms("stop-before-a-ping", from: .packets).map(\.summary) == [])
+    }
+
     @Test func aLossThatIsLoggedLateIsNoBlockedPair() throws {
         #expect(try alarms("hang-long-token", from: .both).first?.nodes == [2])
     }

@@ -8,6 +8,7 @@ extension LogEvent.Level {
     private static let alarms = [
         "fail", "fatal", "panic", "denied", "timed out", "segfault", "segv", "killed", "no such", "not found", "abort",
         "corrupt", "out of memory", "no space", "split-brain", "split brain", "exception", "not permitted",
+        "fence request",
     ].map { Array($0.utf8) }
     private static let worries = [
         "warn", "timeout ", " lost", " down", "not ", "n't ", " no ", "reject", "fencing", "fenced", " hang", " hung",

@@ -206,7 +206,7 @@ struct LogFileReader {
         let facts = KeptLine(
             number: number,
             level: reading.level,
-            origin: reading.isOfCluster ? .cluster : line.program.origin,
+            origin: reading.isOfCluster ? .cluster : line.origin,
             lacksTime: isForeignTime,
             isEvent: !reading.kinds.isEmpty
         )

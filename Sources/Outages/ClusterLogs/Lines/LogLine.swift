@@ -118,6 +118,11 @@ struct LogLine {
     /// Whether the daemon wrote it that logs the operations on its node's resources.
     var isOfResourceManager: Bool { program.isOfCluster && Self.managerTags.contains(where: text.starts) }
 
+    /// No rule reads the lines of these daemons, but they belong to the cluster.
+    private static let storageTags: [StaticString] = ["dlm_controld", "gfs_controld", "clvmd", "cmirrord", "lvmlockd"]
+
+    var origin: QuotedLine.Origin { Self.storageTags.contains(where: text.starts) ? .cluster : program.origin }
+
     /// Agents write `TAG[PID]: TIME message` into the daemons' files, as all of Heartbeat did.
     private mutating func readTag(beforeTimeIn line: Cursor, prefix: Int) -> Bool {
         var start = line

@@ -77,6 +77,7 @@ struct FenceHistory {
                 $0.time <= fence.last
             }
         }
+        fences = fences.filter { !wasDiscarded($0, evidence) }
         if analysis.log.events.isEmpty {
             let known = Set(fences.map(\.target))
             fences += PresumedFences(analysis: analysis, evidence: evidence, roster: roster, timeouts: timeouts).all
@@ -158,7 +159,9 @@ struct FenceHistory {
         case .lost:
             lost.insert(target)
             guard lostToPacemaker.remove(target) != nil, let index = current[target] else { return }
-            let isLater = sighting.time - fences[index].begin > Episode.slack
+            // The clocks need no allowance if a line says that only Pacemaker had gone.
+            let slack = hasLostOnlyPacemaker(fences[index]) ? 0 : Episode.slack
+            let isLater = sighting.time - fences[index].begin > slack
             if isLater, fences[index].decision?.reason != .nodeLost { fences[index].wasMember = true }
         case .joined(let members):
             // Fenced nodes that meet only each other are not back, unless they are the majority.
@@ -181,6 +184,28 @@ struct FenceHistory {
             fences[index].last = sighting.time
             Self.note(step, sighting, in: &fences[index])
         }
+    }
+
+    private func hasLostOnlyPacemaker(_ fence: Fence) -> Bool {
+        let lines = eventsOfHost[fence.target]?.from(fence.begin - Self.skew, by: \.time) ?? []
+        return fence.decision?.reason == .pacemakerLost
+            || lines.prefix { $0.time <= fence.begin }.contains {
+                if case .pacemaker(.daemonDied) = $0.kind { true } else { false }
+            }
+    }
+
+    /// A scheduler that runs while two nodes are meeting can decide on a fence, which its controller then discards.
+    private func wasDiscarded(_ fence: Fence, _ evidence: Evidence) -> Bool {
+        guard fence.isPending, fence.request == nil, fence.client == nil, let (event, reason) = fence.decision,
+            [.unseen, .pacemakerLost, .nodeLost, .other].contains(reason),
+            analysis.log.hosts.contains(where: { $0.name == event.host && $0.hasManagerLines && $0.last > fence.last })
+        else { return false }
+        let pair: Set = [fence.target, roster[event]]
+        let views = evidence.views.from(fence.begin - Self.skew, by: \.moment.time).prefix {
+            $0.moment.time <= fence.begin + Self.skew
+        }
+        guard let view = views.last, fence.last - fence.begin <= Self.skew else { return false }
+        return pair.isSubset(of: view.members) && !pair.isDisjoint(with: view.joined)
     }
 
     /// The fence that a report belongs to, which may be a new one.

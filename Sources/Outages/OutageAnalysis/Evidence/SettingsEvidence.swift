@@ -6,6 +6,8 @@ import WireFormat
 
 /// Packet evidence of configurations that differ.
 struct SettingsEvidence {
+    private typealias Sender = (address: IPAddress, profile: TrafficWatch.Profile)
+
     let analysis: CaptureAnalysis
     let roster: Roster
     let wording: Wording
@@ -84,6 +86,19 @@ struct SettingsEvidence {
         return digests.contains(length - 48) ? true : digests.contains(length - 26) ? false : nil
     }
 
+    /// knet sends data only over links whose pings are answered. So hosts that exchange data for as long as both run
+    /// can read each other, even if a short message was taken for a ping.
+    private func sharesToken(_ one: Sender, _ other: Sender) -> Bool {
+        let profiles = [one.profile, other.profile]
+        guard profiles.allSatisfy({ $0.transport == .knet && $0.protection == .unreadable }) else { return false }
+        let start = max(one.profile.packets.first.time, other.profile.packets.first.time)
+        let end = min(one.profile.packets.last.time, other.profile.packets.last.time)
+        return [(one.address, other.address), (other.address, one.address)].allSatisfy {
+            analysis.traffic.lastData(of: TrafficWatch.Route(source: $0, destination: $1))
+                > max(start, end - Threshold.lastAnswer)
+        }
+    }
+
     private func addProfiles(to evidence: inout Evidence) {
         let links = analysis.usableLinks(roster)
         var answered: [IPAddress: Int64] = [:]
@@ -117,7 +132,7 @@ struct SettingsEvidence {
                 !roster.recorders.isEmpty && !passers.contains { roster.recorders.contains(roster[$0]) }
                 && !analysis.usesMulticast
             let unheard = isLeftOut ? roster.members.subtracting(senders.map { roster[$0.address] }).count : 0
-            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (
+            func weight(_ sender: Sender) -> (
                 Int, Int, Int, Int64, Int, Int
             ) {
                 let isListed = analysis.cluster?.nodes.contains { $0.addresses.contains(sender.address) } ?? true
@@ -150,6 +165,9 @@ struct SettingsEvidence {
             for (address, profile) in network {
                 guard let (settings, text) = difference(profile, usual.profile), profile.packets.count >= 4,
                     profile.packets.duration >= Threshold.lastingProfile, lastUsual > profile.packets.first.time,
+                    !sample.contains(where: {
+                        difference($0.profile, usual.profile) == nil && sharesToken((address, profile), $0)
+                    }),
                     // Nodes can differ and still work together: behind relays, or while the key is being changed.
                     answered[address] ?? 0 < profile.packets.last.time - Threshold.lastAnswer
                         || answered[address] ?? 0 < profile.packets.first.time,

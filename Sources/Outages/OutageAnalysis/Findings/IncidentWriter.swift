@@ -126,6 +126,8 @@ struct IncidentWriter {
         case .plannedLeave:
             "\(name) \(episode.isStopStated ? "was \(stop) cleanly" : "left the ring, and may have been \(stop)")"
                 + (episode.led(to: .quorumLost) ? ", which left too few votes for quorum" : "")
+        // In a log, the evidence is the first line of corosync.
+        case .nodeJoined where episode.observations.allSatisfy(\.frames.isEmpty): "\(name) started"
         case .nodeJoined: "\(name) joined"
         case .duplicateNodeID: sharedID
         default: episode.lead.text

@@ -17,6 +17,8 @@ struct NodeFates {
         var quorumLoss: Sighting?
         /// Unless it has formed a ring since.
         var tokenLoss: Sighting?
+        /// Whether it has listed its members since, which is all that early versions log of a new ring.
+        var hasRingAfterLoss = false
         /// When its interface last lost its carrier, or hung.
         var networkFailure: Int64?
         var isShuttingDown = false
@@ -87,7 +89,7 @@ struct NodeFates {
             guard let sighting, fates[host]?.state == .running, fates[host]?.isMissing == false else { return }
             fates[host] = Fate(.unknown, text, sighting, isMissing: true)
         }
-        for (host, node) in nodes where node.ring != nil {
+        for (host, node) in nodes where node.ring != nil && !node.hasRingAfterLoss {
             doubt(host, "lost the token, and formed no ring since", node.tokenLoss)
         }
         // Fencing goes ahead even if the node has rejoined.
@@ -228,7 +230,9 @@ struct NodeFates {
                 node.report = fate(.running, "acts as a member")
             }
         case .interfaceDown, .trouble(.networkCardHang): node.networkFailure = event.time
-        case .tokenLost: node.tokenLoss = sighting
+        case .tokenLost:
+            node.tokenLoss = sighting
+            node.hasRingAfterLoss = false
         case .quorum(false): node.quorumLoss = node.quorumLoss ?? sighting
         case .quorum(true):
             node.hasHadQuorum = true
@@ -262,7 +266,9 @@ struct NodeFates {
         }
         switch event.kind {
         case .tokenLost: lastTokenLoss = event.time
-        case .members(let members): nodes[writer]?.ring = (Set(members.map(Host.node)), sighting)
+        case .members(let members):
+            nodes[writer]?.ring = (Set(members.map(Host.node)), sighting)
+            nodes[writer]?.hasRingAfterLoss = true
         case .membership(_, _, let joined, let left):
             let hasWaited = lastTokenLoss.map { event.time - $0 <= outline.timeouts.detection } ?? false
             let hasTimedOut = hasWaited || isRecent(nodes[writer]?.tokenLoss?.time)

@@ -57,7 +57,7 @@ extension AnalysisReport {
 
     /// The lists that follow the findings.
     var endLists: [(title: String, lines: [String])] {
-        [("Versions", Array(end.versions.suffix(Self.serviceLimit))), ("Distinct errors and warnings", end.errors)]
+        [("Versions", Array(end.versions.suffix(Self.serviceLimit))), (Self.errorsTitle, end.errors)]
             .filter { !$0.1.isEmpty }
     }
 }

@@ -3,6 +3,7 @@ import ClusterLogs
 /// Chooses the lines that a report quotes. They come from any program, and no finding depends on them.
 struct QuoteChoice {
     private static let limit = 10
+    private static let longestContinuation = 2
     /// The cluster's own errors could fill every place, so this many are kept for other programs.
     private static let reserve = 4
     /// How far before a finding its first cause is looked for.
@@ -57,7 +58,16 @@ struct QuoteChoice {
         let sorted = lines.indices.sorted { order($0) < order($1) }
         let reserved = sorted.filter { lines[$0].mayBeFirstCause }.prefix(Self.reserve)
         let rest = sorted.filter { !reserved.contains($0) }.prefix(Self.limit - reserved.count)
-        return (reserved + rest).sorted().map { lines[$0].line }
+        let chosen = (reserved + rest).sorted().map { lines[$0] }
+        var seen: Set<Citation> = []
+        return chosen.flatMap { [$0.line] + ($0.gravity > .info ? continuation(of: $0.line) : []) }
+            .filter { seen.insert(.line(file: $0.file, number: $0.line)).inserted }
+    }
+
+    /// The lines without a time right below a complaint, which hold its reason if it was wrapped.
+    private func continuation(of line: QuotedLine) -> [QuotedLine] {
+        let below = text.lines(in: [line.time...line.time]).filter { $0.file == line.file && $0.line > line.line }
+        return zip(1...Self.longestContinuation, below).prefix { $1.lacksTime && $1.line == line.line + $0 }.map(\.1)
     }
 
     private struct Ranked {
@@ -76,7 +86,7 @@ struct QuoteChoice {
             if gravity == .info, isRoutine || line.lacksTime { return nil }
             if gravity > .info { weight += gravity == .error ? Weight.error : Weight.warning }
             if !isRoutine { weight += line.earlier == 0 ? Weight.new : Weight.rare }
-            if line.isEvent { weight += Weight.event }
+            if line.isEvent || line.origin == .cluster && gravity == .error { weight += Weight.cluster }
         }
     }
 
@@ -86,7 +96,7 @@ struct QuoteChoice {
         static let warning = 2
         static let new = 3
         static let rare = 1
-        static let event = 1
+        static let cluster = 1
         static let before = 1
         static let immediate = 2
     }

@@ -22,10 +22,19 @@ extension AnalysisReport {
             append(finding, number: index + 1, hasQuotes: index == quoted && !quotes.isEmpty, to: &text)
         }
         if findings.count <= leading { endTable?.append(to: &text) }
-        for (title, lines) in endLists { Self.append(list: lines, titled: title, to: &text) }
+        let shown = Set(quotes.map(\.source))
+        for (title, lines) in endLists {
+            let new = lines.filter { line in title != Self.errorsTitle || !shown.contains { line.hasSuffix("(\($0))") }
+            }
+            Self.append(list: new, titled: title, to: &text)
+        }
         let all = Array(timeline.indices)
-        let listed = listsAllLines ? all : aroundIncidents(all, limit: Self.lineLimit)
-        appendLines(listed.map { timeline[$0] }, isAll: listsAllLines, to: &text)
+        let listed = (listsAllLines ? all : aroundIncidents(all, limit: Self.lineLimit)).map { timeline[$0] }
+        // The quotes already hold most of a short excerpt.
+        let others = listed.filter { !shown.contains($0.source) }
+        let omitsQuoted = !listsAllLines && 2 * others.count <= listed.count
+        let title = omitsQuoted ? "Other log lines" : "Log lines"
+        appendLines(omitsQuoted ? others : listed, titled: title, isAll: listsAllLines, to: &text)
         for table in tables { table?.append(to: &text) }
         Self.append(list: remarks, titled: Self.remarksTitle, to: &text)
     }
@@ -74,6 +83,7 @@ extension AnalysisReport {
             : "lines of that time, quoted without interpretation"
     }
 
+    static let errorsTitle = "Distinct errors and warnings"
     static let remarksTitle = "Remarks on reading the logs"
 
     var remarks: [String] {
@@ -91,10 +101,10 @@ extension AnalysisReport {
         return chosen.sorted()
     }
 
-    private func appendLines(_ lines: [Line], isAll: Bool, to text: inout TextBuffer) {
+    private func appendLines(_ lines: [Line], titled title: String, isAll: Bool, to text: inout TextBuffer) {
         guard !lines.isEmpty else { return isAll ? text.append("\nNo log line passes the filter.\n") : () }
         let zone = localStart == nil ? "UTC" : "local time"
-        text.append("\nLog lines of all nodes, in \(hasTimes ? zone : "their order")\n")
+        text.append("\n\(title) of all nodes, in \(hasTimes ? zone : "their order")\n")
         let width = lines.map(\.node.count).max() ?? 0
         for line in lines {
             let node = line.node + String(repeating: " ", count: width - line.node.count)
