@@ -76,6 +76,7 @@ def _seeds() -> Iterator[Stage]:
     yield Stage("campaign", "make campaign SEEDS=16818..16819 OPTIONS='--again --shrink 0'")
     episodes = 'make test-bridged SEEDS=82001..82006 OPTIONS="--episode faulty --keep --output $OUTPUT"'
     yield Stage("crossing", episodes + ' && python3 -m lab.bridged.captures "$OUTPUT"/faulty-*/')
+    yield Stage("degraded", PREPARE + "python3 -m lab.degraded --seeds 1..40")
     outages = ("lab.outages --seeds 1..10 --output", "lab.outages.judge", "lab.outages.judge.cuts")
     yield Stage("outages", PREPARE + " && ".join(f'python3 -m {program} "$OUTPUT"' for program in outages))
     yield Stage(

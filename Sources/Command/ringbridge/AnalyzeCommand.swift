@@ -7,7 +7,6 @@ import Configuration
 import Crossing
 import Dissection
 import EngineKit
-import Glibc
 import LinuxRuntime
 import OutageAnalysis
 import Reporting
@@ -113,12 +112,12 @@ struct AnalyzeCommand: ParsableCommand {
         let cluster =
             try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) }
             ?? bridge.map { Self.cluster(of: $0.corosyncConf) } ?? Self.commonCluster(in: log)
-        let offsets = input.paths.count > 1 ? ClockAlignment.offsets(of: input.paths) : []
+        let offsets = input.clockOffsets()
         let hasOnlyLogs = input.paths.isEmpty && input.interfaces.isEmpty
         if log.isUndated, !hasOnlyLogs {
             throw ValidationError("the logs have no times, so they cannot be merged with a capture; analyse them alone")
         }
-        var opened = hasOnlyLogs ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
+        var opened = hasOnlyLogs ? nil : try input.open(offsets: offsets)
         defer { opened?.finish() }
         var analysis = CaptureAnalysis(
             inputs: opened?.source.inputs ?? [],
@@ -154,9 +153,10 @@ struct AnalyzeCommand: ParsableCommand {
             )
         }
         try timeline.check(against: analysis)
-        if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis)
+        if input.interfaces.isEmpty, input.paths.allSatisfy(ClockAlignment.canBeReadTwice),
+            var chapters = ChapterPackets(analysis)
         {
-            let reopened = try input.open(offsets: offsets.map { $0 ?? 0 })
+            let reopened = try input.open(offsets: offsets)
             _ = Self.dissect(reopened.source, keys: keys) { chapters.process($0, frame: $1) }
             analysis.chapterPackets = chapters
         }
@@ -187,11 +187,6 @@ struct AnalyzeCommand: ParsableCommand {
             return error
         }
         return nil
-    }
-
-    private static func isRegularFile(_ path: String) -> Bool {
-        var status = stat()
-        return path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }
 
     private func write(_ analysis: CaptureAnalysis) throws {

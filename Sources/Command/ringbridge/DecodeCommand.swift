@@ -63,10 +63,15 @@ struct DecodeCommand: ParsableCommand {
         if listsInterfaces { return try listInterfaces() }
         let bridge = try configuration.map { try BridgeSettings(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
-        var input = try input.open()
+        let offsets = output.crossingOptions == nil ? [] : input.clockOffsets()
+        var input = try input.open(offsets: offsets)
         defer { input.finish() }
         let crossing = output.crossingOptions.map {
-            CrossingOutput(options: $0, bridge: bridge.map(BridgeDescription.init) ?? BridgeDescription())
+            CrossingOutput(
+                options: $0,
+                bridge: bridge.map(BridgeDescription.init) ?? BridgeDescription(),
+                clockOffsets: offsets
+            )
         }
         var run = try DecodeRun(
             output: output,

@@ -2,6 +2,7 @@ import ArgumentParser
 import Captures
 import Glibc
 import LinuxRuntime
+import OutageAnalysis
 
 /// The options that select the source of packets.
 struct PacketInput: ParsableArguments {
@@ -91,9 +92,12 @@ struct PacketInput: ParsableArguments {
         if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number of 0 or more") }
     }
 
+    /// What aligns the clocks of several files. This reads the beginning of each.
+    func clockOffsets() -> [Int64?] { paths.count > 1 ? ClockAlignment.offsets(of: paths) : [] }
+
     /// Opens the files or interfaces. Several files are merged; `offsets` are added to the times of each, in
     /// nanoseconds.
-    func open(offsets: [Int64] = []) throws(CaptureError) -> OpenedInput {
+    func open(offsets: [Int64?] = []) throws(CaptureError) -> OpenedInput {
         if !interfaces.isEmpty {
             // The packets are untrusted, so once the capture is open, drop all of root's privileges except file access.
             defer { Privileges.files.keep() }
@@ -121,10 +125,8 @@ struct PacketInput: ParsableArguments {
             do throws(CaptureError) {
                 let reader = try PacketReader(path: path)
                 readers.append(reader)
-                sources.append(
-                    index < offsets.count && offsets[index] != 0
-                        ? AlignedPackets(reader, offset: offsets[index]) : reader
-                )
+                let offset = index < offsets.count ? offsets[index] ?? 0 : 0
+                sources.append(offset != 0 ? AlignedPackets(reader, offset: offset) : reader)
             } catch {
                 sources.append(UnreadablePackets(path: path, error))
             }

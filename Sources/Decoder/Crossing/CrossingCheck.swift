@@ -14,6 +14,8 @@ package final class CrossingCheck {
     package var onPassage: (Passage) -> Void = { _ in }
     /// Called with each new member, which goes on changing as the capture proceeds.
     package var onMember: (Member) -> Void = { _ in }
+    /// Called when another process of the bridge has taken over a legacy proxy, which stays a member.
+    package var onResumption: (Mark) -> Void = { _ in }
     package private(set) var summary = CrossingSummary()
 
     private let shared = Circumstances()
@@ -22,6 +24,7 @@ package final class CrossingCheck {
     private var changes: ChangePairing
     private var senders = PerSide<[UInt32: MessagePairing]>([:])
     private var lastSweep: Mark?
+    private var clocks: InputClocks
     private var unreadablePackets = 0
     private var truncatedPackets = 0
     private var malformedPackets = 0
@@ -33,7 +36,9 @@ package final class CrossingCheck {
     /// At the start of a capture, an idle ring can take this many seconds to show.
     private static let briefSpell = RingReader.silence + sweepPeriod
 
-    package init(_ description: BridgeDescription = BridgeDescription()) {
+    /// `clockOffsets` are those that were added to the inputs' times, and nil for an input that could not be aligned.
+    package init(_ description: BridgeDescription = BridgeDescription(), clockOffsets: [Int64?] = []) {
+        clocks = InputClocks(offsets: clockOffsets)
         let digest = PayloadDigest()
         legacy = LegacyReader(roster: shared.roster, digest: digest, cluster: description.clusterNumber)
         ring = RingReader(roster: shared.roster, digest: digest, description: description)
@@ -45,6 +50,9 @@ package final class CrossingCheck {
 
     /// Whether the capture was made elsewhere than on the bridge's host, and so shows who was really silent.
     package var isIndependentOfBridge: Bool { legacy.hasPacketsBetweenNatives }
+
+    /// Whether packets of different files may be out of order, so that nothing can be held against anybody.
+    package var hasUnknownClocks: Bool { clocks.mayDiffer }
 
     /// Whether the capture has readable packets of a side.
     package func has(_ side: Side) -> Bool { shared.roster.conditions[side].firstPacket != nil }
@@ -78,6 +86,7 @@ package final class CrossingCheck {
             return
         }
         let now = Mark(packet)
+        clocks.note(packet.input, at: now, hasBothSides: has(.legacy) && has(.ring))
         if dialect.generation == nil { legacy.process(packet) } else { ring.process(packet) }
         if let sender, sender.side == .ring, sender.role == .native { hasReadableNative = true }
         if !shared.roster.observations.isEmpty { applyObservations(at: now) }
@@ -124,12 +133,17 @@ package final class CrossingCheck {
                 add(message, from: member, role: role)
                 continue
             case .joined(let member): onMember(member)
+            case .resumed: onResumption(now)
             case .departed(let member):
-                if member.role != .native { pairing(of: member.node, on: member.side.other).proxyLeft(at: now) }
+                if member.role != .native { pairing(of: member.node, on: member.side.other).gaps.proxyLeft(at: now) }
             case .opened(let member, let port):
-                if member.role != .native { pairing(of: member.node, on: member.side.other).proxyOpened(port, at: now) }
+                if member.role != .native {
+                    pairing(of: member.node, on: member.side.other).gaps.proxyOpened(port, at: now)
+                }
+            case .closed(let member, let port) where member.role == .native:
+                pairing(of: member.node, on: member.side).gaps.nodeClosed(port, at: now)
             case .closed(let member, let port):
-                if member.role != .native { pairing(of: member.node, on: member.side.other).proxyClosed(port, at: now) }
+                pairing(of: member.node, on: member.side.other).gaps.proxyClosed(port, at: now)
             case .votes, .expectedVotes: break
             }
             hasNewListeners = true
@@ -165,7 +179,8 @@ package final class CrossingCheck {
     }
 
     private func handOut() {
-        for passage in shared.passages {
+        for var passage in shared.passages {
+            if clocks.mayDiffer, passage.outcome.isFault { passage = passage.doubted(.clocksUnknown) }
             summary.count(passage)
             onPassage(passage)
         }
@@ -184,6 +199,12 @@ package final class CrossingCheck {
             notes.append("the capture has no packet of \(side.phrase); record on the bridge's host, on both networks")
         } else if !isBridged {
             notes.append("no node is on both sides, so no bridge was at work")
+        }
+        if clocks.mayDiffer {
+            notes.append(
+                "the files share no packet, so their clocks cannot be compared; "
+                    + "if one host recorded them, merge them with mergecap"
+            )
         }
         if truncatedPackets > 0 {
             notes.append("\(truncatedPackets) packets are truncated or damaged; capture with `tcpdump -s 0`")

@@ -14,9 +14,9 @@ package final class CrossingOutput {
     private let options: Set<Option>
     private var decided: [Passage] = []
 
-    package init(options: Set<Option>, bridge: BridgeDescription) {
+    package init(options: Set<Option>, bridge: BridgeDescription, clockOffsets: [Int64?] = []) {
         self.options = options
-        check = CrossingCheck(bridge)
+        check = CrossingCheck(bridge, clockOffsets: clockOffsets)
         check.onPassage = { [unowned self] in decided.append($0) }
     }
 

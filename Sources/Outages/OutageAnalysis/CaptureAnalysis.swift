@@ -24,7 +24,7 @@ public struct CaptureAnalysis {
     private(set) var legacy = LegacyWatch()
     private(set) var connections = ConnectionWatch()
     /// Nil in an analysis that only counts packets, or that covers one chapter.
-    private var bridgeWatch: BridgeWatch? = BridgeWatch()
+    private var bridgeWatch: BridgeWatch?
     private(set) var places: PlaceWatch
     private(set) var identities = IdentityWatch()
     private var unusualPorts = UnusualPortWatch()
@@ -65,6 +65,7 @@ public struct CaptureAnalysis {
     public init(inputs: [String], clockOffsets: [Int64?] = [], keepsPackets: Bool = false) {
         self.inputs = inputs
         self.clockOffsets = clockOffsets
+        bridgeWatch = BridgeWatch(clockOffsets: clockOffsets)
         places = PlaceWatch(places: inputs.count)
         if keepsPackets {
             history = ActivityHistory()
@@ -85,11 +86,12 @@ public struct CaptureAnalysis {
     /// Nil unless the capture has a bridge. Read it after the last packet.
     var bridge: BridgeWatch? { bridgeWatch?.result }
 
-    /// Whether the capture has packets between two native members of a bridge's legacy side.
-    var showsLegacyNetwork: Bool { bridgeWatch.map { $0.check.isBridged && $0.check.isIndependentOfBridge } ?? false }
+    var isBridged: Bool { bridgeWatch?.check.isBridged ?? false }
 
     /// Adds what bridge.yaml says. Call it before the first packet.
-    package mutating func describeBridge(_ description: BridgeDescription) { bridgeWatch = BridgeWatch(description) }
+    package mutating func describeBridge(_ description: BridgeDescription) {
+        bridgeWatch = BridgeWatch(description, clockOffsets: clockOffsets)
+    }
 
     /// Aligns `log` with the clock of the packets. Call it after the last packet.
     public mutating func alignLog() {

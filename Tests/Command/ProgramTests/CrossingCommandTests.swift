@@ -59,6 +59,11 @@ import Testing
         #expect(objects.last?["verdict"] as? String == verdict)
     }
 
+    @Test func theClocksOfTwoFilesAreAligned() throws {
+        let result = try crossing("crossing", "bridge/clock-node1.pcap.gz", "bridge/clock-node3.pcap.gz")
+        #expect(result.status == 0 && result.output.contains(" 126 crossed\n"), "\(result.output)")
+    }
+
     @Test func theConfigurationSuppliesTheKey() throws {
         let folder = try TemporaryFolder()
         #expect(try crossing("crossing", Self.encrypted).status == 2)

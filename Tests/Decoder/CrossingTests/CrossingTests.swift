@@ -45,8 +45,7 @@ import WireFormat
             recording.frames[index].bytes[recording.frames[index].bytes.count - 1] = 101
         }
         let result = recording.checked()
-        // No later message follows, and the capture ends soon.
-        #expect(result.summary.messages.text == "36 crossed, 3 not checked")
+        #expect(result.summary.messages.text == "36 crossed, 3 lost without notice")
     }
 
     @Test(arguments: [
@@ -58,6 +57,56 @@ import WireFormat
         #expect(result.summary.verdict == .bad)
         #expect(Set(faults.map(\.outcome)) == [outcome])
         #expect(Set(faults.map(\.side)) == (outcome == .reordered ? [.legacy] : [.legacy, .ring]))
+    }
+
+    /// Nothing on the wire shows when node 1 bound the port.
+    @Test func messagesThatANewListenerMayHaveMissedPreventAGoodVerdict() throws {
+        let summary = try Recording("new-listener.pcap").checked().summary
+        #expect(summary.verdict == .notChecked && summary.conclusion.contains("cannot rule out"))
+        #expect(summary.messages.doubts == [.listenerUnknown: 16])
+    }
+
+    /// Frames 678 and 681 have the first copy for node 3. Here it goes to cman's port 2, so that no number is skipped.
+    /// The listeners are seen in frames 506 and 513, and the pause after them is cut short.
+    @Test func theFirstMessageOfAStreamMustCross() throws {
+        var recording = try Recording("upgrade.pcap")
+        let targetPort = 28
+        for index in [677, 680] {
+            try #require(recording.frames[index].bytes[targetPort] == 100)
+            recording.frames[index].bytes[targetPort] = 2
+        }
+        for index in 505..<676 { recording.frames[index].time = recording.frames[675].time }
+        #expect(
+            recording.checked().faults == [
+                "node 3, ring to legacy: message of 5 bytes for port 100, frame 677: lost without notice"
+            ]
+        )
+    }
+
+    @Test func aRingThatGoesOnWithinTheBridgesHostIsOutOfSight() throws {
+        var recording = try Recording("mirror.pcap")
+        let key = "\(TestSupport.folder)/../Tests/Captures/bridge/mirror.key"
+        recording.keys = [try SecurityKeyFile.load(path: key).key]
+        let summary = recording.checked().summary
+        #expect(summary.verdict == .notChecked && summary.notes.contains { $0.hasPrefix("the ring is out of sight") })
+    }
+
+    /// A program's heartbeats are all alike, so that a missing packet shifts the later pairs.
+    @Test(.slow) func aLossyCaptureOfEqualMessagesBlamesNobody() throws {
+        var whole = try Recording("new-listener.pcap")
+        for index in whole.frames.indices {
+            guard let range = whole.frames[index].bytes.firstRange(of: "tick-".utf8) else { continue }
+            for place in whole.frames[index].bytes.indices[range.upperBound...].prefix(2) {
+                whole.frames[index].bytes[place] = 0
+            }
+        }
+        try #require(whole.checked().summary.messages[.crossed] > 2)
+        for seed in 0..<20 as Range<UInt64> {
+            var random = RandomSource(seed: seed)
+            var part = whole
+            part.frames.removeAll { _ in random.next() % 4 == 0 }
+            #expect(part.checked().faults == [], "seed \(seed)")
+        }
     }
 
     /// The other bridge carried these messages, while this one only overheard them.

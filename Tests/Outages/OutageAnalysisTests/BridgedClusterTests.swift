@@ -51,6 +51,10 @@ import TotemSecurity
             ("Tests/Captures/bridge/standby-takeover.pcap.gz", ["host-down [2]", "bridge-died []"]),
             ("Tests/Captures/bridge/knet-takeover.pcap.gz", ["host-down [4]", "bridge-died []"]),
             ("Tests/Captures/bridge/standby-cold-start.pcap.gz", []),
+            ("Tests/Captures/bridge/no-endtrans.pcap.gz", []),
+            ("Tests/Captures/bridge/restart.pcap.gz", ["bridge-died []"]),
+            ("Tests/Captures/bridge/mute-standby.pcap.gz", ["host-down [2]"]),
+            ("Tests/Captures/bridge/mute-standby-fences.pcap.gz", ["host-down [2]"]),
             ("captures/bridge/first-node.pcap.gz", []),
             ("captures/bridge/changes-sides.pcap.gz", []),
             ("captures/bridge/node-dies.pcap.gz", ["host-down [1]"]),
@@ -58,6 +62,33 @@ import TotemSecurity
     )
     func itBlamesOnlyWhatFailed(_ path: String, _ expected: [String]) throws {
         #expect(alarms(try analysis(path).reportWithSymptoms()) == expected)
+    }
+
+    @Test func aMirrorPortDoesNotCondemnTheSurvivor() throws {
+        let report = try analysis("Tests/Captures/bridge/mirror.pcap.gz").report()
+        let summaries = report.findings.filter { $0.severity != "notice" }.map(\.summary)
+        #expect(summaries == ["the other members of the ring dropped node 3 (node3), although it was sending"])
+        #expect(report.end.nodes.map(\.state) == ["unknown", "running", "unknown"])
+    }
+
+    @Test(
+        .slow,
+        arguments: [
+            ("Tests/Captures/bridge/rollback.pcap.gz", 618...640),
+            ("Tests/Captures/bridge/standby-cold-start.pcap.gz", 346...347),
+            ("Tests/Captures/bridge/standby-cold-start.pcap.gz", 402...408),
+            ("captures/bridge/kernel-changes-sides.pcap.gz", 43...53),
+        ]
+    )
+    func missingHellosAndFarewellsAreNoFailure(_ path: String, _ missing: ClosedRange<Int>) throws {
+        let report = try analysis(path) { missing.contains($0.frame) ? 0 : 1 }.report()
+        #expect(report.findings.filter { $0.severity == "critical" }.map(\.summary) == [])
+    }
+
+    @Test func aMasterThatNamesItselfInARemovalHasNotLeft() throws {
+        let report = try analysis("Tests/Captures/bridge/closed-cman-port.pcap.gz").report()
+        let summaries = report.findings.filter { $0.kind != "bridged" }.map(\.summary)
+        #expect(summaries == ["the bridge lost the legacy side"])
     }
 
     @Test func aNodeThatChangesSidesIsANotice() throws {
@@ -114,10 +145,10 @@ import TotemSecurity
         #expect(report.end.nodes.map(\.state) == ["running", "running", "running"])
     }
 
-    /// Here the proxy of node 2 never says LEAVE, and its last HELLO is frame 636.
+    /// Here the proxy of node 2 never says LEAVE, and its last HELLO is frame 636. The members miss it 25 s later.
     @Test func aBridgeThatDiesWhileItsRingIsOutOfSightIsReported() throws {
         let report = try analysis("Tests/Captures/bridge/rollback.pcap.gz") {
-            (641...670).contains($0.frame) || $0.frame > 730 ? 0 : 1
+            (641...705).contains($0.frame) || $0.frame > 730 ? 0 : 1
         }.report()
         #expect(alarms(report) == ["bridge-died []"])
     }

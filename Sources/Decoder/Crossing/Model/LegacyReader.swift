@@ -31,10 +31,25 @@ struct LegacyReader {
             return true
         }
 
-        /// Whether this new number follows the previous one. The counter itself skips 0.
-        func advance(to sequence: UInt16) -> Bool {
-            defer { latest = sequence }
-            return latest.map { sequence == max(1, $0 &+ 1) } ?? false
+        /// Whether the number is too far from the previous one for a few packets that the capture lacks.
+        func jumps(to sequence: UInt16) -> Bool {
+            latest.map { Int16(bitPattern: sequence &- $0).magnitude > slots.count } ?? false
+        }
+
+        /// Notes a new number. `isFirst` is true if its sender cannot have sent anything before.
+        func advance(to sequence: UInt16, isFirst: Bool, at now: Mark, _ holes: inout Holes) {
+            guard let previous = latest, !jumps(to: sequence) else {
+                holes.record(now, isNext: isFirst && latest == nil)
+                latest = sequence
+                return
+            }
+            let step = Int16(bitPattern: sequence &- previous)
+            if step < 0, holes.fill(sequence, at: now) { return }
+            latest = sequence
+            guard step > 1 else { return holes.record(now, isNext: step == 1) }
+            // The counter itself skips 0.
+            let skipped = (1..<UInt16(step)).map { previous &+ $0 }.filter { $0 != 0 }
+            holes.record(now, isNext: skipped.isEmpty, skipped: skipped)
         }
     }
 
@@ -57,6 +72,8 @@ struct LegacyReader {
     /// The ENDTRANS of each node that has not sent with its id since.
     private var admissions: [UInt32: Mark] = [:]
     private var isInTransition = false
+    /// Since when the HELLOs have counted fewer members than the roster has.
+    private var shortSince: Mark?
     private(set) var foreignPackets = 0
     /// Whether a packet between two native members has been recorded, which the bridge's host does not receive.
     private(set) var hasPacketsBetweenNatives = false
@@ -67,6 +84,7 @@ struct LegacyReader {
     private static let pingLead = 10.0
     /// The members drop a node after 21 to 26 s without a HELLO.
     private static let longestSilence = 28.0
+    private static let shortestDeath = 21.0
     /// The `state` of a dead node in a list, and the reasons of a LEAVE (docs/protocol/cman-messages.md).
     private static let deadState: UInt8 = 3
     private static let forcedFlag: UInt8 = 0x10
@@ -96,15 +114,36 @@ struct LegacyReader {
         if case .ack = cman.body { return noteAcknowledgement(by: member, to: packet.content.destination, at: now) }
         if case .data = cman.body { return readData(cman.header, of: packet, from: member) }
         let kind = UInt64(cman.body.kind?.rawValue ?? 0)
-        guard isNew(cman.header.sequence, content: kind, of: member, at: now), member.isPresent else { return }
+        // A new member begins with the barrier of its transition.
+        let isFirst = member.hasJoined && cman.body.kind == .barrier
+        guard isNew(cman.header.sequence, content: kind, of: member, at: now, isFirst: isFirst), member.isPresent else {
+            return
+        }
         readControl(cman.body, from: member, at: now)
     }
 
     /// Ends the members that have been silent for too long.
     func advance(to now: Mark) {
-        for member in roster.present(on: .legacy) where now.seconds(since: member.lastHeard) > Self.longestSilence {
-            roster.depart(member, .silent, at: now)
+        let members = roster.present(on: .legacy)
+        let silent = members.filter { now.seconds(since: $0.lastHeard) > Self.longestSilence }
+        guard !silent.isEmpty else { return }
+        // A bridge that still works on the ring would send HELLOs or withdraw its proxies.
+        let isOutOfSight =
+            members.allSatisfy { now.seconds(since: $0.lastHeard) > Roster.longestPause }
+            && roster.present(on: .ring).contains {
+                $0.role == .proxy && now.seconds(since: $0.lastHeard) < RingReader.silence
+            }
+        for member in isOutOfSight ? members : silent {
+            roster.depart(member, isOutOfSight || hasLeftUnseen(member) ? .unseen : .silent, at: now)
         }
+    }
+
+    /// Whether a member that is gone was removed in packets that the capture lacks.
+    private func hasLeftUnseen(_ member: Member) -> Bool {
+        // A node that has left goes on acknowledging for a moment.
+        let hasOnlyAcknowledged = !member.hasJoined && counters[member.node] == nil
+        if hasOnlyAcknowledged, member.lastHeard.seconds(since: member.start) < Circumstances.settling { return true }
+        return shortSince.map { abs($0.seconds(since: member.lastHeard)) < Self.shortestDeath } ?? false
     }
 
     // MARK: Joins
@@ -124,6 +163,9 @@ struct LegacyReader {
         let isProxy = applicants[source]?.hasPinged(before: now) ?? false
         applicants[source, default: Applicant()].request = (isProxy, votes)
         if let node = nodes[source], admissions[node] == nil, let member = roster[.legacy, node] {
+            // Merged files can have a request after its answer.
+            guard !member.hasJoined || now.seconds(since: member.start) > Circumstances.simultaneous else { return }
+            if hasLeftUnseen(member) { roster.depart(member, .unseen, at: now) }
             roster.restart(member, at: now)
         }
     }
@@ -135,9 +177,14 @@ struct LegacyReader {
         if let known, known.isPresent, admissions.isEmpty { return known }
         if nodes.count < Roster.nodeLimit || nodes[source] != nil { nodes[source] = node }
         let admission = admissions.removeValue(forKey: node)
-        // The founder of a cluster has no ENDTRANS.
+        // Merged files can have its first packets before its ENDTRANS.
+        if let known, known.isPresent, let admission, admission.seconds(since: known.start) < Circumstances.simultaneous
+        {
+            return known
+        }
         let isHello = if case .hello = cman.body { true } else { false }
-        if admission != nil || (isHello && known?.isPresent != true && applicants[source]?.request != nil) {
+        if admission != nil || isAdmitted(known, by: cman.body, from: source, at: now) {
+            if admission == nil { roster.conditions.legacy.isQuorate = nil }
             let applicant = applicants.removeValue(forKey: source)
             // Only one member gets the JOINREQ, and a second proxy pings only after it.
             let request = applicant.map {
@@ -147,14 +194,27 @@ struct LegacyReader {
         }
         guard let known else { return roster.discover(node, on: .legacy, at: now) }
         // A node that was dropped goes on sending until it learns of it.
-        guard let end = known.end, end.how == .silent || now.seconds(since: end.mark) > Self.longestSilence, isHello
+        guard let end = known.end,
+            end.how == .silent || end.how == .unseen || now.seconds(since: end.mark) > Self.longestSilence, isHello
         else { return known }
         let returned = roster.join(node, on: .legacy, as: known.role, at: now)
         returned?.isRoleProven = known.isRoleProven
         return returned
     }
 
+    /// Whether a packet shows a join without an ENDTRANS. The founder of a cluster has none, and a capture can lack it.
+    private func isAdmitted(_ former: Member?, by body: CmanBody, from source: IPAddress, at now: Mark) -> Bool {
+        switch body {
+        case .hello, .barrier, .data: break
+        default: return false
+        }
+        if let end = former?.end, end.how == .left, now.seconds(since: end.mark) > RingReader.silence { return true }
+        return former?.isPresent != true && applicants[source]?.request != nil
+    }
+
     private mutating func admit(_ node: UInt32, _ request: (isProxy: Bool, votes: UInt32?)?, at now: Mark) -> Member? {
+        // cman admits no node that is still a member, so the capture lacks its removal.
+        if let former = roster[.legacy, node] { roster.depart(former, .unseen, at: now) }
         counters[node] = nil
         roster[.legacy, node]?.hasRestarted = true
         let presumed = roster.presumedRole(of: node, on: .legacy, at: now)
@@ -167,11 +227,18 @@ struct LegacyReader {
 
     // MARK: Packets of members
 
-    private mutating func isNew(_ sequence: UInt16, content: UInt64, of member: Member, at now: Mark) -> Bool {
+    private mutating func isNew(
+        _ sequence: UInt16,
+        content: UInt64,
+        of member: Member,
+        at now: Mark,
+        isFirst: Bool = false
+    ) -> Bool {
         guard sequence != 0 else { return true }
         let counter = counters[member.node] ?? addCounter(of: member.node)
         guard counter.isNew(sequence, content: content, at: now) else { return false }
-        roster.legacyHoles[member.node, default: Holes()].record(now.frame, isNext: counter.advance(to: sequence))
+        if member.role == .proxy, member.isPresent, counter.jumps(to: sequence) { roster.observations.append(.resumed) }
+        counter.advance(to: sequence, isFirst: isFirst, at: now, &roster.legacyHoles[member.node, default: Holes()])
         return true
     }
 
@@ -201,14 +268,19 @@ struct LegacyReader {
             target: UInt32(header.targetID),
             length: length,
             digest: content,
-            mark: now
+            mark: now,
+            sequence: header.sequence
         )
+        // Only a socket that is bound has a source port.
+        if member.role == .native { roster.open(header.sourcePort, of: member, at: now) }
         roster.observations.append(.message(message, from: member, role: member.role))
     }
 
     private mutating func readControl(_ body: CmanBody, from member: Member, at now: Mark) {
         switch body {
         case .hello(let hello):
+            let isShort = Int(hello.members) < roster.members.legacy.values.count(where: \.isPresent)
+            shortSince = isShort ? shortSince ?? now : nil
             let isQuorate = hello.flags & CmanHello.quorateFlag != 0
             if !isQuorate { roster.conditions.legacy.lastBlocked = now }
             if member.role != .proxy { roster.conditions.legacy.isQuorate = isQuorate }
@@ -218,21 +290,25 @@ struct LegacyReader {
                 roster.prove(member, is: .proxy)
             } else if answer.listening != 0 {
                 roster.open(answer.port, of: member, at: now)
+            } else if member.role == .native {
+                roster.close(answer.port, of: member, at: now)
             }
         case .newCluster(let bid):
             if bid.value == Self.questionValue { roster.prove(member, is: .proxy) }
         // A proxy never admits a node.
         case .joinConf: roster.prove(member, is: .native)
-        case .portClosed(let closed): roster.close(closed.port, of: member)
+        case .portClosed(let closed): roster.close(closed.port, of: member, at: now)
         case .leave(let leave): roster.depart(member, Self.isClean(leave.reason) ? .left : .failed, at: now)
         case .nodeDown(let down): remove(down.nodeID, reason: down.reason, at: now)
         case .startTrans(let start):
             isInTransition = true
+            if start.reason == CmanTransitionReason.newNode.rawValue { roster.conditions.legacy.isQuorate = nil }
             roster.conditions.legacy.lastBlocked = now
-            if start.reason == CmanTransitionReason.removeNode.rawValue {
+            // A master that starts over after an election names itself.
+            if start.reason == CmanTransitionReason.removeNode.rawValue, start.nodeID != member.node {
                 remove(UInt32(bitPattern: start.nodeID), reason: start.leaveReason, at: now)
             }
-        case .masterView(let list): read(list, at: now)
+        case .masterView(let list): read(list, of: member, at: now)
         case .endTrans(let end):
             isInTransition = false
             roster.conditions.legacy.isQuorate = end.totalVotes >= end.quorum
@@ -254,11 +330,15 @@ struct LegacyReader {
         }
     }
 
-    private func read(_ list: CmanNodeList, at now: Mark) {
+    private func read(_ list: CmanNodeList, of master: Member, at now: Mark) {
         for entry in list.entries {
             guard let member = roster[.legacy, entry.nodeID] else { continue }
             if entry.state == Self.deadState {
-                roster.depart(member, .dropped, at: now)
+                // The reason was in the master's earlier packets.
+                let lacksReason =
+                    now.seconds(since: member.lastHeard) < Self.shortestDeath
+                    && roster.hasHole(on: .legacy, of: master.node, between: member.start, and: now)
+                roster.depart(member, lacksReason || hasLeftUnseen(member) ? .unseen : .dropped, at: now)
             } else if member.votes == nil {
                 roster.setVotes(UInt32(entry.votes), of: member, at: now)
             }

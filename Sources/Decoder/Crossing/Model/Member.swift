@@ -78,7 +78,7 @@ package final class Member {
         case restarted
         /// It is a proxy, and its side has no native member left.
         case alone
-        /// The capture no longer shows its ring, although the bridge went on.
+        /// The capture no longer shows its side although the bridge went on, or lacks the packets of its end.
         case unseen
     }
 
@@ -104,6 +104,8 @@ package final class Member {
     var votes: (count: UInt32, mark: Mark, isChange: Bool)?
     /// The ports that it listens on, and since when.
     var ports: [UInt8: Mark] = [:]
+    /// When each port was last known to have no listener.
+    var lastUnbound: [UInt8: Mark] = [:]
     var ring: RingID?
 
     init(side: Side, node: UInt32, role: Role, start: Mark, hasJoined: Bool) {

@@ -11,11 +11,21 @@ struct PortMessage {
     /// Of the payload.
     var digest: UInt64
     var mark: Mark
-    /// Its place in the ring's order; nil on the legacy side, where the order is that of the frames.
+    /// Its place in the ring's order; nil on the legacy side.
     var order: DeliveryOrder?
+    /// Its sender's number for it; nil on the ring.
+    var sequence: UInt16?
 
     func precedes(_ other: PortMessage) -> Bool {
-        if let order, let otherOrder = other.order { order < otherOrder } else { mark.frame < other.mark.frame }
+        if let order, let otherOrder = other.order { return order < otherOrder }
+        // Two files can have neighbours the wrong way round. Other numbers may be those of another process.
+        if let sequence, let otherSequence = other.sequence,
+            abs(mark.seconds(since: other.mark)) < Circumstances.settling,
+            let lead = Int8(exactly: Int16(bitPattern: otherSequence &- sequence))
+        {
+            return lead > 0
+        }
+        return mark.frame < other.mark.frame
     }
 }
 
@@ -23,6 +33,8 @@ struct PortMessage {
 enum Observation {
     case joined(Member)
     case departed(Member)
+    /// Another process of the bridge has taken over a legacy proxy, which stays a member.
+    case resumed
     /// Its votes are known, or have changed.
     case votes(Member)
     /// It has set the expected votes of its side.

@@ -23,6 +23,8 @@ struct RingReader {
     private static let longestSilence = 40.0
     /// A bridge that starts has sent on both sides within this many seconds.
     private static let startSpread = 0.5
+    /// A ring waits for longer than this many seconds before it drops a member.
+    private static let shortestTimeout = 0.3
     private static let ringLimit = 16
     /// knet has up to eight links.
     private static let addressLimit = 8 * Roster.nodeLimit
@@ -66,11 +68,15 @@ struct RingReader {
         if isMcast || packet.message.isEqual(to: "token") {
             guard let id = packet.ring else { return }
             let isNew = use(id, sequence: isMcast ? packet.facts.sequence : nil, at: now)
+            if !isMcast, Int32(bitPattern: packet.facts.sequence &- (rings.last?.highestSequence ?? 0)) > 0 {
+                roster.ringHoles.lacksLatest = true
+            }
             if nodeIDs != nil, !packet.facts.recovers, let node = packet.payloads.messages.last?.sender {
                 identify(processor, as: node, at: now)
             }
             // Any member may retransmit an mcast, so only a new one shows that its originator is running.
             if isNew, let node = node(of: processor) { hear(node, in: packet) }
+            if !isNew, !packet.payloads.messages.isEmpty { roster.ringHoles.record(late: now) }
             for message in packet.payloads.messages { services.read(message, of: packet) }
             return
         }
@@ -103,7 +109,12 @@ struct RingReader {
         let members = roster.present(on: .ring)
         let silent = members.filter { isSilent($0, for: Self.longestSilence, at: now) }
         loseSight(of: members.filter { isSilent($0, for: patience, at: now) && isOutlived($0, by: proxies) }, at: now)
-        for member in silent { roster.depart(member, .silent, at: now) }
+        for member in silent {
+            // Only the legacy side can tell a ring that has died from one that went on within the bridge's host.
+            let hasWitness =
+                roster.conditions.legacy.firstPacket.map { $0.seconds(since: member.lastHeard) < Self.silence } ?? false
+            roster.depart(member, hasWitness || member.hasIgnoredPackets ? .silent : .unseen, at: now)
+        }
     }
 
     /// Whether the capture has no packet of a member, and none of its ring.
@@ -115,16 +126,20 @@ struct RingReader {
     /// Whether the bridge has gone on, or was stopped on purpose, after a member's last packet. The ring is then out of
     /// the capture's sight: within one host, or with the other bridge of a pair.
     private func isOutlived(_ member: Member, by legacyProxies: [Member]) -> Bool {
-        !member.hasIgnoredPackets
-            && legacyProxies.contains { proxy in
-                guard member.role == .proxy || proxy.node == member.node else { return false }
-                let lead = proxy.lastHeard.seconds(since: member.lastHeard)
-                return switch proxy.end?.how {
-                case .failed: false
-                case .left: lead > -Roster.longestPause
-                default: lead > Self.silence
-                }
+        legacyProxies.contains { proxy in
+            guard member.role == .proxy || proxy.node == member.node else { return false }
+            let lead = proxy.lastHeard.seconds(since: member.lastHeard)
+            // A node that is cut off calls in vain, while the others go on without it.
+            if member.hasIgnoredPackets {
+                let hasStayed = proxy.isPresent && (!proxy.hasJoined || proxy.start.frame < member.lastHeard.frame)
+                return hasStayed && lead > Self.longestSilence - Roster.longestPause
             }
+            return switch proxy.end?.how {
+            case .failed: false
+            case .left: lead > -Roster.longestPause
+            default: lead > Self.silence
+            }
+        }
     }
 
     /// If the ring comes back with a join, the rings in between are unknown, and nothing follows from the next one.
@@ -208,13 +223,13 @@ struct RingReader {
             }
         }
         guard let sequence else {
-            roster.ringTokenFrame = now.frame
+            roster.lastToken = now
             return true
         }
         let step = rings[index].highestSequence.map { Int32(bitPattern: sequence &- $0) }
         guard step ?? 1 > 0 else { return false }
         // Nothing shows whether the capture has the last mcasts of the ring before.
-        roster.ringHoles.record(now.frame, isNext: step == 1)
+        roster.ringHoles.record(now, isNext: step == 1)
         rings[index].highestSequence = sequence
         return true
     }
@@ -238,6 +253,12 @@ struct RingReader {
         {
             // It was dropped by another partition, and its own ring lives on.
             member = roster.join(node, on: .ring, as: former.role, at: now)
+            member?.ring = id
+        } else if let former = member, !former.isPresent, former.ring != id, rings[index].processors.isEmpty,
+            roster.members.ring.values.contains(where: { $0.isPresent && $0.role == .native && $0.ring == id })
+        {
+            // The capture lacks the commit token of its return.
+            member = roster.join(node, on: .ring, as: roster.presumedRole(of: node, on: .ring, at: now), at: now)
             member?.ring = id
         }
         guard let member else { return }
@@ -265,7 +286,13 @@ struct RingReader {
     private func install(_ ring: Ring, at now: Mark) -> Bool {
         let nodes = ring.processors.compactMap(node)
         let incumbents = nodes.map { roster[.ring, $0].flatMap { $0.isPresent ? $0 : nil } }
-        let roles = zip(nodes, incumbents).map { $1?.role ?? roster.presumedRole(of: $0, on: .ring, at: now) }
+        var roles = zip(nodes, incumbents).map { $1?.role ?? roster.presumedRole(of: $0, on: .ring, at: now) }
+        // The capture has begun while an older ring was changing, so its members are no newcomers.
+        if rings.count == 1, roster.members.ring.isEmpty, roles.allSatisfy({ $0 == .proxy }),
+            Set(ring.formerRings).count < ring.formerRings.count
+        {
+            roles = zip(nodes, roles).map { roster[.legacy, $0]?.role == .unknown ? .unknown : $1 }
+        }
         let hasNatives = roles.contains { $0 != .proxy }
         dropAbsentees(from: Set(nodes), hasNatives: hasNatives, hasProxies: roles.contains(.proxy), at: now)
         guard hasNatives else { return false }
@@ -293,7 +320,11 @@ struct RingReader {
             let isSilent = now.seconds(since: member.lastHeard) > Self.silence
             let wasWithThem = member.ring.map(predecessors.contains) ?? false
             guard wasWithThem || (isSilent && hasNatives && hasProxies) else { continue }
-            if member.role == .proxy {
+            let pause = rings.last { $0.id == member.ring }.map { now.seconds(since: $0.lastPacket) } ?? .infinity
+            if hasNatives, nodes.count > 1, pause < Self.shortestTimeout {
+                // Nobody has waited for it, so the capture lacks its leave message.
+                roster.depart(member, .unseen, at: now)
+            } else if member.role == .proxy {
                 if hasNatives { roster.depart(member, .dropped, at: now) }
             } else if hasProxies || isSilent {
                 roster.depart(member, hasNatives ? .dropped : .unreachable, at: now)

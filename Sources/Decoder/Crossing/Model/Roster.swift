@@ -35,8 +35,8 @@ final class Roster {
     /// A ring numbers all its mcasts, while kernel cman has a counter for each sender.
     var ringHoles = Holes()
     var legacyHoles: [UInt32: Holes] = [:]
-    /// The frame of the latest token of any ring.
-    var ringTokenFrame = 0
+    /// The latest token of any ring.
+    var lastToken: Mark?
     /// The time for which some proxy has been sending without a long pause.
     private(set) var bridgeActivity: (first: Mark, last: Mark)?
     /// Only the latest are kept.
@@ -69,8 +69,8 @@ final class Roster {
     }
 
     /// Whether the capture may lack a packet that `node` sent on `side` between two frames.
-    func hasHole(on side: Side, of node: UInt32, between first: Mark, and last: Mark) -> Bool {
-        (side == .ring ? ringHoles : legacyHoles[node])?.overlap(first.frame, last.frame) ?? false
+    func hasHole(on side: Side, of node: UInt32, between first: Mark, and last: Mark, margin: Double = 0) -> Bool {
+        (side == .ring ? ringHoles : legacyHoles[node])?.overlap(first, last, margin: margin) ?? false
     }
 
     // MARK: What the capture cannot show
@@ -94,13 +94,20 @@ final class Roster {
         blindSpells.contains { $0.first.frame <= mark.frame && mark.frame <= $0.last?.frame ?? .max }
     }
 
+    /// For how many seconds after `mark` the capture shows a side at work. Pings go on while a ring is out of sight.
+    func timeInSight(of side: Side, since mark: Mark) -> Double {
+        let ofNatives = conditions[side].lastOfNative?.seconds(since: mark) ?? 0
+        return side == .legacy ? ofNatives : min(ofNatives, lastToken?.seconds(since: mark) ?? 0)
+    }
+
     // MARK: Roles
 
     /// The role of a newcomer, from its node's member on the other side.
     func presumedRole(of node: UInt32, on side: Side, at now: Mark) -> Member.Role {
         if let twin = self[side.other, node], twin.isPresent {
-            // The members may not have noticed the death of a legacy node yet.
-            let isStale = twin.side == .legacy && now.seconds(since: twin.lastHeard) > Self.longestPause
+            // The members may not have noticed the death of a legacy node yet, and a capture can lack a leave message.
+            let mayBeGone = twin.side == .legacy || self[.legacy, node]?.end?.how == .left
+            let isStale = mayBeGone && now.seconds(since: twin.lastHeard) > Self.longestPause
             return twin.role == .proxy || isStale ? .native : .proxy
         }
         return conditions[side.other].firstPacket == nil ? .unknown : .native
@@ -234,11 +241,11 @@ final class Roster {
     /// Whether the capture can be trusted to have all that a native member has sent to the bridge between two frames.
     func isComplete(for node: UInt32, on side: Side, between first: Mark, and last: Mark) -> Bool {
         guard let member = self[side, node], member.start.frame <= first.frame,
-            (side == .ring ? ringHoles : legacyHoles[node])?.knownUntil ?? 0 > last.frame,
-            !hasHole(on: side, of: node, between: first, and: last)
+            (side == .ring ? ringHoles : legacyHoles[node])?.knownUntil.frame ?? 0 > last.frame,
+            !hasHole(on: side, of: node, between: first, and: last, margin: Circumstances.simultaneous)
         else { return false }
         // A ring whose only native member runs the bridge has no packets on the wire.
-        return side == .legacy || (member.isPresent && ringTokenFrame > last.frame)
+        return side == .legacy || (member.isPresent && lastToken?.frame ?? 0 > last.frame)
     }
 
     /// The member's daemon is starting, so it has ended, whether or not anybody noticed.
@@ -264,9 +271,10 @@ final class Roster {
         observations.append(.opened(member, port: port))
     }
 
-    func close(_ port: UInt8, of member: Member) {
+    func close(_ port: UInt8, of member: Member, at now: Mark) {
         guard member.isPresent, port >= BridgeDescription.firstPort else { return }
         member.ports[port] = nil
+        member.lastUnbound[port] = now
         observations.append(.closed(member, port: port))
     }
 }

@@ -52,11 +52,17 @@ struct ServiceReader {
         }
         switch try ServiceMessage(reading: bytes, in: group, of: message.generation, byteOrder: message.byteOrder).body
         {
-        case .cpgProcessJoin(let join): _ = enter(join.change.groupName, join.change.pid, of: member, at: now)
+        case .cpgProcessJoin(let join):
+            if let port = port(of: join.change.groupName)?.number, member.ports[port] == nil {
+                member.lastUnbound[port] = now
+            }
+            _ = enter(join.change.groupName, join.change.pid, of: member, at: now)
         case .cpgJoinList(let list):
             for entry in list.entries { _ = enter(entry.groupName, entry.pid, of: member, at: now) }
         case .cpgProcessLeave(let leave):
-            if let port = port(of: leave.change.groupName) { roster.close(port.number, of: member) }
+            guard let port = port(of: leave.change.groupName) else { return }
+            if leave.change.pid == Self.proxyProcess { roster.prove(member, is: .proxy) }
+            roster.close(port.number, of: member, at: now)
         case .cpgPartialMulticast(let part) where part.type == CPGPartialMulticast.Part.first.rawValue:
             // Far too long for cman, so the bridge has to announce a gap.
             let content = UnsafeRawBufferPointer(rebasing: bytes[part.content.range])
@@ -87,6 +93,8 @@ struct ServiceReader {
     private mutating func enter(_ group: CPGName, _ process: UInt32, of member: Member, at now: Mark) -> (
         number: UInt8, isRaw: Bool
     )? {
+        // No process has the id 0, with which proxies answer queries.
+        guard process != 0 else { return nil }
         if process != Self.proxyProcess { roster.prove(member, is: .native) }
         guard let port = port(of: group) else {
             if process == Self.proxyProcess, roster.twin(of: member) != nil { roster.hasUnknownGroup = true }
@@ -163,7 +171,7 @@ struct ServiceReader {
             )
             roster.observations.append(.message(message, from: member, role: member.role))
         case .portOpened(let opened): roster.open(opened.port, of: member, at: now)
-        case .portClosed(let closed): roster.close(closed.port, of: member)
+        case .portClosed(let closed): roster.close(closed.port, of: member, at: now)
         case .portStatus(let status): for port in status.ports { roster.open(port, of: member, at: now) }
         case .transition(let state) where state.hasVotes:
             roster.setVotes(UInt32(bitPattern: state.votesOrHighNodeID), of: member, at: now)

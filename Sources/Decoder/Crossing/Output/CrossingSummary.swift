@@ -67,10 +67,16 @@ package struct CrossingSummary: Sendable {
         if firstFault == nil, passage.outcome.isFault { firstFault = passage }
     }
 
+    /// How many results look like mistakes of the bridge, although the capture cannot prove it.
+    private var suspicions: Int {
+        [messages.doubts[.listenerUnknown], messages.doubts[.clocksUnknown], changes.doubts[.clocksUnknown]]
+            .reduce(0) { $0 + ($1 ?? 0) }
+    }
+
     /// Good needs something that was seen to cross: a message or, if none had to, a change.
     package var verdict: Verdict {
         if firstFault != nil { return .bad }
-        if lacksKey || hasMalformedPackets { return .notChecked }
+        if lacksKey || hasMalformedPackets || suspicions > 0 { return .notChecked }
         if messages[.crossed] > 0 { return .good }
         return changes[.crossed] > 0 && messages[.notChecked] + messages[.lostInGap] == 0 ? .good : .notChecked
     }
@@ -87,6 +93,8 @@ package struct CrossingSummary: Sendable {
         case .bad: return "FAILED: the bridge made \(Phrase.count(messages.faults + changes.faults, "mistake"))"
         case .notChecked where lacksKey: return "NOT CHECKED: the ring is encrypted, and no key fits"
         case .notChecked where hasMalformedPackets: return "NOT CHECKED: some packets of the ring could not be read"
+        case .notChecked where suspicions > 0:
+            return "NOT CHECKED: the capture cannot rule out \(Phrase.count(suspicions, "mistake")) of the bridge"
         case .notChecked: return "NOT CHECKED: the capture shows no message that crossed"
         }
     }

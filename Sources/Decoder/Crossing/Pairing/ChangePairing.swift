@@ -31,7 +31,7 @@ struct ChangePairing {
         case .departed(let member): member.role == .proxy ? proxyDeparted(member) : nativeDeparted(member)
         case .votes(let member): compareVotes(of: member.node)
         case .expectedVotes(let member, let votes, let former): setExpected(votes, former: former, by: member, at: now)
-        case .opened, .closed, .message: break
+        case .resumed, .opened, .closed, .message: break
         }
     }
 
@@ -204,7 +204,7 @@ struct ChangePairing {
             return false
         }
         earlyDepartures = earlyDepartures.filter { proxy, native in
-            guard let end = proxy.end?.mark, native.lastHeard.seconds(since: end) > Listeners.settling else {
+            guard let end = proxy.end?.mark, native.lastHeard.seconds(since: end) > Circumstances.settling else {
                 return true
             }
             shared.passages.append(passage(.departure, of: proxy, at: end).doubted(.nodeStayed))
@@ -222,11 +222,10 @@ struct ChangePairing {
         guard let mark = change.passage.original else { return nil }
         if change.passage.subject == .join {
             guard let bridge = roster.bridgeActivity,
-                let native = roster.conditions[change.member.side.other].lastOfNative,
                 min(
                     bridge.last.seconds(since: mark),
                     bridge.last.seconds(since: bridge.first),
-                    native.seconds(since: mark)
+                    roster.timeInSight(of: change.member.side.other, since: mark)
                 )
                     > Self.longestJoin
             else { return nil }
@@ -234,7 +233,10 @@ struct ChangePairing {
         }
         guard let proxy = change.proxy, proxy.isPresent else { return change.passage.doubted(.superseded) }
         let since = change.passage.subject == .departure ? change.member.end?.mark ?? mark : mark
-        return shared.hasHadTime(proxy, since: since) ? change.passage : nil
+        guard shared.hasHadTime(proxy, since: since) else { return nil }
+        // No ring was seen to go on without the node.
+        let isPresumed = change.member.side == .ring && change.member.end?.how == .silent
+        return isPresumed ? change.passage.doubted(.sideMissing) : change.passage
     }
 
     mutating func finish() {

@@ -9,8 +9,6 @@ struct Listeners {
     }
 
     private var audiences = PerSide(Audience())
-    /// How many seconds the bridge may take to learn of a listener.
-    static let settling = 1.0
 
     /// Call it after a change of members, roles or ports.
     mutating func update(from roster: Roster, at now: Mark) {
@@ -33,7 +31,8 @@ struct Listeners {
     /// A legacy node tells its ports only when asked, but its proxy on the ring is in their groups.
     private static func ports(of member: Member, _ roster: Roster) -> [UInt8: Mark] {
         guard member.side == .legacy, let proxy = roster.twin(of: member) else { return member.ports }
-        return member.ports.merging(proxy.ports) { own, _ in own }
+        let current = proxy.ports.filter { $0.value.frame > member.lastUnbound[$0.key]?.frame ?? 0 }
+        return member.ports.merging(current) { own, _ in own }
     }
 
     enum Expectation {
@@ -50,8 +49,11 @@ struct Listeners {
             since = target.ports[message.port] ?? roster.twin(of: target)?.ports[message.port]
         }
         guard audiences[side].hasNatives else { return .noRecipient }
-        return since.map { message.mark.seconds(since: $0) > Self.settling } == true ? .delivery : .noListener
+        let lead = side == .ring ? Circumstances.simultaneous : 0
+        return since.map { message.mark.seconds(since: $0) > lead } == true ? .delivery : .noListener
     }
+
+    func hasListener(on port: UInt8, of side: Side) -> Bool { audiences[side].since[Int(port)] != nil }
 
     /// Whether the message's receivers have gone since it was sent.
     func haveLeft(since message: PortMessage, on side: Side, _ roster: Roster) -> Bool {

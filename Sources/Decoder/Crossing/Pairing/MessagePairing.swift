@@ -2,8 +2,9 @@ import Dissection
 
 /// Pairs the messages of one node with the copies that its proxy sends.
 ///
-/// The bridge keeps each sender's order, so a copy normally matches the oldest waiting original. Originals that a copy
-/// has overtaken, and copies without an original, are kept for a few seconds, in which a later packet may explain them.
+/// The bridge keeps each sender's order on each port, so a copy normally matches the oldest waiting original. Originals
+/// that a copy has overtaken, and copies without an original, are kept for a few seconds, in which a later packet may
+/// explain them.
 final class MessagePairing {
     private struct Original {
         var message: PortMessage
@@ -17,20 +18,22 @@ final class MessagePairing {
         /// The copy of a later message.
         var by: PortMessage
         var verdict: Passage
+        var silenceStart: Mark
     }
 
     private struct Orphan {
         var copy: PortMessage
-        /// The latest original that had crossed before it.
+        /// The originals whose copies came right before and after it on its port.
         var predecessor: Mark?
+        var successor: (original: Mark, copy: Mark)?
         var isSeen: Bool
     }
 
-    /// What the receivers on one port have seen of the sender.
-    private struct View {
-        var lastCopy: Mark?
-        var closed: Mark?
-        var opened: Mark?
+    /// The first original that has crossed on a port, and the latest pair.
+    private struct Stream {
+        var first: Mark
+        var original: PortMessage
+        var copy: PortMessage
     }
 
     /// Identifies a message, apart from its source port.
@@ -41,6 +44,8 @@ final class MessagePairing {
             value = message.digest ^ (UInt64(message.target) << 8 | UInt64(message.port))
         }
     }
+
+    var gaps: Gaps
 
     private let node: UInt32
     /// The side on which the node is native.
@@ -58,9 +63,7 @@ final class MessagePairing {
     /// The latest messages that the ring has carried, and the highest place in its order.
     private var carried = Queue<PortMessage>()
     private var latestOrder: DeliveryOrder?
-    private var lastPaired: Mark?
-    private var views = [View](repeating: View(), count: 256)
-    private var proxyDeparture: Mark?
+    private var streams = [Stream?](repeating: nil, count: 256)
 
     /// The bridge queues up to 16384 messages of a sender.
     private static let waitingLimit = 20_000
@@ -73,38 +76,10 @@ final class MessagePairing {
         self.node = node
         self.side = side
         self.shared = shared
+        gaps = Gaps(node: node, side: side, roster: shared.roster)
     }
 
     private var proxy: Member? { shared.roster[side.other, node] }
-
-    // MARK: Gaps
-
-    func proxyLeft(at now: Mark) { proxyDeparture = now }
-
-    func proxyClosed(_ port: UInt8, at now: Mark) { views[Int(port)].closed = now }
-
-    func proxyOpened(_ port: UInt8, at now: Mark) { views[Int(port)].opened = now }
-
-    /// The frame in which the receivers saw the sender leave, if they have received nothing from it since.
-    private func announcement(on port: UInt8) -> Mark? {
-        let view = views[Int(port)]
-        let lastCopy = view.lastCopy?.frame ?? 0
-        let closed = view.closed.flatMap { $0.frame > lastCopy ? $0 : nil }
-        let departure = proxyDeparture.flatMap { $0.frame > lastCopy ? $0 : nil }
-        guard let closed, let departure else { return closed ?? departure }
-        return closed.frame > departure.frame ? closed : departure
-    }
-
-    /// From when the capture must be complete to show that a message neither crossed nor fell into an announced gap.
-    private func silenceStart(before message: PortMessage) -> Mark {
-        let lastSign = views[Int(message.port)].lastCopy ?? arrival(on: message.port)
-        return lastSign.flatMap { $0.frame < message.mark.frame ? $0 : nil } ?? message.mark
-    }
-
-    /// The frame in which the receivers last saw the sender arrive.
-    private func arrival(on port: UInt8) -> Mark? {
-        side == .legacy ? views[Int(port)].opened : proxy.flatMap { $0.hasJoined ? $0.start : nil }
-    }
 
     // MARK: Messages
 
@@ -128,7 +103,12 @@ final class MessagePairing {
         let key = Key(message)
         // The captures of two hosts can have a copy before its original.
         if !orphans.isEmpty, let orphan = orphans.removeFirst(reach: Self.reach, where: { Key($0.copy) == key }) {
-            if orphan.isSeen { views[Int(message.port)].lastCopy = orphan.copy.mark }
+            while let oldest = waiting.first, oldest.message.precedes(message),
+                oldest.message.mark.frame < orphan.copy.mark.frame
+            {
+                overtake(oldest, by: orphan.copy)
+            }
+            if orphan.isSeen { gaps.proxySent(orphan.copy) }
             return pair(message, orphan.copy)
         }
         waiting.insert(original, reach: Self.reach) { message.precedes($0.message) }
@@ -147,18 +127,21 @@ final class MessagePairing {
         guard !isRepetition(copy) else { return }
         let key = Key(copy)
         if let count = counts[key] {
-            if count > 1, let gap = announcement(on: copy.port) { ambiguous[key] = gap }
             while let oldest = waiting.first, Key(oldest.message) != key { overtake(oldest, by: copy) }
+            if count > 1, let oldest = waiting.first, let gap = gaps.announcement(for: oldest.message) {
+                ambiguous[key] = gap
+            }
             if let original = takeOldest() { pair(original.message, copy) }
         } else if let late = overtaken.removeFirst(reach: Self.reach, where: { Key($0.original.message) == key }) {
-            pair(late.original.message, copy, as: copy.precedes(late.by) ? .crossed : .reordered)
+            pair(late: late.original.message, copy)
         } else {
-            orphans.append(Orphan(copy: copy, predecessor: lastPaired, isSeen: isSeen))
+            let predecessor = streams[Int(copy.port)].flatMap { copy.precedes($0.copy) ? nil : $0.original.mark }
+            orphans.append(Orphan(copy: copy, predecessor: predecessor, isSeen: isSeen))
             if orphans.count > Self.reach, let oldest = orphans.removeFirst() { judge(oldest) }
             // Without its original, a copy does not show which of the waiting messages the gap has swallowed.
             return
         }
-        if isSeen { views[Int(copy.port)].lastCopy = copy.mark }
+        if isSeen { gaps.proxySent(copy) }
     }
 
     private func takeOldest() -> Original? {
@@ -179,26 +162,38 @@ final class MessagePairing {
     }
 
     private func overtake(_ oldest: Original, by copy: PortMessage) {
-        var verdict = verdict(missing: oldest)
-        if verdict.outcome == .lost,
-            shared.roster.hasHole(
-                on: side.other,
-                of: node,
-                between: silenceStart(before: oldest.message),
-                and: copy.mark
-            )
-        {
-            verdict = verdict.doubted(.packetsMissing)
-        }
-        overtaken.append(Overtaken(original: oldest, by: copy, verdict: verdict))
+        let start = silenceStart(before: oldest.message)
+        overtaken.append(Overtaken(original: oldest, by: copy, verdict: verdict(missing: oldest), silenceStart: start))
         _ = takeOldest()
         if overtaken.count > Self.reach, let first = overtaken.removeFirst() { judge(first) }
+    }
+
+    private func pair(late original: PortMessage, _ copy: PortMessage) {
+        guard let stream = streams[Int(copy.port)], !stream.original.precedes(original), !copy.precedes(stream.copy)
+        else { return pair(original, copy) }
+        let mayBeShifted =
+            hasCrossedBefore(original)
+            && Side.allCases.contains { shared.roster.hasHole(on: $0, of: node, between: stream.first, and: copy.mark) }
+        guard mayBeShifted else {
+            return pair(original, copy, as: .reordered)
+        }
+        shared.passages.append(
+            passage(of: original).resulting(in: .notChecked, copy: copy.mark).doubted(.packetsMissing)
+        )
     }
 
     private func pair(_ original: PortMessage, _ copy: PortMessage, as outcome: Passage.Outcome = .crossed) {
         let hasSameSource = copy.sourcePort == nil || original.sourcePort ?? original.port == copy.sourcePort
         shared.passages.append(passage(of: original).resulting(in: hasSameSource ? outcome : .altered, copy: copy.mark))
-        lastPaired = original.mark
+        let stream = streams[Int(original.port)]
+        if stream.map({ !original.precedes($0.original) }) ?? true {
+            streams[Int(original.port)] = Stream(first: stream?.first ?? original.mark, original: original, copy: copy)
+            orphans.changeEach {
+                if $0.successor == nil, $0.copy.port == copy.port, !copy.precedes($0.copy) {
+                    $0.successor = (original.mark, copy.mark)
+                }
+            }
+        }
         recent.append(original)
         if recent.count > Self.reach { _ = recent.removeFirst() }
     }
@@ -254,48 +249,97 @@ final class MessagePairing {
             return isCertain ? result.resulting(in: .noRecipient) : result.doubted(.captureBegins)
         }
         if original.unidentified?.role == .unknown { return result.doubted(.roleUnknown) }
-        if original.expectation == .noListener { return result.doubted(.noListener) }
-        if let gap = announcement(on: message.port) ?? ambiguous[Key(message)] {
+        let gap = gaps.announcement(for: message) ?? ambiguous[Key(message)]
+        if original.expectation == .noListener { return verdict(withoutListener: message, isInGap: gap != nil) }
+        if let gap {
             result.announcement = gap
             return result.resulting(in: .lostInGap)
         }
         if shared.listeners.haveLeft(since: message, on: side.other, shared.roster) {
             return result.resulting(in: .noRecipient)
         }
-        guard views[Int(message.port)].lastCopy == nil else { return result }
+        guard !gaps.hasCrossed(on: message.port) else { return result }
         // Nothing has crossed yet, so it matters whether the receivers knew of the sender.
-        guard let proxy else { return result.doubted(.noBridge) }
-        guard let arrival = arrival(on: message.port) else {
-            return proxy.hasJoined ? result.resulting(in: .lostInGap) : result.doubted(.captureBegins)
+        guard proxy != nil else { return result.doubted(.noBridge) }
+        guard gaps.hasStart(of: message) else { return result.doubted(.captureBegins) }
+        return switch gaps.readiness(for: message) {
+        case .absent: result.resulting(in: .lostInGap)
+        case .joining: result.doubted(.proxyJoining)
+        case .ready: result
         }
-        return message.mark.seconds(since: arrival) > Listeners.settling ? result : result.resulting(in: .lostInGap)
+    }
+
+    /// A legacy program binds its port without a packet. Only an answer after the message shows that none had done so.
+    private func verdict(withoutListener message: PortMessage, isInGap: Bool) -> Passage {
+        let result = passage(of: message)
+        let receivers = gaps.receivers(of: message)
+        if receivers.allSatisfy({ $0.lastUnbound[message.port]?.frame ?? 0 > message.mark.frame }), !receivers.isEmpty {
+            return result.resulting(in: .noRecipient)
+        }
+        let isSuspicious =
+            side == .ring && !isInGap && gaps.readiness(for: message) == .ready
+            && shared.listeners.hasListener(on: message.port, of: .legacy)
+        return result.doubted(isSuspicious ? .listenerUnknown : .noListener)
     }
 
     /// The verdict on an original that no later message has overtaken, so that its copy might still come.
     private func verdict(unanswered original: Original, otherwise doubt: Passage.Doubt) -> Passage {
-        var result = verdict(missing: original)
-        let mark = original.message.mark
-        // The sender has returned since the gap, and the message came later still.
-        if side == .legacy, let gap = result.announcement, ambiguous[Key(original.message)] == nil,
-            let arrival = arrival(on: original.message.port), arrival.frame > gap.frame,
-            mark.seconds(since: arrival) > Listeners.settling
-        {
-            result.announcement = nil
-            result.outcome = .lost
+        let result = verdict(missing: original)
+        let message = original.message
+        guard result.isUnexcused else { return result }
+        guard let proxy, shared.hasHadTime(proxy, since: message.mark) else {
+            let unseen =
+                (proxy?.lastHeard.seconds(since: message.mark) ?? 0)
+                - shared.roster.timeInSight(of: side.other, since: message.mark)
+            return result.doubted(unseen > Roster.longestPause ? .sideMissing : doubt)
         }
-        guard result.outcome == .lost else { return result }
-        guard let proxy, shared.hasHadTime(proxy, since: mark) else { return result.doubted(doubt) }
-        let start = silenceStart(before: original.message)
-        let isDoubtful = shared.roster.hasHole(on: side.other, of: node, between: start, and: proxy.lastHeard)
+        let isDoubtful = mayLackExcuse(for: message, between: silenceStart(before: message), and: proxy.lastHeard)
         return isDoubtful ? result.doubted(.packetsMissing) : result
     }
 
-    private func judge(_ skipped: Overtaken) {
-        let original = skipped.original.message
-        if let orphan = orphans.removeFirst(reach: Self.reach, where: { isAltered(original, into: $0) }) {
-            return pair(original, orphan.copy, as: .altered)
+    private func verdict(on skipped: Overtaken) -> Passage {
+        let message = skipped.original.message
+        guard skipped.verdict.isUnexcused else { return skipped.verdict }
+        var result = skipped.verdict
+        var end = skipped.by.mark
+        // Other ports go ahead while the bridge asks for a port's listeners.
+        if skipped.by.port != message.port {
+            guard let heard = proxy?.lastHeard, heard.seconds(since: end) > Circumstances.settling else {
+                return result.doubted(.captureEnds)
+            }
+            result = verdict(missing: skipped.original)
+            end = heard
         }
-        shared.passages.append(skipped.verdict)
+        let isDoubtful = result.isUnexcused && mayLackExcuse(for: message, between: skipped.silenceStart, and: end)
+        return isDoubtful ? result.doubted(.packetsMissing) : result
+    }
+
+    /// Whether the capture may lack the message's copy, the announcement of a gap, or the end of its listeners.
+    private func mayLackExcuse(for message: PortMessage, between first: Mark, and last: Mark) -> Bool {
+        func hasHole(_ node: UInt32) -> Bool {
+            shared.roster.hasHole(on: side.other, of: node, between: first, and: last)
+        }
+        let listeners = gaps.receivers(of: message).filter { $0.ports[message.port] != nil }
+        return hasHole(node) || (!listeners.isEmpty && listeners.allSatisfy { hasHole($0.node) })
+    }
+
+    /// Among messages with the same bytes, one missing packet shifts all later pairs.
+    private func hasCrossedBefore(_ message: PortMessage) -> Bool {
+        recent.elements.contains { Key($0) == Key(message) }
+    }
+
+    private func silenceStart(before message: PortMessage) -> Mark {
+        guard hasCrossedBefore(message), let stream = streams[Int(message.port)] else {
+            return gaps.silenceStart(before: message)
+        }
+        return stream.first
+    }
+
+    private func judge(_ skipped: Overtaken) {
+        if let orphan = orphans.removeFirst(reach: Self.reach, where: { isAltered(skipped, into: $0) }) {
+            return pair(skipped.original.message, orphan.copy, as: .altered)
+        }
+        shared.passages.append(verdict(on: skipped))
     }
 
     private func judge(_ orphan: Orphan) {
@@ -305,14 +349,15 @@ final class MessagePairing {
         result.copy = copy.mark
         if let first = recent.elements.last(where: { Key($0) == Key(copy) }) {
             result.original = first.mark
-            // The node may have sent the same bytes again.
-            let isDoubtful = !shared.roster.isComplete(for: node, on: side, between: first.mark, and: copy.mark)
-            return shared.passages.append(isDoubtful ? result.doubted(.packetsMissing) : result.resulting(in: .doubled))
+            // The node may have sent the same bytes again. If it is known to do so, that may have been at any time.
+            let isRepetitive = recent.elements.count { Key($0) == Key(copy) } > 1
+            let start = isRepetitive ? streams[Int(copy.port)]?.first ?? first.mark : first.mark
+            let isCertain =
+                (!isRepetitive || gaps.hasStart(of: first))
+                && shared.roster.isComplete(for: node, on: side, between: start, and: copy.mark)
+            return shared.passages.append(isCertain ? result.resulting(in: .doubled) : result.doubted(.packetsMissing))
         }
-        if let skipped = overtaken.removeFirst(
-            reach: Self.reach,
-            where: { isAltered($0.original.message, into: orphan) }
-        ) {
+        if let skipped = overtaken.removeFirst(reach: Self.reach, where: { isAltered($0, into: orphan) }) {
             return pair(skipped.original.message, copy, as: .altered)
         }
         if let original = waiting.removeFirst(reach: Self.reach, where: { isAltered($0.message, into: orphan) }) {
@@ -323,26 +368,70 @@ final class MessagePairing {
             result = result.doubted(.sideMissing)
         } else if side == .ring, shared.roster.hasUnknownGroup {
             result = result.doubted(.groupUnknown)
-        } else if let predecessor = orphan.predecessor {
-            let isDoubtful = !shared.roster.isComplete(for: node, on: side, between: predecessor, and: copy.mark)
-            result = isDoubtful ? result.doubted(.packetsMissing) : result.resulting(in: .invented)
-        } else {
+        } else if orphan.predecessor == nil {
             result = result.doubted(.captureBegins)
+        } else {
+            result = mayLackOriginal(of: orphan) ? result.doubted(.packetsMissing) : result.resulting(in: .invented)
         }
         shared.passages.append(result)
     }
 
-    /// Whether the orphan stands where the copy of `original` belongs, and cannot be that of an unrecorded message.
-    private func isAltered(_ original: PortMessage, into orphan: Orphan) -> Bool {
-        guard original.mark.frame < orphan.copy.mark.frame, original.mark.frame > orphan.predecessor?.frame ?? 0 else {
+    private func mayLackOriginal(of orphan: Orphan) -> Bool {
+        guard let predecessor = orphan.predecessor else { return true }
+        guard let successor = orphan.successor else {
+            return !shared.roster.isComplete(for: node, on: side, between: predecessor, and: orphan.copy.mark)
+        }
+        return shared.roster.hasHole(on: side, of: node, between: predecessor, and: successor.original)
+    }
+
+    /// Whether the orphan stands where the copy of `original` belongs.
+    private func isInPlace(_ orphan: Orphan, of original: PortMessage) -> Bool {
+        guard original.port == orphan.copy.port, original.mark.frame >= orphan.predecessor?.frame ?? 0 else {
             return false
         }
-        if let predecessor = orphan.predecessor {
-            return shared.roster.isComplete(for: node, on: side, between: predecessor, and: orphan.copy.mark)
-        }
-        // Nothing has crossed yet, so the bridge may still be sending messages from before the capture.
-        return original.length == orphan.copy.length && shared.roster[side, node]?.hasJoined == true
-            && shared.roster.isComplete(for: node, on: side, between: original.mark, and: orphan.copy.mark)
-            && orphan.copy.mark.seconds(since: original.mark) < Listeners.settling
+        if let successor = orphan.successor { return original.mark.frame <= successor.original.frame }
+        return original.mark.seconds(since: orphan.copy.mark) < Circumstances.simultaneous
     }
+
+    private func isAltered(_ skipped: Overtaken, into orphan: Orphan) -> Bool {
+        let original = skipped.original.message
+        if isAltered(original, into: orphan) { return true }
+        // A gap may have been announced before the capture's first frame.
+        let isEarly =
+            skipped.verdict.doubt == .captureBegins && skipped.original.expectation == .delivery
+            && skipped.original.unidentified?.role != .proxy
+        let gap = isEarly ? 0 : skipped.verdict.announcement?.frame
+        guard isInPlace(orphan, of: original), let successor = orphan.successor,
+            skipped.verdict.outcome == .lost || gap != nil
+        else { return false }
+        func hasHole(_ side: Side, _ first: Mark?, _ last: Mark) -> Bool {
+            first.map { shared.roster.hasHole(on: side, of: node, between: $0, and: last) } ?? true
+        }
+        // The orphan is innocent only if its own original is missing, and the copy of this one as well.
+        let copy = orphan.copy.mark
+        let mayBeEarlier =
+            hasHole(side, orphan.predecessor, original.mark)
+            && (hasHole(side.other, copy, successor.copy) || gap ?? 0 >= copy.frame)
+        let mayBeLater =
+            hasHole(side, original.mark, successor.original)
+            && (hasHole(side.other, skipped.silenceStart, copy) || gap ?? .max <= copy.frame)
+        return !mayBeEarlier && !mayBeLater
+    }
+
+    /// Whether the orphan is in the place of `original`, and cannot be the copy of an unrecorded message.
+    private func isAltered(_ original: PortMessage, into orphan: Orphan) -> Bool {
+        guard isInPlace(orphan, of: original) else { return false }
+        guard orphan.predecessor == nil else { return !mayLackOriginal(of: orphan) }
+        // Nothing has crossed yet, so the bridge may still be sending messages from before the capture.
+        guard let opened = shared.roster[side, node]?.lastUnbound[original.port], opened.frame <= original.mark.frame
+        else { return false }
+        return original.length == orphan.copy.length
+            && shared.roster.isComplete(for: node, on: side, between: opened, and: orphan.copy.mark)
+            && orphan.copy.mark.seconds(since: original.mark) < Circumstances.settling
+    }
+}
+
+extension Passage {
+    /// Whether a message has no copy, and nothing has shown a good reason.
+    fileprivate var isUnexcused: Bool { outcome == .lost || doubt == .listenerUnknown }
 }

@@ -17,6 +17,10 @@ struct Queue<Element> {
         storage.insert(element, at: index)
     }
 
+    mutating func changeEach(_ change: (inout Element) -> Void) {
+        for index in head..<storage.count { change(&storage[index]) }
+    }
+
     mutating func removeFirst() -> Element? {
         guard let element = first else { return nil }
         head += 1

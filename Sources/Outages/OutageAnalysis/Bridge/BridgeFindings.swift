@@ -11,6 +11,7 @@ struct BridgeFindings {
     private static let settling = 3 * Span.second
     /// A run of lost messages is compared with so many incidents and members before it.
     private static let lookback = 64
+    private static let resumedKind = "bridge-resumed"
 
     private var watch: BridgeWatch { history.watch }
 
@@ -28,6 +29,8 @@ struct BridgeFindings {
             let earlier = breaks[..<breaks.from(run.end.time + Self.settling, by: { incidents[$0].time }).startIndex]
             let owner = earlier.suffix(Self.lookback).last { run.begin.time <= incidents[$0].until + Self.settling }
             if run.first.outcome == .lostInGap, let owner {
+                // A planned restart loses nothing.
+                if incidents[owner].finding.subject == Self.resumedKind { incidents[owner].finding.severity = .warning }
                 if incidents[owner].finding.details.count < Incident.listLimit {
                     incidents[owner].finding.details.append(sentence(run))
                 }
@@ -36,7 +39,22 @@ struct BridgeFindings {
             }
         }
         if let last = faults.last ?? incidents.indices.last { addLackOfQuorum(to: &incidents[last]) }
-        return incidents + stuck + self.incidents(of: unexplained)
+        let all = incidents + stuck + self.incidents(of: unexplained)
+        return watch.check.hasUnknownClocks ? all.map(doubted) : all
+    }
+
+    /// A file whose clock is wrong makes members seem silent.
+    private func doubted(_ incident: Incident) -> Incident {
+        guard incident.severity != .notice else { return incident }
+        return Incident(
+            .warning,
+            "clocks-unknown",
+            [.recording],
+            at: incident.time,
+            "not checked, because the clocks of the files may differ: \(incident.finding.summary)",
+            frames: incident.frames,
+            advice: "if one host recorded the files, merge them with mergecap; otherwise analyse each alone"
+        )
     }
 
     // MARK: Nodes
@@ -49,7 +67,8 @@ struct BridgeFindings {
         let next = history.nextNative(after: member)
         var incident: Incident
         func make(_ severity: Finding.Severity, _ kind: String, _ causes: [Cause], _ summary: String) -> Incident {
-            let began = end.how == .left || end.how == .failed ? end.mark : member.lastHeard
+            let report = history.reportOfLoss(of: member).flatMap { $0.frame < member.lastHeard.frame ? $0 : nil }
+            let began = end.how == .left || end.how == .failed ? end.mark : report ?? member.lastHeard
             return Incident(
                 severity,
                 kind,
@@ -69,6 +88,8 @@ struct BridgeFindings {
                 [.nodeMoved],
                 "\(node) moved from \(side) to \(member.side.other.phrase)"
             )
+        case .left where member.role == .unknown:
+            incident = make(.notice, "node-left", [.plannedLeave, .bridgeStopped], "\(node) or its proxy left \(side)")
         case .left: incident = make(.notice, "node-left", [.plannedLeave], "\(node) left \(side) cleanly")
         case .killed:
             incident = make(
@@ -105,7 +126,7 @@ struct BridgeFindings {
             incident.hosts = []
             incident.next = "capture on \(node) too"
         case .unseen:
-            guard let next, next.side == .legacy, let left = history.lastProxy(of: member)?.end, left.how == .left
+            guard let next, next.side != member.side, let left = history.lastProxy(of: member)?.end, left.how == .left
             else { return nil }
             incident = Incident(
                 .notice,
@@ -175,13 +196,19 @@ struct BridgeFindings {
 
     private func incident(of outage: BridgeHistory.Outage) -> Incident {
         // After a settled handover, the legacy side has noticed nothing.
-        let isSeamless = outage.kind == .handedOver && outage.members.allSatisfy { $0.side == .ring }
+        let isSeamless =
+            [.handedOver, .resumed].contains(outage.kind) && outage.members.allSatisfy { $0.side == .ring }
         let (causes, summary): ([Cause], String) =
             switch outage.kind {
             case .silent:
                 ([.bridgeDied], "the bridge died, or its host lost the network: all proxies fell silent at once")
             case .restarted:
                 ([.bridgeDied], "the bridge ended without withdrawing its proxies, and another process took over")
+            case .resumed:
+                (
+                    [.bridgeDied, .bridgeStopped, .bridgeHandedOver],
+                    "the bridge restarted or handed over, and its proxies stayed members"
+                )
             case .stopped: ([.bridgeStopped], "the bridge withdrew its proxies while their nodes kept running")
             case .handedOver where isSeamless: ([.bridgeHandedOver], "the bridge handed over to its standby")
             case .handedOver:
@@ -192,7 +219,7 @@ struct BridgeFindings {
             }
         var incident = Incident(
             outage.recovery == nil ? .critical : isSeamless ? .notice : .warning,
-            outage.kind == .absent ? "bridge-absent" : causes[0].rawValue,
+            outage.kind == .absent ? "bridge-absent" : outage.kind == .resumed ? Self.resumedKind : causes[0].rawValue,
             causes,
             at: outage.begin.time,
             summary,
@@ -201,7 +228,7 @@ struct BridgeFindings {
         incident.isLoss = true
         incident.until = outage.recovery?.time ?? watch.presence.lastPacket?.time ?? incident.time
         incident.consequences = outage.members.prefix(Incident.listLimit).compactMap(step(ending:))
-        if let recovery = outage.recovery {
+        if let recovery = outage.recovery, outage.kind == .absent || !outage.members.isEmpty {
             let state = outage.kind == .absent ? "heard again" : "back on both sides"
             let text = "the bridge was \(state), after \(Wording.duration(recovery.time - outage.begin.time))"
             incident.consequences.append(Consequence(kind: .nodeRejoined, moment: recovery, text: text))
@@ -337,6 +364,7 @@ struct BridgeFindings {
         case nil: Fate(.running, "a native member of \(side)", Sighting(Moment(member.start)))
         case .left: Fate(.stopped, "left \(side)", ended)
         case .killed: Fate(.down, "left \(side)", ended)
+        case .died where watch.check.hasUnknownClocks: Fate(.unknown, "the capture no longer shows it", heard)
         case .died: Fate(.down, "fell silent on \(side)", heard)
         case .restarted, .expelled: Fate(.unknown, "no longer a member of \(side)", ended)
         case .unheard, .diedOrUnheard, .unseen: Fate(.unknown, "the capture no longer shows it", heard)
@@ -348,7 +376,7 @@ struct BridgeFindings {
     /// What the capture leaves unchecked.
     func remarks() -> [Incident] {
         let summary = watch.check.summary
-        let omitted = watch.members.omitted + watch.omittedRuns + watch.presence.omitted
+        let omitted = watch.members.omitted + watch.omittedRuns + watch.presence.omitted + watch.resumptions.omitted
         let time = Moment(watch.members.all.first?.start).time
         var remarks = [
             Incident(

@@ -16,7 +16,7 @@ struct BridgeHistory {
         case unheard
         /// It has died, or only the bridge and the capture no longer heard it.
         case diedOrUnheard
-        /// Its ring is out of the capture's sight, so only its proxy shows what became of it.
+        /// Its side is out of the capture's sight, so only its proxy shows what became of it.
         case unseen
     }
 
@@ -26,6 +26,8 @@ struct BridgeHistory {
             /// No proxy sent anything, on either side.
             case silent
             case restarted
+            /// Another process went on with the proxies, and no member saw them leave.
+            case resumed
             case stopped
             case handedOver
             /// It was missing when the sides needed it, and no member saw it go.
@@ -54,9 +56,15 @@ struct BridgeHistory {
     /// The native member that each proxy stands for, and the reverse.
     private var principals: [ObjectIdentifier: Member] = [:]
     private var proxies: [ObjectIdentifier: [Member]] = [:]
+    /// The latest native members of the ring that were lost from sight.
+    private var unseen: [Member] = []
+    /// Native members of the ring that are there at the end.
+    private var remaining: [Member] = []
 
     /// A standby that takes over from a failed bridge waits at least so long (docs/internals/standby-design.md).
     private static let shortestTakeover = 5 * Span.second
+    /// Over knet, the ring notices a restart of the bridge only when the links have come up again.
+    private static let linkDelay = 15 * Span.second
     /// The slower side notices a fault within this time.
     static let detection = 45 * Span.second
     /// Only so many neighbours in time are compared, which keeps the cost linear.
@@ -68,11 +76,14 @@ struct BridgeHistory {
         for members in byNode.values { link(members) }
         let ended = watch.members.all.filter { $0.role != .proxy && $0.end != nil }
             .sorted { $0.lastHeard.frame < $1.lastHeard.frame }
+        let hidden = ended.filter { $0.side == .ring && ($0.end?.how == .unseen || hasLeftWithProxy($0)) }
+        unseen = hidden.suffix(Self.lookback)
+        remaining = watch.members.all.filter { $0.side == .ring && $0.role == .native && $0.isPresent }
         for (index, member) in ended.enumerated() {
             let neighbours = ended[max(0, index - Self.lookback)...].prefix(2 * Self.lookback)
             endings[ObjectIdentifier(member)] = ending(of: member, among: neighbours)
         }
-        outages = addingAbsences(to: findOutages())
+        outages = addingAbsences(to: addingResumptions(to: findOutages()))
     }
 
     /// Nil for a proxy, and for a member that is still there.
@@ -126,10 +137,13 @@ struct BridgeHistory {
         case .left, .alone: return .left
         case .failed: return .killed
         case .unseen: return .unseen
+        case .restarted where hasLeftWithProxy(member), .dropped where hasLeftWithProxy(member): return .unseen
         case .restarted: return Self.isSilent(member, until: mark) ? .died : .restarted
         case .dropped: return Self.isSilent(member, until: mark) ? .died : .expelled
         case .silent, .unreachable: break
         }
+        if hasLeftWithProxy(member) { return .unseen }
+        if let report = reportOfLoss(of: member) { return Self.isSilent(member, until: report) ? .died : .expelled }
         guard Self.isSilent(member, until: mark) else { return .unheard }
         let hasCompany = neighbours.contains {
             $0 !== member && $0.side == member.side && !$0.hasRestarted
@@ -139,13 +153,39 @@ struct BridgeHistory {
         if member.hasRestarted { return .died }
         // Its peers went on calling it while no bridge ran, so the bridge's hearing is not the question.
         if member.hasIgnoredPackets, wasBridgeSilent(from: member.lastHeard, to: mark) { return .died }
+        // A legacy node cannot return from the dead without a join. A prompt answer means unrecorded HELLOs.
+        if member.side == .legacy, let again = member.heardAgain {
+            if Moment(again).time - Moment(mark).time < Span.second, watch.check.isIndependentOfBridge {
+                return .unseen
+            }
+            if successor(of: member) != nil || !watch.check.isIndependentOfBridge { return .unheard }
+        }
         if watch.check.isIndependentOfBridge {
             // A ring's only native member has nobody to send to while the bridge is away.
             let isExcused = member.side == .ring && !member.hasIgnoredPackets
             return isExcused && wasBridgeSilent(from: member.lastHeard, to: mark) ? .unheard : .died
         }
-        // A legacy node cannot return from the dead without a join.
-        return hasCompany || (member.side == .legacy && member.heardAgain != nil) ? .unheard : .diedOrUnheard
+        return hasCompany ? .unheard : .diedOrUnheard
+    }
+
+    /// Whether a member of the ring fell silent just as its proxy left cleanly, so that it may have left too.
+    private func hasLeftWithProxy(_ member: Member) -> Bool {
+        guard member.side == .ring, let own = proxies[ObjectIdentifier(member)] else { return false }
+        return own.suffix(Self.lookback).contains { proxy in
+            guard let end = proxy.end, end.how == .left else { return false }
+            return (0...PresenceWatch.silence).contains(Moment(end.mark).time - Moment(member.lastHeard).time)
+        }
+    }
+
+    /// When the proxy of a ring's member said that its node had failed, if the bridge went on with a ring out of sight.
+    func reportOfLoss(of member: Member) -> Mark? {
+        guard member.side == .ring, member.end?.how == .silent, let end = lastProxy(of: member)?.end, end.how == .failed
+        else { return nil }
+        let hasSurvivor = (unseen + remaining).contains { other in
+            guard let proxy = lastProxy(of: other), proxy.start.frame < end.mark.frame else { return false }
+            return Moment(proxy.lastHeard).time - Moment(end.mark).time > PresenceWatch.rollCall
+        }
+        return hasSurvivor ? end.mark : nil
     }
 
     private static func isSilent(_ member: Member, until mark: Mark) -> Bool {
@@ -169,12 +209,21 @@ struct BridgeHistory {
         guard let (how, mark) = member.end else { return false }
         guard member.role == .proxy else { return ending(of: member) == .unheard }
         if how == .alone || how == .unseen { return false }
+        // It may have left because it was alone.
+        if member.side == .ring, how == .left,
+            unseen.contains(where: {
+                Self.isSilent($0, until: mark) && $0.end?.mark.frame ?? 0 > mark.frame && hasLeftWithProxy($0)
+            })
+        {
+            return false
+        }
         if isLone(member) { return how != .left && how != .failed }
         guard let native = principals[ObjectIdentifier(member)] else {
             // It is a witness, or its ring has not come into sight yet.
             return member.side == .legacy && (how == .dropped || how == .silent)
         }
         guard let ending = ending(of: native), ending != .unheard else { return true }
+        if reportOfLoss(of: native) == mark { return false }
         // Its node has left too, but only later.
         return Moment(native.lastHeard).time - Moment(mark).time > Span.second
     }
@@ -202,6 +251,24 @@ struct BridgeHistory {
             classify(&outages[index], after: previous)
         }
         return outages
+    }
+
+    /// Adds the resumptions that belong to none of `outages`.
+    private func addingResumptions(to outages: [Outage]) -> [Outage] {
+        let seamless = watch.resumptions.all.compactMap { period -> Outage? in
+            let next = outages.from(period.first.time - PresenceWatch.rollCall, by: \.until).first
+            if let next, next.begin.time - Self.linkDelay <= period.last.time { return nil }
+            var outage = Outage(members: [], begin: period.first, recovery: period.last, until: period.last.time)
+            outage.kind = isHandover(outage, after: 0) ? .handedOver : .resumed
+            return outage
+        }
+        return (outages + seamless).sorted { $0.begin.frame < $1.begin.frame }
+    }
+
+    private func hasResumption(_ outage: Outage, after previous: Int64) -> Bool {
+        let earliest = max(outage.begin.time - Self.linkDelay, previous)
+        return watch.resumptions.all.from(earliest, by: \.last.time).first?.first.time ?? .max <= outage.until
+            + Span.second
     }
 
     /// Adds the absences that lie outside all `outages`.
@@ -250,7 +317,9 @@ struct BridgeHistory {
             outage.begin = silence.first
         } else if unheard.isEmpty, proxies.allSatisfy(wasOnlyOverheard) {
             outage.kind = .silent
-        } else if unheard.isEmpty, proxies.allSatisfy({ $0.end?.how == .restarted }) {
+        } else if unheard.isEmpty,
+            proxies.allSatisfy({ $0.end?.how == .restarted }) || hasResumption(outage, after: previous)
+        {
             outage.kind = .restarted
         } else {
             // A proxy that leaves voluntarily does so because of its node's side.

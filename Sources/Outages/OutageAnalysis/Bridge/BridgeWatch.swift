@@ -30,6 +30,8 @@ final class BridgeWatch {
     /// Messages that crossed, thinned out evenly.
     private(set) var samples: [Passage] = []
     private(set) var presence = PresenceWatch()
+    /// When another process of the bridge took over the legacy proxies, which stayed members.
+    private(set) var resumptions = Bounded<Period>()
 
     private var openRuns: [RunKey: Int] = [:]
     private var lastSamples: [UInt32: Int64] = [:]
@@ -41,8 +43,9 @@ final class BridgeWatch {
     /// Losses that lie further apart are separate runs.
     private static let runPause = 10 * Span.second
 
-    init(_ description: BridgeDescription = BridgeDescription()) {
-        check = CrossingCheck(description)
+    init(_ description: BridgeDescription = BridgeDescription(), clockOffsets: [Int64?]) {
+        check = CrossingCheck(description, clockOffsets: clockOffsets)
+        check.onResumption = { [unowned self] in resumptions.note(Moment($0), pause: Span.second) }
         check.onMember = { [unowned self] in members.append($0) }
         check.onPassage = { [unowned self] in record($0) }
     }

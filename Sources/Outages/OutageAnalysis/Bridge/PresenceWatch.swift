@@ -109,9 +109,10 @@ struct PresenceWatch {
 
     /// A host asks for addresses for some seconds after its corosync has stopped, which may be after its bridge.
     private func isShutdown(_ ringActivity: Period) -> Bool {
-        let followsBridge = lastOfBridge.map { ringActivity.first.time - $0.time < Self.shortestAbsence } ?? false
-        let isPlanned = followsBridge && lastProxy?.member.end?.how == .left && lastProxy?.hasNodeLeft == false
-        return ringActivity.duration < (isPlanned ? Self.longestShutdown : Self.shortestAbsence)
+        let followsBridge = lastOfBridge.map { ringActivity.last.time - $0.time < Self.longestShutdown } ?? false
+        let end = lastProxy?.member.end?.how
+        let isPlanned = followsBridge && [.left, .unseen, .alone].contains(end) && lastProxy?.hasNodeLeft == false
+        return isPlanned || ringActivity.duration < Self.shortestAbsence
     }
 
     private mutating func endSilence(at end: Moment, hasReturned: Bool) {
@@ -123,6 +124,8 @@ struct PresenceWatch {
         var silence = Period(first)
         silence.extend(to: end)
         silences.append(silence)
+        // The capture lacks some HELLOs of a proxy that the members have not missed.
+        if let proxy = lastProxy?.member, proxy.side == .legacy, proxy.isPresent { return }
         guard let legacy = legacyActivity, let ring = ringActivity, !isShutdown(ring) else { return }
         let begin = legacy.first.time - ring.first.time > Self.rollCall ? legacy.first : ring.first
         guard min(legacy.last.time, ring.last.time) - begin.time > Self.shortestAbsence else { return }

@@ -278,7 +278,7 @@ struct Roster {
         )
         if reporters.count == 1 { return reporters.first }
         // Proxies talk to each other in memory, so a ring's only native member is in all its conversations anyway.
-        guard !analysis.showsLegacyNetwork else { return nil }
+        guard !analysis.isBridged else { return nil }
         // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.
         let routes = analysis.traffic.routes.keys.filter {
             !$0.destination.isMulticastOrBroadcast && $0.source != $0.destination

@@ -64,6 +64,8 @@ struct LegacyWatch {
         var master: UInt32
         var begin: Moment
         var end: Moment?
+        /// That of its latest STARTTRANS.
+        var generation: UInt32 = 0
     }
 
     /// A death as its sender numbered it.
@@ -145,6 +147,7 @@ struct LegacyWatch {
             if transitions.all.last.map({ $0.end != nil }) ?? true {
                 transitions.append(Transition(master: node, begin: now))
             }
+            transitions.changeLast { $0.generation = max($0.generation, start.generation) }
             if acknowledged[node]?.generation != start.generation {
                 acknowledged[node] = (start.generation, [])
                 if elections.count < Self.limit {
@@ -201,8 +204,17 @@ struct LegacyWatch {
         case .hello(let hello):
             let state = QuorumWatch.State(isQuorate: hello.flags & 2 != 0, votes: 0, expected: 0)
             quorum.note(state, of: node, at: now)
+            if hello.flags & CmanHello.masterFlag == 0 { noteGeneration(hello.generation, of: node, at: now) }
         default: break
         }
+    }
+
+    /// The end of a transition raises the generation, which shows in every HELLO even if the capture lacks ENDTRANS.
+    private mutating func noteGeneration(_ generation: UInt32, of node: UInt32, at now: Moment) {
+        guard let open = transitions.all.last, open.end == nil, generation > open.generation,
+            node == open.master || generation == open.generation + 1
+        else { return }
+        transitions.changeLast { $0.end = now }
     }
 
     /// Whether the reason of a LEAVE or NODEDOWN is other than `dead` and `no response`

@@ -1,0 +1,84 @@
+"""Reads, changes and writes the frames of a capture."""
+
+import struct
+import subprocess
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+SECOND = 10**9
+ETHERNET = 1
+LINK_HEADERS = {ETHERNET: 14, 101: 0, 276: 20}
+"""The lengths for Ethernet, raw IP and LINUX_SLL2."""
+FILE_HEADER = struct.Struct("=IHHiIII")
+FRAME_HEADER = struct.Struct("=IIII")
+NANOSECOND_MAGIC = 0xA1B23C4D
+SNAP_LENGTH = 262_144
+PLAIN_IPV4 = b"\x45"
+UDP = b"\x11"
+CMAN_PORT = (6809).to_bytes(2, "big")
+
+
+@dataclass(frozen=True)
+class Frame:
+    """A frame, with its number in the whole capture."""
+
+    number: int
+    time: int
+    link_type: int
+    header: bytes
+    packet: bytes
+
+    @property
+    def is_legacy(self) -> bool:
+        """Whether it is a datagram of kernel cman."""
+        return (self.packet[:1], self.packet[9:10], self.packet[22:24]) == (PLAIN_IPV4, UDP, CMAN_PORT)
+
+    @property
+    def payload(self) -> bytes:
+        """Of a datagram."""
+        return self.packet[28:]
+
+    @property
+    def sender(self) -> bytes | None:
+        """Its hardware address. Without Ethernet's header, only the IP addresses of the legacy side tell hosts apart."""
+        if self.link_type == ETHERNET:
+            return self.header[6:12]
+        return self.packet[12:16] if self.is_legacy else None
+
+    def passes(self, host: bytes) -> bool:
+        """Whether the interface of a `sender` sends or receives it."""
+        if self.link_type == ETHERNET:
+            return host in (self.sender, self.header[:6]) or bool(self.header[0] & 1)
+        return self.is_legacy and (host in (self.sender, self.packet[16:20]) or self.packet[19:20] == b"\xff")
+
+    def altered(self) -> "Frame":
+        """The datagram with another last byte, and without a checksum."""
+        return replace(self, packet=self.packet[:26] + bytes(2) + self.payload[:-1] + bytes([self.packet[-1] ^ 0x80]))
+
+
+def read(path: Path) -> list[Frame]:
+    """Takes any format that editcap reads."""
+    data = subprocess.run(["editcap", "-F", "nsecpcap", path, "-"], capture_output=True, check=True).stdout
+    link_type = FILE_HEADER.unpack_from(data)[-1]
+    frames: list[Frame] = []
+    end = FILE_HEADER.size
+    while end < len(data):
+        seconds, fraction, length, _ = FRAME_HEADER.unpack_from(data, end)
+        start = end + FRAME_HEADER.size
+        packet = start + LINK_HEADERS[link_type]
+        end = start + length
+        time = seconds * SECOND + fraction
+        frames.append(Frame(len(frames) + 1, time, link_type, data[start:packet], data[packet:end]))
+    return frames
+
+
+def write(path: Path, frames: Sequence[Frame], offset: float, drift: float) -> None:
+    """Writes the frames by a clock that is `offset` seconds ahead, and gains `drift` seconds in each."""
+    link_type = frames[0].link_type if frames else ETHERNET
+    parts = [FILE_HEADER.pack(NANOSECOND_MAGIC, 2, 4, 0, 0, SNAP_LENGTH, link_type)]
+    for frame in frames:
+        time = frame.time + round(offset * SECOND + drift * (frame.time - frames[0].time))
+        length = len(frame.header) + len(frame.packet)
+        parts += [FRAME_HEADER.pack(*divmod(time, SECOND), length, length), frame.header, frame.packet]
+    path.write_bytes(b"".join(parts))
