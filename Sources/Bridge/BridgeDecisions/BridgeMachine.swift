@@ -50,6 +50,9 @@ package struct BridgeMachine {
     package internal(set) var isYielding = false
     /// Set while a handover waits for the proxies to settle.
     var handOverDeadline: Instant?
+    /// The deadline of the last handover that no fault has caused, and that can therefore wait for empty queues.
+    var plannedHandOverDeadline: Instant?
+    var restartDeadline: Instant?
     var ringBrokenSince: Instant?
     var lastReview: Instant?
     /// Until when the ring gets no proxies, because this host has been paused.
@@ -99,7 +102,7 @@ package struct BridgeMachine {
     package mutating func stop(at now: Instant, into effects: inout BridgeEffects) -> Bool {
         isStopping = true
         guard isActive else { return false }
-        if requestHandOver(at: now) { return true }
+        if planHandOver(at: now) { return true }
         handOverDeadline = nil
         engine.stop(at: now, into: &effects)
         return false

@@ -14,7 +14,7 @@ extension BridgeMachine {
     }
 
     package enum HandOverRefusal {
-        case standbyNotReady, unsettled
+        case standbyNotReady, unsettled, busy
     }
 
     package enum RoleChange {
@@ -73,7 +73,11 @@ extension BridgeMachine {
         into effects: inout BridgeEffects
     ) -> PairOrders {
         var orders = PairOrders()
-        orders.refusal = attemptHandOver(on: storage, at: now, into: &effects)
+        switch drainForHandOver(at: now, into: &effects) {
+        case .ready: orders.refusal = attemptHandOver(on: storage, at: now, into: &effects)
+        case .givenUp: orders.refusal = .busy
+        case .waiting: break
+        }
         if hasStopped, !holdsAddresses { updateStandby(on: storage) { $0.stop(at: now) } }
         var method: Int?
         updateStandby(on: storage) { method = $0.advance(to: now) }
@@ -112,7 +116,8 @@ extension BridgeMachine {
             configuration.legacy.configVersion = max(configuration.legacy.configVersion, briefing.configVersion)
             configuration.totem.storedRingSequences.merge(briefing.ringSequences, uniquingKeysWith: max)
         }
-        if let (bytes, age) = standby.handedOver(at: now), let proxies = ResumeState(bytes: bytes) {
+        if let (bytes, age) = standby.handedOver(at: now), var proxies = ResumeState(bytes: bytes) {
+            proxies.checkpointBytes = standby.handedOverCheckpoint ?? []
             configuration.resume(from: proxies, age: age)
         }
         engine = BridgeEngine(configuration: configuration, seed: seed)
@@ -137,8 +142,8 @@ extension BridgeMachine {
         // For a bridge that stops anyway, even a rejoin is better than a partition.
         if isSettled || isStopping {
             brief(from: storage, isHealthy: false)
-            let proxies = engine.resumeState.bytes
-            updateStandby(on: storage) { $0.handOver(proxies, at: now) }
+            let proxies = engine.resumeState
+            updateStandby(on: storage) { $0.handOver(proxies.bytes, checkpoint: proxies.checkpointBytes, at: now) }
         }
         guard standby?.isActive == true else { return nil }
         if isStopping { engine.stop(at: now, into: &effects) }

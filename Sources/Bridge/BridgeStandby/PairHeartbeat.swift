@@ -10,6 +10,8 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     struct Parcel: Codable, Equatable {
         var state: [UInt8]
         var ageMilliseconds: UInt16
+        /// Releases up to 0.4.0 send none.
+        var checkpoint: [UInt8]?
     }
 
     var seat: Seat

@@ -47,7 +47,7 @@ public struct StandbyMachine {
     private var contact: (heartbeat: PairHeartbeat, time: Instant)?
     /// The latest heartbeat of any kind. Through a one-way cut, none can prove that it is new.
     private var sign: (heartbeat: PairHeartbeat, time: Instant)?
-    private var parcel: (state: [UInt8], made: Instant)?
+    private var parcel: (state: [UInt8], checkpoint: [UInt8]?, made: Instant)?
     private var termBegan: Instant
     private var earliestStart: Instant
     private var lastAdvance: Instant
@@ -115,6 +115,9 @@ public struct StandbyMachine {
         parcel.flatMap { now - $0.made <= Self.lifetime ? ($0.state, now - $0.made) : nil }
     }
 
+    /// The checkpoint that belongs to that state.
+    package var handedOverCheckpoint: [UInt8]? { parcel?.checkpoint }
+
     public func heartbeat(at now: Instant) -> PairHeartbeat {
         let outgoing = holdsTerm || peer(at: now)?.term == tenure.term ? nil : handedOver(at: now)
         return PairHeartbeat(
@@ -127,7 +130,13 @@ public struct StandbyMachine {
             state: state,
             canFence: rules.methods > 0,
             briefing: isActive || outgoing != nil ? briefing : nil,
-            parcel: outgoing.map { .init(state: $0.state, ageMilliseconds: UInt16(clamping: $0.age.milliseconds)) },
+            parcel: outgoing.map {
+                .init(
+                    state: $0.state,
+                    ageMilliseconds: UInt16(clamping: $0.age.milliseconds),
+                    checkpoint: handedOverCheckpoint
+                )
+            },
             ring: hasRingLink ? ring?.sorted() : nil,
             isCutOff: isActive && isCutOff ? true : nil
         )
@@ -185,17 +194,17 @@ public struct StandbyMachine {
         if heartbeat.term > tenure.term {
             begin(heartbeat.term, at: now)
             parcel = heartbeat.parcel.map {
-                ($0.state, Instant(nanoseconds: echo.clock) - .milliseconds(Int64($0.ageMilliseconds)))
+                ($0.state, $0.checkpoint, Instant(nanoseconds: echo.clock) - .milliseconds(Int64($0.ageMilliseconds)))
             }
         }
         if !isActive, heartbeat.term == tenure.term { briefing = heartbeat.briefing ?? briefing }
     }
 
     /// Ends this bridge's term, if the other can take over. `proxies` is their state.
-    package mutating func handOver(_ proxies: [UInt8], at now: Instant) {
+    package mutating func handOver(_ proxies: [UInt8], checkpoint: [UInt8]? = nil, at now: Instant) {
         guard isActive, canHandOver(at: now) else { return }
         begin(tenure.term + 1, at: now)
-        parcel = (proxies, now)
+        parcel = (proxies, checkpoint, now)
     }
 
     /// The process is about to exit, and has no proxies. It keeps its term if no other bridge runs, so that it can

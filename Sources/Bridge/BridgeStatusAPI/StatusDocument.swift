@@ -202,6 +202,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var lastRefusal: LastRefusal?
         /// The ids of the members that each master a stalled transition; absent if there are none.
         public var rivalMasters: [UInt32]?
+        /// The ports that have had a gap since their programs on this side bound them; absent if there are none.
+        package var interruptedPorts: [Listener]?
 
         package init(
             name: String,

@@ -120,11 +120,17 @@ package enum StatusText {
             lines.append("  refused: \(reasons.joined(separator: ", "))")
         }
         if let gaps = counters.gaps, gaps > 0 { lines.append("  gaps in the messages of its nodes: \(gaps)") }
+        for program in side.interruptedPorts ?? [] {
+            lines += program.ports.map {
+                "  port \($0) of node \(program.node) has had a gap: restart its program if the other side ignores it"
+            }
+        }
         if counters.refusedPackets > 0 { lines.append("  packets refused: \(counters.refusedPackets)") }
         for queue in side.queues {
             lines.append(
                 """
-                  \(queue.messages) messages of node \(queue.sender) are queued for this side, the oldest for \
+                  \(Phrase.count(queue.messages, "message")) of node \(queue.sender) \
+                \(queue.messages == 1 ? "is" : "are") queued for this side, the oldest for \
                 \(queue.oldestMilliseconds) ms
                 """
             )

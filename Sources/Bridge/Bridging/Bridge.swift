@@ -10,9 +10,9 @@ import EngineKit
 /// - A node that is a native member of only one side has a proxy on the other. Its address is acquired first.
 /// - A node that is native on both sides has no proxy, and raises an alarm.
 /// - When the native member departs, its proxy sends the node's remaining messages, leaves, and releases the address.
-/// - A message waits in its sender's queue until that sender's proxy can send it. Each sender's messages are ordered on
-///   the other side in order of arrival, each at most once. A message whose fate is unknown because its proxy was lost
-///   is counted, not resent.
+/// - A message waits in its sender's queue until that sender's proxy can send it. Each sender's messages to a port are
+///   ordered on the other side in order of arrival, each at most once. A message whose fate is unknown because its
+///   proxy was lost is counted, not resent.
 /// - Where messages are missing, the clients on the other side see their sender leave.
 /// - A sender that waits for an acknowledgement gets it when its message is ordered, refused, or
 ///   `BridgeLimits.acknowledgeAfter` old.
@@ -37,6 +37,13 @@ public struct Bridge: Sendable {
     var uncarriedPorts = PerSide<Set<UInt8>>(both: [])
     /// The senders whose current gap is counted, by their own side.
     var interruptedSenders = PerSide<Set<UInt32>>(both: [])
+    /// The open ports of each native member that have had a gap since it opened them.
+    package var interruptedPorts = PerSide<[UInt32: Set<UInt8>]>(both: [:])
+    var resumingSide: SideID?
+    package internal(set) var listenerChanges: UInt64 = 0
+    /// The queries that wait for a survey of each side.
+    var queries = PerSide<[(query: ListenerQuery, arrival: Instant)]>(both: [])
+    var nextSurvey: Instant?
     /// See `BridgeStatus.Side.rivalMasters`.
     var rivalMasters = PerSide<[UInt32]>(both: [])
     var isOperational = PerSide<Bool>(both: false)
@@ -88,8 +95,12 @@ public struct Bridge: Sendable {
             isOperational[side] = value
             actions.append(.note(.operational(value, side: side)))
             if value { dispatchAll(to: side, at: now, into: &actions) }
-        case .listening(let node, let port, let isListening):
-            listening(node, port, isListening, on: side, at: now, into: &actions)
+        case .listening(let node, let port, true): opened(port, by: node, on: side, at: now, into: &actions)
+        case .listening(let node, let port, false):
+            if isHeard(port: port, target: node, on: side) { closed(port, by: node, on: side, at: now, into: &actions) }
+        case .portClosed(let node, let port): closed(port, by: node, on: side, at: now, into: &actions)
+        case .surveyed(let port, let since): surveyed(port, on: side, since: since, into: &actions)
+        case .query(let query): enquire(query, on: side.other, at: now, into: &actions)
         case .message(let message): accept(message, from: side, at: now, into: &actions)
         case .ordered(let sender, let tag): settled(sender, tag, refusal: nil, on: side, at: now, into: &actions)
         case .sendFailed(let sender, let tag, let refusal):
@@ -115,7 +126,6 @@ public struct Bridge: Sendable {
             } else if step == .waiting {
                 refuse(.barrier, of: node, from: side, at: now, into: &actions)
             }
-        case .unheard: counters.withoutListener[side] += 1
         case .refused(let refusal, let node):
             // A refusal of a proxy's request counts against the node that the proxy represents.
             let origin = natives[side][node] == nil && natives[side.other][node] != nil ? side.other : side
@@ -151,6 +161,7 @@ public struct Bridge: Sendable {
     /// Fires the timers that are due.
     public mutating func advance(to now: Instant, into actions: inout [BridgeAction]) {
         acknowledgeOverdue(at: now, into: &actions)
+        survey(at: now, into: &actions)
         guard let proxyDeadline, proxyDeadline <= now else { return }
         for side in SideID.allCases {
             for node in proxies[side].keys.sorted() { proxyOverdue(node, on: side, at: now, into: &actions) }
@@ -160,8 +171,10 @@ public struct Bridge: Sendable {
 
     /// When `advance` must be called next; nil while nothing can expire.
     public var nextDeadline: Instant? {
-        guard let acknowledgement = acknowledgements.first?.deadline else { return proxyDeadline }
-        return proxyDeadline.map { min($0, acknowledgement) } ?? acknowledgement
+        var earliest = proxyDeadline
+        if let deadline = acknowledgements.first?.deadline { earliest = min(deadline, earliest ?? deadline) }
+        if let nextSurvey { earliest = min(nextSurvey, earliest ?? nextSurvey) }
+        return earliest
     }
 
     /// Withdraws every proxy cleanly, and admits no more.

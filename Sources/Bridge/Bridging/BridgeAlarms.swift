@@ -101,7 +101,10 @@ extension Bridge {
             },
             listeners: listeners[side],
             lastRefusal: lastRefusals[side].map { BridgeStatus.LastRefusal(reason: $0.reason, age: now - $0.time) },
-            rivalMasters: rivalMasters[side]
+            rivalMasters: rivalMasters[side],
+            interruptedPorts: interruptedPorts[side].mapValues { ports in
+                ports.filter { isHeard(port: $0, target: 0, on: side.other) }
+            }
         )
     }
 }

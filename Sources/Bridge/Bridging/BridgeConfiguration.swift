@@ -43,11 +43,12 @@ public struct SideTraits: Sendable, Hashable {
     public var unsafePayloads: ClosedRange<Int>?
     /// The optional features that the protocol has.
     public var abilities: SideAbilities
-    /// Whether a message is received only through a member proxy that listens on its port, although the native members
-    /// stay visible without one.
+    /// Whether a message is received only through a member proxy, although the native members stay visible without one.
     public var needsListeningProxy: Bool
     /// The ports on which a message cannot name a target.
     public var broadcastOnlyPorts: Set<UInt8>
+    /// Whether members announce that they open a port. Otherwise a survey has to ask each of them.
+    public var announcesListeners: Bool
 
     public init(
         proxiesFormAlone: Bool,
@@ -57,7 +58,8 @@ public struct SideTraits: Sendable, Hashable {
         unsafePayloads: ClosedRange<Int>? = nil,
         abilities: SideAbilities = [],
         needsListeningProxy: Bool = false,
-        broadcastOnlyPorts: Set<UInt8> = []
+        broadcastOnlyPorts: Set<UInt8> = [],
+        announcesListeners: Bool = false
     ) {
         self.proxiesFormAlone = proxiesFormAlone
         self.readmission = readmission
@@ -67,6 +69,7 @@ public struct SideTraits: Sendable, Hashable {
         self.abilities = abilities
         self.needsListeningProxy = needsListeningProxy
         self.broadcastOnlyPorts = broadcastOnlyPorts
+        self.announcesListeners = announcesListeners
     }
 }
 
@@ -84,6 +87,8 @@ public struct BridgeLimits: Sendable, Hashable {
     /// How long a side may have quorum without any proxy before its votes are withheld from the other side. An expelled
     /// proxy is back sooner.
     package var exclusion = Interval.seconds(20)
+    /// Messages without a known listener that follow each other within this time are worth a survey.
+    package var burst = Interval.milliseconds(20)
     /// The longest wait between two attempts.
     public var longestBackoff = Interval.seconds(60)
     /// The maximum number of messages queued for one proxy.

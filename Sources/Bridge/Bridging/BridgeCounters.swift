@@ -6,9 +6,7 @@ public struct BridgeCounters: Sendable, Hashable {
     public var acknowledgedEarly = PerSide<UInt64>(both: 0)
     /// Messages of this side that no native member of the other side was meant to get.
     public var withoutRecipient = PerSide<UInt64>(both: 0)
-    /// Messages from this side to a port with no known listener on the other side. A side that must know of a listener
-    /// before it accepts a message does not forward these. Other sides do, because a program may just have started to
-    /// listen.
+    /// Messages of this side for which the other side had no known listener, whether or not they were forwarded.
     public var withoutListener = PerSide<UInt64>(both: 0)
     /// Refused messages and requests of this side's native members, by reason.
     public var refused = PerSide<[Refusal: UInt64]>(both: [:])

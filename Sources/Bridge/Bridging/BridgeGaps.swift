@@ -14,7 +14,11 @@ extension Bridge {
         at now: Instant,
         into actions: inout [BridgeAction]
     ) {
-        guard isHeard(port: port, target: target, on: side.other), !uncarriedPorts[side].contains(port) else { return }
+        let mayHaveBound =
+            !configuration.traits[side.other].announcesListeners && configuration.ports.contains(port)
+            && (target == 0 || natives[side.other][target] != nil)
+        guard mayHaveBound || isHeard(port: port, target: target, on: side.other), !uncarriedPorts[side].contains(port)
+        else { return }
         interrupt(sender, ports: [port], from: side, at: now, into: &actions)
     }
 
@@ -27,7 +31,7 @@ extension Bridge {
         into actions: inout [BridgeAction]
     ) {
         guard natives[side][sender] != nil else { return }
-        reportGap(of: sender, from: side, at: now, into: &actions)
+        reportGap(of: sender, on: ports, from: side, at: now, into: &actions)
         queues[side.other][sender, default: SendQueue()].appendGap(on: ports)
         dispatch(sender, to: side.other, at: now, into: &actions)
     }
@@ -40,9 +44,9 @@ extension Bridge {
         into actions: inout [BridgeAction]
     ) {
         // Clients see the whole node leave, so this direction needs no announcement.
-        reportGap(of: node, from: side.other, at: now, into: &actions)
+        reportGap(of: node, on: configuration.ports, from: side.other, at: now, into: &actions)
         guard configuration.traits[side].needsListeningProxy else { return }
-        for sender in natives[side].keys.sorted() { reportGap(of: sender, from: side, at: now, into: &actions) }
+        reportGaps(on: configuration.ports, from: side, at: now, into: &actions)
         appendGaps(on: configuration.ports, from: side)
     }
 
@@ -65,12 +69,29 @@ extension Bridge {
         return true
     }
 
-    private mutating func reportGap(
-        of sender: UInt32,
+    /// Counts a gap of every native member of `side`, without announcing it.
+    package mutating func reportGaps(
+        on ports: Set<UInt8>,
         from side: SideID,
         at now: Instant,
         into actions: inout [BridgeAction]
     ) {
+        guard !ports.isEmpty else { return }
+        for sender in natives[side].keys.sorted() {
+            reportGap(of: sender, on: ports, from: side, at: now, into: &actions)
+        }
+    }
+
+    private mutating func reportGap(
+        of sender: UInt32,
+        on ports: Set<UInt8>,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        if let open = listeners[side][sender] {
+            interruptedPorts[side][sender, default: []].formUnion(open.intersection(ports))
+        }
         guard natives[side][sender] != nil, countGap(of: sender, from: side) else { return }
         raise(.gap(node: sender, side: side, count: counters.gaps[side]), at: now, into: &actions)
     }
@@ -85,10 +106,11 @@ extension Bridge {
 
     // MARK: Ports that cannot be carried
 
-    /// Call it after a change of members, proxies or listeners.
+    /// Call it after a change of members or proxies.
     mutating func updateUncarriedPorts(at now: Instant, into actions: inout [BridgeAction]) {
         for side in SideID.allCases where configuration.traits[side].needsListeningProxy {
-            let ports = portsWithoutProxy(on: side)
+            let isHeard = resumingSide == side || proxies[side].values.contains(where: \.isMember)
+            let ports = isHeard ? [] : configuration.ports
             let added = ports.subtracting(uncarriedPorts[side])
             uncarriedPorts[side] = ports
             if !added.isEmpty { appendGaps(on: added, from: side) }
@@ -96,21 +118,22 @@ extension Bridge {
         }
     }
 
-    /// All ports if `side` has no member proxy, and otherwise those whose listeners all lack one.
-    private func portsWithoutProxy(on side: SideID) -> Set<UInt8> {
-        guard proxies[side].values.contains(where: \.isMember) else { return configuration.ports }
-        var wanted: Set<UInt8> = []
-        var served: Set<UInt8> = []
-        for (node, ports) in listeners[side.other] {
-            if proxies[side][node]?.isMember == true { served.formUnion(ports) } else { wanted.formUnion(ports) }
-        }
-        return wanted.subtracting(served)
+    /// Names the side whose members still wait for the proxies of the previous process, so that nothing is lost yet.
+    package mutating func setResumingSide(_ side: SideID?, at now: Instant, into actions: inout [BridgeAction]) {
+        resumingSide = side
+        updateUncarriedPorts(at: now, into: &actions)
+    }
+
+    /// The ports whose programs on `side` could miss something if the bridge ended now.
+    package func unfinishedPorts(on side: SideID) -> PortMask {
+        queues[side].values.reduce(into: PortMask()) { $0.formUnion($1.unfinishedPorts) }
     }
 
     // MARK: Announcements
 
     /// Announces the gap that the queue of `sender` is at, if any. Returns false if its next message has to wait.
     mutating func passGap(of sender: UInt32, on side: SideID, into actions: inout [BridgeAction]) -> Bool {
+        guard passCloses(of: sender, on: side, into: &actions) else { return false }
         if queues[side][sender]?.isAtGap == true {
             // The announcement must not overtake earlier messages.
             guard queues[side][sender]?.outstanding.isEmpty == true, let ports = queues[side][sender]?.takeGap()

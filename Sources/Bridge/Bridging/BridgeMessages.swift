@@ -5,10 +5,23 @@ extension Bridge {
     /// A native member of `side` sent a message.
     mutating func accept(_ message: SideMessage, from side: SideID, at now: Instant, into actions: inout [BridgeAction])
     {
-        let toward = side.other
         var message = message
-        let receipt = message.receipt
-        message.receipt = nil
+        let receipt = message.receipt.take()
+        if !hold(message, from: side, at: now, into: &actions) {
+            forward(message, receipt: receipt, from: side, at: now, into: &actions)
+        } else if let receipt {
+            actions.append(.order(.acknowledge(receipt), on: side))
+        }
+    }
+
+    mutating func forward(
+        _ message: SideMessage,
+        receipt: Receipt?,
+        from side: SideID,
+        at now: Instant,
+        into actions: inout [BridgeAction]
+    ) {
+        let toward = side.other
         if let refusal = refusal(of: message, from: side) {
             refuse(refusal, of: message.source, from: side, at: now, into: &actions)
             let port = message.targetPort
@@ -43,13 +56,8 @@ extension Bridge {
         dispatch(message.source, to: toward, at: now, into: &actions)
     }
 
-    private func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {
+    func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {
         message.target == 0 ? !natives[side].isEmpty : natives[side][message.target] != nil
-    }
-
-    func isHeard(port: UInt8, target: UInt32, on side: SideID) -> Bool {
-        if target != 0 { return listeners[side][target]?.contains(port) ?? false }
-        return listeners[side].values.contains { $0.contains(port) }
     }
 
     private func refusal(of message: SideMessage, from side: SideID) -> Refusal? {

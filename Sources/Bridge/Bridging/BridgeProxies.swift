@@ -92,8 +92,12 @@ extension Bridge {
         at now: Instant,
         into actions: inout [BridgeAction]
     ) {
+        if departure == .left || departure == .removed {
+            releaseHeld(of: node, to: side.other, at: now, into: &actions)
+        }
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
+        interruptedPorts[side][node] = nil
         if natives[side].isEmpty { exclusions[side] = nil }
         actions.append(.note(.memberDown(node, departure, side: side)))
         noteGaps(after: departure, of: node, from: side)
@@ -160,31 +164,6 @@ extension Bridge {
         // A clean leave would wait for the next ring, which must not count its votes. An intact ring, however, would
         // need the token timeout to miss a proxy that vanishes.
         if !isOperational[side] { actions.append(.order(.drop(node), on: side)) }
-    }
-
-    mutating func listening(
-        _ node: UInt32,
-        _ port: UInt8,
-        _ isListening: Bool,
-        on side: SideID,
-        at now: Instant,
-        into actions: inout [BridgeAction]
-    ) {
-        guard natives[side][node] != nil, configuration.ports.contains(port) else { return }
-        if isListening {
-            guard listeners[side][node, default: []].insert(port).inserted else { return }
-        } else {
-            guard listeners[side][node]?.remove(port) != nil else { return }
-        }
-        updateUncarriedPorts(at: now, into: &actions)
-        guard let proxy = proxies[side.other][node] else { return }
-        switch proxy.state {
-        case .joining, .member, .draining:
-            actions.append(
-                .order(isListening ? .openPort(port, proxy: node) : .closePort(port, proxy: node), on: side.other)
-            )
-        case .acquiring, .leaving, .waiting: break
-        }
     }
 
     mutating func proxyReported(

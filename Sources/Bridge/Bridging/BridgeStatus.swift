@@ -20,6 +20,8 @@ public struct BridgeStatus: Sendable, Hashable {
         public var lastRefusal: LastRefusal?
         /// Native members that each master a transition that makes no progress, ascending.
         public var rivalMasters: [UInt32]
+        /// The ports whose programs on the other side have seen a gap of each native member since it opened them.
+        package var interruptedPorts: [UInt32: Set<UInt8>] = [:]
     }
 
     /// The most recent refusal.

@@ -26,12 +26,42 @@ struct SendQueue: Sendable {
     private var gaps: [Int: Set<UInt8>] = [:]
     /// The positions before which messages may be missing.
     private var doubts: Set<Int> = []
+    /// The ports that the sender has closed before each position.
+    private(set) var closes = Fifo<(position: Int, port: UInt8)>()
+    /// The ports of all messages, gaps and closes since the queue was last idle.
+    private var usedPorts = PortMask()
+    var held = HeldMessages()
 
     var count: Int { waiting.count + outstanding.count }
     var isEmpty: Bool { waiting.isEmpty && outstanding.isEmpty }
     var oldest: Instant? { outstanding.first?.arrival ?? waiting.first?.arrival }
 
+    private var isIdle: Bool { isEmpty && gaps.isEmpty && closes.isEmpty }
+
+    /// The ports whose programs could miss something if the queue were lost.
+    var unfinishedPorts: PortMask {
+        var ports = isIdle ? PortMask() : usedPorts
+        if held.count > 0 { ports.formUnion(PortMask(held.ports)) }
+        return ports
+    }
+
+    private mutating func use(_ ports: some Sequence<UInt8>) {
+        if isIdle { usedPorts = PortMask() }
+        for port in ports { usedPorts.insert(port) }
+    }
+
+    mutating func appendClose(of port: UInt8) {
+        use(CollectionOfOne(port))
+        closes.append((position + waiting.count, port))
+    }
+
+    /// Whether the sender closed a port before its oldest waiting message.
+    var isAtClose: Bool { closes.first.map { $0.position <= position } ?? false }
+
+    mutating func takeClose() -> UInt8? { closes.popFirst()?.port }
+
     mutating func append(_ entry: Entry) {
+        use(CollectionOfOne(entry.message.targetPort))
         bytes += entry.message.payload.count
         waiting.append(entry)
     }
@@ -42,8 +72,12 @@ struct SendQueue: Sendable {
     /// Whether messages are missing before the oldest waiting one or, without any, after the last one sent.
     var isAtGap: Bool { gaps[position] != nil }
 
-    /// Messages for `ports` are missing after those that are queued now.
-    mutating func appendGap(on ports: Set<UInt8>) { gaps[position + waiting.count, default: []].formUnion(ports) }
+    /// Messages for `ports` are missing after those that are queued now. The held ones fall into the gap.
+    mutating func appendGap(on ports: Set<UInt8>) {
+        use(ports)
+        gaps[position + waiting.count, default: []].formUnion(ports)
+        for port in held.ports.filter(ports.contains) { held.take(port) }
+    }
 
     /// Messages may be missing after those that are queued now.
     mutating func appendDoubt() { doubts.insert(position + waiting.count) }
@@ -56,6 +90,7 @@ struct SendQueue: Sendable {
 
     /// Turns every doubt into a gap on `ports`.
     mutating func confirmDoubts(on ports: Set<UInt8>) {
+        if !doubts.isEmpty { use(ports) }
         for doubt in doubts { gaps[doubt] = ports }
         doubts.removeAll()
     }

@@ -14,8 +14,12 @@ public enum SideOrder: Sendable, Hashable {
     case acknowledge(Receipt)
     /// A program of the node behind a proxy listens on a port.
     case openPort(UInt8, proxy: UInt32)
-    /// No program of the node behind a proxy listens on a port any more.
+    /// The node behind a proxy has closed a port. Announce that, even if the proxy had not opened it.
     case closePort(UInt8, proxy: UInt32)
+    /// Find out who listens on a port now. Answered by `surveyed`; the bridge repeats the order until then.
+    case survey(UInt8)
+    /// Say whether the node behind a proxy listens.
+    case answer(ListenerQuery, Bool)
     /// Make the node behind a proxy appear to have left exactly these ports. Messages for that node are still reported.
     case hidePorts(Set<UInt8>, proxy: UInt32)
     /// Kill a native member, in the name of the proxy `by` if that is a member.

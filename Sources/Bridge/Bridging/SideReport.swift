@@ -1,3 +1,5 @@
+import EngineKit
+
 /// An event that a side reports to the bridge, in the order in which it happened there.
 ///
 /// Members are native members: a side never reports the bridge's own proxies as members. Each event is reported once,
@@ -17,6 +19,12 @@ public enum SideReport: Sendable, Hashable {
     case operational(Bool)
     /// Whether a program of a native member listens on a port.
     case listening(node: UInt32, port: UInt8, Bool)
+    /// A program of a native member has closed a port, which need not have been known to be open.
+    case portClosed(node: UInt32, port: UInt8)
+    /// What has been reported of the listeners on a port is no older than `since`.
+    case surveyed(port: UInt8, since: Instant)
+    /// A program asks for a listener on the node behind a proxy.
+    case query(ListenerQuery)
     /// A message of a native member.
     case message(SideMessage)
     /// The message that was given to proxy `from` with this tag is ordered: it will reach every member that stays.
@@ -32,9 +40,6 @@ public enum SideReport: Sendable, Hashable {
     case configurationVersion(UInt32, by: UInt32)
     /// A barrier message from a program on a native member.
     case barrier(BarrierStep, String, node: UInt32)
-    /// A message of a native member is not carried across, because no program of the other side is known to listen on
-    /// its port.
-    case unheard(node: UInt32)
     /// A message or request of a native member cannot be forwarded. It was answered as the protocol requires.
     case refused(Refusal, node: UInt32)
     /// A native member uses the id of a proxy.
@@ -55,6 +60,20 @@ public enum SideReport: Sendable, Hashable {
     case reachable(UInt32, Bool)
     /// These native members, ascending, each master a transition that makes no progress. Empty when that is over.
     case rivalMasters([UInt32])
+}
+
+/// cman's `is_listening`.
+public struct ListenerQuery: Sendable, Hashable {
+    package var node: UInt32
+    package var port: UInt8
+    /// The asking side recognises the answer by this.
+    package var tag: UInt64
+
+    package init(node: UInt32, port: UInt8, tag: UInt64) {
+        self.node = node
+        self.port = port
+        self.tag = tag
+    }
 }
 
 /// A program's message at a barrier, which lets several nodes wait for each other.

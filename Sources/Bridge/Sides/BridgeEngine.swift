@@ -34,12 +34,23 @@ public struct BridgeEngine: Sendable {
     private var reports: [SideReport] = []
     private var hasReportedStop = false
     private var predecessor: ResumeState?
+    private var awaitsResumeOutcome = false
     /// Counts the core's actions, except those for messages.
     private var revision: UInt64 = 0
+    /// A ring with cman has no `Checkpoint`.
+    private let hasCheckpoints: Bool
+    private var pauseEnd = Instant.zero
+    private var earliestPause = Instant.zero
+
+    /// Kernels repeat a message for 3 s, of which the successor may need two.
+    private static let pauseLimit = Interval.seconds(1)
+    /// Long enough for a copy of each message that was ignored before.
+    private static let timeBetweenPauses = Interval.milliseconds(1250)
 
     /// A bridge that does nothing until `start`. `seed` feeds the proxies' random numbers.
     public init(configuration: BridgeEngineConfiguration, seed: UInt64) {
         sides = configuration.sides(seed: seed)
+        hasCheckpoints = configuration.totem.cman == nil
         var core = BridgeConfiguration(
             nodes: configuration.nodes.map { BridgeNode(id: $0.id, name: $0.name, votes: $0.votes) },
             traits: PerSide(legacy: sides.legacy[0].traits, totem: sides.totem[0].traits),
@@ -49,6 +60,7 @@ public struct BridgeEngine: Sendable {
         bridge = Bridge(configuration: core)
         if configuration.predecessor?.cluster == cmanClusterNumber(configuration.clusterName.utf8) {
             predecessor = configuration.predecessor
+            if !hasCheckpoints { predecessor?.checkpoint = nil }
         }
     }
 
@@ -75,6 +87,7 @@ public struct BridgeEngine: Sendable {
             case .group(let side, let interface): (side, interface, nil)
             case .proxy(let node, let side, let interface): (side, interface, node)
             }
+        if now < pauseEnd, side == .totem, progress?.unfinishedOnRing.isEmpty == true { return }
         sides[side][0].receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
         settle(at: now, into: &effects)
     }
@@ -232,6 +245,9 @@ public struct BridgeEngine: Sendable {
     /// Whether the Totem proxies are without votes, because the legacy side has quorum and admits no proxy.
     package var withholdsLegacyVotes: Bool { bridge.withholdsVotes(on: .totem) }
 
+    /// The CPG groups that are not bridged although their names suggest it, with the nodes of their processes.
+    package var misnamedGroups: [String: Set<UInt32>] { (sides.totem[0] as? TotemSide)?.misnamedGroups ?? [:] }
+
     /// The token rotation times of all Totem proxies together.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 
@@ -246,11 +262,45 @@ public struct BridgeEngine: Sendable {
             state.ringMembers = ResumeState.Member.all(on: status.sides.totem)
         }
         for side in SideID.allCases { sides[side][0].record(in: &state) }
+        state.checkpoint?.interruptions = SideID.allCases.flatMap { side in
+            bridge.interruptedPorts[side].sorted { $0.key < $1.key }
+                .map { Checkpoint.Interruption(node: $0.key, ports: PortMask($0.value)) }
+        }
+        state.progress = progress
         return state
     }
 
-    /// Changes whenever `resumeState` does, apart from its sequence numbers.
-    package var resumeRevision: UInt64 { revision + sides.legacy[0].revision }
+    /// Changes whenever `resumeState` does, apart from its sequence numbers and its progress.
+    package var resumeRevision: UInt64 {
+        revision + bridge.listenerChanges + sides.legacy[0].revision + sides.totem[0].revision
+    }
+
+    /// Nil while a successor could not tell what it has missed. Store it before the effects are carried out.
+    package var progress: MessageProgress? {
+        guard let position = sides.totem[0].restingPosition else { return nil }
+        var unfinished = bridge.unfinishedPorts(on: .legacy)
+        unfinished.formUnion(sides.legacy[0].unfinishedPorts)
+        return MessageProgress(
+            position: position,
+            unfinishedOnLegacy: unfinished,
+            unfinishedOnRing: bridge.unfinishedPorts(on: .totem)
+        )
+    }
+
+    /// Empties the queues for a successor: ignores the legacy programs, and then the ring. Call it until it returns
+    /// true, and end the process then. A pause that does not get there ends by itself.
+    package mutating func pause(at now: Instant, into effects: inout BridgeEffects) -> Bool {
+        guard isResumable else { return false }
+        guard hasCheckpoints, resumeState.membership != nil else { return true }
+        if earliestPause <= now {
+            pauseEnd = now + Self.pauseLimit
+            earliestPause = pauseEnd + Self.timeBetweenPauses
+            sides.legacy[0].pause(until: pauseEnd)
+            settle(at: now, into: &effects)
+        }
+        guard now < pauseEnd, let progress else { return false }
+        return progress.unfinishedOnLegacy.isEmpty && progress.unfinishedOnRing.isEmpty
+    }
 
     /// Whether a successor could continue the legacy proxies from `resumeState` without a transition.
     package var isResumable: Bool {
@@ -273,8 +323,23 @@ public struct BridgeEngine: Sendable {
         for (sender, sequence) in resumeState.reliableSequences.sorted(by: <) {
             effects.report(.storeReliableSequence(sender: sender, sequence))
         }
+        awaitsResumeOutcome = !state.ringMembers.isEmpty
         sides.legacy[0].presumeMembers(of: state, at: now)
-        if resumeOutcome == nil { sides.totem[0].presumeMembers(of: state, at: now) }
+        if resumeOutcome == nil {
+            sides.totem[0].presumeMembers(of: state, at: now)
+            if state.progress != nil, state.membership != nil {
+                bridge.setResumingSide(.legacy, at: now, into: &actions)
+            }
+        }
+        for side in SideID.allCases { forwardReports(of: side, at: now) }
+        for interruption in state.checkpoint?.interruptions ?? [] {
+            let side: SideID = state.legacyMembers.contains { $0.id == interruption.node } ? .legacy : .totem
+            bridge.interruptedPorts[side][interruption.node] = interruption.ports.ports
+        }
+        if let progress = state.progress {
+            bridge.reportGaps(on: progress.unfinishedOnRing.ports, from: .legacy, at: now, into: &actions)
+            bridge.reportGaps(on: progress.unfinishedOnLegacy.ports, from: .totem, at: now, into: &actions)
+        }
     }
 
     /// A presumed member of the ring may keep its vote among the kernels, but must not gain one by a join.
@@ -283,6 +348,18 @@ public struct BridgeEngine: Sendable {
             sides.totem[0].endPresumption(at: now)
         }
         if sides.legacy[0].presumption == nil, sides.totem[0].presumption == nil { predecessor = nil }
+    }
+
+    private mutating func followResumeOutcome(at now: Instant) {
+        guard let resumeOutcome else { return }
+        awaitsResumeOutcome = false
+        earliestPause = now + Self.timeBetweenPauses
+        bridge.setResumingSide(nil, at: now, into: &actions)
+        guard resumeOutcome != .resumed else { return }
+        // The programs of both sides see the others leave.
+        for side in SideID.allCases {
+            bridge.reportGaps(on: Set(PortMap.mappablePorts), from: side, at: now, into: &actions)
+        }
     }
 
     // MARK: Settling
@@ -300,6 +377,9 @@ public struct BridgeEngine: Sendable {
             actions.removeAll(keepingCapacity: true)
             if isResuming { followResumption(at: now) }
             for side in SideID.allCases { forwardReports(of: side, at: now) }
+            if awaitsResumeOutcome { followResumeOutcome(at: now) }
+            // The answers to a survey would be ignored.
+            if now < pauseEnd { bridge.releaseHeld(to: .legacy, at: now, into: &actions) }
         } while !actions.isEmpty
         if isStopped, !hasReportedStop {
             hasReportedStop = true
@@ -320,7 +400,7 @@ public struct BridgeEngine: Sendable {
 
     private mutating func carryOut(_ action: BridgeAction, at now: Instant, into effects: inout BridgeEffects) {
         switch action {
-        case .order(.send, _), .order(.acknowledge, _): break
+        case .order(.send, _), .order(.acknowledge, _), .order(.survey, _), .order(.answer, _): break
         default: revision += 1
         }
         switch action {

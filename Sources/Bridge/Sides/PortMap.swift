@@ -60,6 +60,15 @@ public struct PortMap: Sendable, Hashable {
         return port
     }
 
+    /// Whether a program that has joined the unmapped `group` probably meant that of a port.
+    func resembles(_ group: String) -> Bool {
+        let name = String(group.prefix { $0 != "\0" })
+        let family = Self.defaultPrefix.dropLast()
+        return portsByGroup[name] != nil || name.hasPrefix(Self.defaultPrefix)
+            || name.lowercased().hasPrefix(family)
+                && UInt8(name.dropFirst(family.count).drop(while: \.isPunctuation)) != nil
+    }
+
     private static let defaultPrefix = "cman."
     private static let defaultEntries = (0...UInt8.max).map { Entry(group: "\(defaultPrefix)\($0)", mapping: .cman) }
 }

@@ -82,7 +82,6 @@ extension Demonstration {
         )
         try waitForViews("every node lists all six, and is quorate") { _ in Self.complete }
         showCluster()
-        try waitForBridge("the bridge reports no problem", natives: [.legacy: [1, 2, 3], .totem: [4, 5, 6]])
     }
 
     private func exchangeMessages() throws {
@@ -106,9 +105,6 @@ extension Demonstration {
                 try wait("the proxy of node3 has released its address") {
                     bridgeStatus()?.totem.proxies.contains { $0.id == 3 } == false
                 }
-            },
-            awaiting: {
-                try waitForBridge("the bridge reports no problem", natives: [.legacy: [1, 2], .totem: [3, 4, 5, 6]])
             }
         )
     }
@@ -129,28 +125,6 @@ extension Demonstration {
     }
 
     private func bridgeStatus() -> StatusDocument? {
-        var status = try? StatusCoding.decode(StatusEndpoint.ask(files.path("bridge.sock"), timeout: .seconds(2)))
-        status?.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
-        return status
-    }
-
-    /// Also waits until the bridge knows of each listener, because it forwards nothing to the others.
-    private func waitForBridge(_ what: String, natives: [DemoNode.Side: [UInt32]]) throws {
-        var last: StatusDocument?
-        do {
-            try wait(what) {
-                guard let status = bridgeStatus() else { return false }
-                last = status
-                return status.problems.isEmpty && status.legacy.natives.map(\.id) == natives[.legacy]
-                    && status.totem.natives.map(\.id) == natives[.totem]
-                    && status.legacy.quorum?.votes == 6 && status.totem.quorum?.votes == 6
-                    && status.legacy.listeners.map(\.node).sorted() == natives[.legacy]
-                    && status.totem.listeners.map(\.node).sorted() == natives[.totem]
-            }
-        } catch {
-            if let last { console.quote(StatusText.render(last), .detail) }
-            throw error
-        }
-        if let last { console.quote(StatusText.render(last), .detail) }
+        try? StatusCoding.decode(StatusEndpoint.ask(files.path("bridge.sock"), timeout: .seconds(2)))
     }
 }

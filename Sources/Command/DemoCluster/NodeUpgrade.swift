@@ -8,8 +8,7 @@ extension Demonstration {
         _ without: String,
         afterwards: DemoNode.View,
         _ back: String,
-        preparing prepare: () throws -> Void = {},
-        awaiting last: () throws -> Void = {}
+        preparing prepare: () throws -> Void = {}
     ) throws {
         let old = try node(3)
         let others = nodes.filter { $0.id != 3 }
@@ -36,7 +35,6 @@ extension Demonstration {
         for node in others { traffic.broadcast(10, from: node, label: "d") }
         try waitForViews(back) { _ in afterwards }
         showCluster()
-        try last()
         try waitForMessages(ignoring: new)
 
         for node in nodes { traffic.broadcast(10, from: node, label: "e") }

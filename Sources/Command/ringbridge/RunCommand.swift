@@ -28,6 +28,7 @@ struct RunCommand: ParsableCommand {
               ringbridge bridge --config bridge.yaml
               ringbridge bridge --config bridge.yaml --confirm-fenced node1
               ringbridge bridge --config bridge.yaml --hand-over
+              ringbridge bridge --config bridge.yaml --restart
               systemctl enable --now ringbridge-bridge@alpha
             """,
         aliases: ["bridge"]
@@ -54,6 +55,9 @@ struct RunCommand: ParsableCommand {
     @Flag(help: "Tell the running bridge to swap roles with its standby, and exit.")
     var handOver = false
 
+    @Flag(help: "Tell the running bridge to restart without losing votes or messages, and exit.")
+    var restart = false
+
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))
     var untilInputEnds = false
 
@@ -62,6 +66,9 @@ struct RunCommand: ParsableCommand {
 
     func validate() throws {
         if handOver, confirmFenced != nil { throw ValidationError("give either --hand-over or --confirm-fenced") }
+        if restart, handOver || confirmFenced != nil {
+            throw ValidationError("give --restart without --hand-over and --confirm-fenced")
+        }
     }
 
     func run() throws {
@@ -69,6 +76,7 @@ struct RunCommand: ParsableCommand {
         let control = BridgeControl(adminSocket: settings.adminSocket)
         if let confirmFenced { return print(try control.confirmFenced(confirmFenced)) }
         if handOver { return print(try control.handOver()) }
+        if restart { return print(try control.restart()) }
         var options = BridgeProcess.Options()
         options.stopsWithInput = untilInputEnds
         options.isDriven = driven

@@ -147,6 +147,33 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
+    /// See `TotemNode.restingPosition`. `mutating` for the same reason as `nextDeadline`.
+    package var restingPosition: UInt32? {
+        mutating get {
+            guard services.isSynchronised, services.clientMessages.isEmpty, services.serviceMessages.isEmpty,
+                ringEffects.isEmpty
+            else { return nil }
+            return ask(&totem[0]) { $0.restingPosition }
+        }
+    }
+
+    /// See `TotemNode.resume`. `groups` has the processes at `position`; this node's remain its clients.
+    package mutating func resume(
+        _ ring: TotemRingID,
+        members: [UInt32],
+        position: UInt32,
+        groups: [String: [CPGProcess]],
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) -> Bool {
+        guard totem[0].resume(ring, members: members, position: position, at: now, into: &ringEffects) else {
+            return false
+        }
+        services.processGroups.restore(groups, members: members)
+        carryOut(at: now, into: &effects)
+        return true
+    }
+
     /// Shuts down like a daemon: sends the queued messages, announces that its processes are gone, and leaves the ring.
     /// The state then becomes `left`, after a few token rotations and at most the token timeout. `reason` is for cman
     /// on Totem: 0 if the node goes down, 3 if it is removed and quorum may decrease.

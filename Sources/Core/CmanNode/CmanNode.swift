@@ -73,6 +73,9 @@ public struct CmanNode: NodeEngine {
     var barriers: [Barrier] = []
     var probes: [ListenerProbe] = []
     var nextProbeTag: UInt16 = 0
+    /// Whether a query for a closed port waits for `answerDeferredQuery`, because the port may just be opening.
+    package var defersQueries = false
+    var deferredQueries: [DeferredQuery] = []
     var highestGroupNumber: UInt32 = 0
 
     /// A node that is not in a cluster yet; `seed` makes its random choices repeatable.
@@ -142,6 +145,9 @@ public struct CmanNode: NodeEngine {
 
     /// The number of queued messages, excluding the one that awaits acknowledgements.
     public var queuedMessages: Int { queues.count }
+
+    /// Whether all of its messages are acknowledged.
+    package var hasSentAll: Bool { outstanding == nil && queues.count == 0 }
 
     /// The sequence number of the last reliable message from `node`; nil if there was none. A message whose
     /// acknowledgement is held does not count, because it must be received again if this node restarts.

@@ -16,10 +16,19 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
     var rotations: DurationHistogram { get }
     var progress: DeliveryProgress { get }
     var hasWaitingMessages: Bool { get }
+    var deliveredSequence: UInt32 { get }
+    var restingPosition: UInt32? { get }
     var pausesWhileSynchronising: Bool { get set }
     var companions: [UInt32]? { get set }
 
     mutating func start(at now: Instant, into effects: inout TotemEffects)
+    mutating func resume(
+        _ ring: TotemRingID,
+        members: [UInt32],
+        position: UInt32,
+        at now: Instant,
+        into effects: inout TotemEffects
+    ) -> Bool
     mutating func leave(at now: Instant, into effects: inout TotemEffects)
     mutating func reconfigure(_ new: TotemConfiguration)
     mutating func resumeDelivery(into effects: inout TotemEffects) -> Bool

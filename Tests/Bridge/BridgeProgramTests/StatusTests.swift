@@ -63,6 +63,16 @@ import Testing
         return document
     }
 
+    @Test func theAuthorOfAProgramIsToldWhatToDo() {
+        var document = Self.document(legacy: [1, 2], totem: [3])
+        document.totem.interruptedPorts = [StatusDocument.Listener(node: 3, ports: [11])]
+        document.legacy.queues = [StatusDocument.Queue(sender: 3, messages: 1, bytes: 1, oldestMilliseconds: 5)]
+        let text = StatusText.render(document)
+        #expect(text.contains("port 11 of node 3 has had a gap") && text.contains(" 1 message of node 3 is queued"))
+        let problem = BridgeLogText.describeMisnamed("cman.60\0", on: [3], nodes: [])
+        #expect(problem.contains("final NUL") && !problem.utf8.contains(0))
+    }
+
     static func advise(_ document: inout StatusDocument, _ circumstances: UpgradeCircumstances = UpgradeCircumstances())
     {
         let advice = UpgradeAdvice(document, circumstances)

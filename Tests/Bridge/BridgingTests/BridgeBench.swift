@@ -13,7 +13,7 @@ struct BridgeBench {
     static let nodeCount: UInt32 = 6
 
     static func configuration(ports: Set<UInt8> = Set(3...255)) -> BridgeConfiguration {
-        BridgeConfiguration(
+        var configuration = BridgeConfiguration(
             nodes: (1...nodeCount).map { BridgeNode(id: $0, name: "node\($0)") },
             traits: PerSide(
                 legacy: SideTraits(
@@ -31,6 +31,9 @@ struct BridgeBench {
             ),
             ports: ports
         )
+        // These sides answer no survey, so nothing is held for one.
+        configuration.limits.burst = .zero
+        return configuration
     }
 
     init(configuration: BridgeConfiguration = BridgeBench.configuration()) {

@@ -214,6 +214,40 @@ import Testing
         #expect(bench.bridge.status(at: bench.now).counters.gaps == PerSide(legacy: 0, totem: 1))
     }
 
+    @Test func aCloseFollowsTheMessagesAndEndsTheAdviceToRestart() {
+        var bench = BridgeBench.upgrading()
+        bench.report(.listening(node: 1, port: 11, true), from: .legacy)
+        bench.report(.listening(node: 3, port: 11, true), from: .totem)
+        bench.report(.interrupted(3), from: .totem)
+        #expect(bench.bridge.status(at: bench.now).sides.totem.interruptedPorts == [3: [11]])
+        _ = bench.take()
+        bench.report(.message(message(3)), from: .totem)
+        bench.report(.listening(node: 3, port: 11, false), from: .totem)
+        #expect(bench.orders(to: .legacy) == [.send(message(3), SendTag(1))])
+        bench.report(.ordered(from: 3, SendTag(1)), from: .legacy)
+        #expect(bench.orders(to: .legacy) == [.closePort(11, proxy: 3)])
+        #expect(bench.bridge.status(at: bench.now).sides.totem.interruptedPorts == [3: []])
+    }
+
+    @Test func whatWaitsForASurveyOfABrokenRingIsBounded() {
+        var configuration = BridgeBench.configuration()
+        configuration.traits.totem.announcesListeners = true
+        configuration.limits.queueMessages = 3
+        var bench = BridgeBench(configuration: configuration)
+        bench.memberUp(1, on: .legacy)
+        bench.memberUp(4, on: .totem)
+        for _ in 1...4 { bench.report(.message(message(1)), from: .legacy) }
+        let counters = bench.bridge.status(at: bench.now).counters
+        #expect(counters.withoutListener.legacy == 3 && counters.gaps.legacy == 1)
+        _ = bench.take()
+        let query = ListenerQuery(node: 4, port: 11, tag: 1)
+        bench.report(.query(query), from: .legacy)
+        bench.advance(by: .seconds(2))
+        #expect(bench.orders(to: .legacy).isEmpty)
+        bench.advance(by: .seconds(2))
+        #expect(bench.orders(to: .legacy) == [.answer(query, false)])
+    }
+
     @Test func aDoubtThatIsDismissedOnlyDelays() {
         var bench = BridgeBench.upgrading()
         bench.report(.possiblyInterrupted(1), from: .legacy)

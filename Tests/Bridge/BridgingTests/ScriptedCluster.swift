@@ -134,7 +134,8 @@ struct ScriptedCluster {
             waiting[node] = nil
             longestWait = max(longestWait, now - since)
             if natives.legacy.contains(node) { schedule(.send(node, .legacy), in: .microseconds(200)) }
-        case .openPort, .closePort, .hidePorts, .kill, .setVotes, .setExpectedVotes, .setConfigurationVersion, .barrier:
+        case .openPort, .closePort, .hidePorts, .kill, .setVotes, .setExpectedVotes, .setConfigurationVersion, .barrier,
+            .survey, .answer:
             break
         }
     }

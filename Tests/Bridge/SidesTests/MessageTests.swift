@@ -17,6 +17,11 @@ import Testing
         return lab
     }
 
+    /// A broadcast of node 3.
+    private static func forPort50(_ number: UInt8) -> [UInt8] {
+        [50, 50, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, number, 0, 0, 0]
+    }
+
     /// Everything that members across the bridge sent arrived, in order, once.
     static func expectComplete(_ lab: Lab, from sources: [UInt32], at receivers: [UInt32], numbers: ClosedRange<UInt32>)
     {
@@ -109,7 +114,7 @@ import Testing
         lab.joinGroup(3, "cman.50")
         lab.joinGroup(4, "group of programs that are not bridged")
         lab.run(for: .seconds(2))
-        for _ in 0..<7 { lab.sendGroup(3, "cman.50", [UInt8](repeating: 0, count: 20)) }
+        for _ in 0..<7 { lab.sendGroup(3, "cman.50", Self.forPort50(0)) }
         lab.sendGroup(4, "group of programs that are not bridged", [1])
         // A broadcast, which both proxies get, and a message to one of them.
         lab.sendFromLegacy(1, port: 60)
@@ -120,17 +125,40 @@ import Testing
         #expect(status?.counters.refused == PerSide(both: [:]))
     }
 
-    /// A legacy application sends on a previously unknown port. The listeners are queried at that point, not at the
-    /// first message from the ring, which would otherwise be lost.
-    @Test func theFirstMessageToAPortArrives() {
+    @Test func aListenerThatHasJustBoundMissesNothing() {
         let lab = agreed()
-        lab.listen(1, on: 50)
-        lab.sendFromLegacy(1, port: 50)
-        lab.run(for: .seconds(2))
         lab.joinGroup(3, "cman.50")
-        lab.sendGroup(3, "cman.50", [50, 50, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0])
-        lab.run(for: .seconds(2))
-        #expect(lab.received(by: 1, from: 3).map(\.number) == [7])
+        lab.run(for: .seconds(1))
+        lab.listen(1, on: 50)
+        for number: UInt8 in 1...48 { lab.sendGroup(3, "cman.50", Self.forPort50(number)) }
+        lab.run(for: .seconds(1))
+        #expect(lab.received(by: 1, from: 3).map(\.number) == Array(1...48))
+    }
+
+    @Test func aPortWithoutAListenerTakesFewTurnsFromTheOthers() throws {
+        let lab = agreed()
+        lab.joinGroup(3, "cman.50")
+        let requests = lab.listenerRequests.count
+        for number: UInt32 in 1...200 {
+            lab.sendGroup(3, "cman.50", Self.forPort50(0))
+            lab.sendFromTotem(3, numbers: number...number)
+        }
+        lab.run(for: .seconds(1))
+        Self.expectComplete(lab, from: [3], at: [1, 2], numbers: 1...200)
+        let counters = try #require(lab.bridge?.status(at: lab.now).counters)
+        #expect(Int(counters.carried.totem) + lab.listenerRequests.count - requests < 220)
+        #expect(counters.withoutListener.totem == 200 && counters.gaps.totem == 0)
+    }
+
+    @Test func groupsThatOnlyResembleAPortsAreNamed() {
+        let lab = agreed()
+        let wrong = ["cman.50\0", "cman.050", "cman.2", "cman_50", "CMAN.50"]
+        for group in wrong + ["cman.50", "cman.query", "cmanager", "pacemakerd\0"] { lab.joinGroup(3, group) }
+        lab.run(for: .seconds(1))
+        #expect(lab.bridge?.misnamedGroups == Dictionary(uniqueKeysWithValues: wrong.map { ($0, [3]) }))
+        lab.leaveTotem(3)
+        lab.run(for: .seconds(1))
+        #expect(lab.bridge?.misnamedGroups == [:])
     }
 
     @Test func programsThatListenAreKnownAcross() {

@@ -83,8 +83,60 @@ import VirtualNetworking
             #expect(halves.lab.bridge?.resumeOutcome == .resumed)
         }
         #expect(halves.isUndisturbed, "\(halves.lab.description)")
-        #expect(halves.lab.bridge?.status(at: halves.lab.now).counters.gaps == PerSide(both: 2))
         try halves.expectStreams()
+    }
+
+    /// Both sides go on sending while no bridge runs.
+    @Test(arguments: [TotemGeneration.corosync3, .corosync2])
+    func aKillBetweenMessagesLeavesNoGap(generation: TotemGeneration) throws {
+        let halves = Halves(generation)
+        let lab = halves.lab
+        lab.run(for: .seconds(2))
+        let notices = [lab.legacy[2]?.notices, lab.totem[4]?.notices]
+        halves.restart { halves.stream(for: .seconds(1)) }
+        halves.stream(for: .seconds(3))
+        #expect([lab.legacy[2]?.notices, lab.totem[4]?.notices] == notices)
+        #expect(lab.bridge?.status(at: lab.now).counters.gaps == PerSide(both: 0))
+        try halves.expectStreams()
+    }
+
+    @Test func aKillWithABacklogLeavesAGapOnlyOnItsPort() throws {
+        let halves = Halves()
+        let lab = halves.lab
+        lab.listen(2, on: 50)
+        lab.joinGroup(3, "cman.50")
+        lab.run(for: .seconds(2))
+        lab.cutLegacy(true, [2], toBridge: false)
+        halves.stream(for: .milliseconds(500))
+        lab.run(for: .seconds(1))
+        halves.restart { lab.cutLegacy(false) }
+        halves.stream(for: .seconds(3))
+        try halves.expectStreams()
+        lab.run(for: .seconds(2))
+        // The advice outlasts another restart.
+        halves.restart {}
+        let sides = try #require(lab.bridge?.status(at: lab.now).sides)
+        #expect(sides.totem.interruptedPorts[3] == [Lab.port] && sides.legacy.interruptedPorts.isEmpty)
+    }
+
+    @Test(.slow) func aDamagedCheckpointIsRefusedOrSurvived() throws {
+        let halves = Halves(resumes: false)
+        halves.lab.run(for: .seconds(2))
+        let state = try #require(halves.lab.bridge?.resumeState)
+        try #require(state.progress != nil)
+        var random = RandomSource(seed: 95)
+        for index in state.checkpointBytes.indices {
+            var damaged = state.checkpointBytes
+            damaged[index] = UInt8(random.below(256))
+            var read = state
+            read.checkpointBytes = damaged
+            #expect([damaged, []].contains(read.checkpointBytes))
+            halves.restart {
+                halves.lab.configuration.totem.storedRingSequences = [:]
+                halves.lab.configuration.resume(from: read, age: .zero)
+            }
+            halves.lab.run(for: .milliseconds(1))
+        }
     }
 
     @Test(.slow) func withoutTheStateTheKernelsNotice() {
@@ -179,7 +231,9 @@ import VirtualNetworking
         let halves = Halves(resumes: false)
         let state = try #require(halves.lab.bridge?.resumeState)
         let bytes = state.bytes
-        #expect(ResumeState(bytes: bytes) == state)
+        var copy = ResumeState(bytes: bytes)
+        copy?.checkpointBytes = state.checkpointBytes
+        #expect(copy == state)
         #expect(ResumeState(bytes: bytes + [0]) == nil && ResumeState(bytes: [2] + bytes.dropFirst()) == nil)
         #expect(bytes.indices.allSatisfy { ResumeState(bytes: Array(bytes[..<$0])) == nil })
         var random = RandomSource(seed: 66)

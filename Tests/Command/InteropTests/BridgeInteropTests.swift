@@ -274,8 +274,6 @@ struct BridgeInteropTests {
         cluster.expectEverybodySees(Set(cluster.nodes), "formed")
         let client = try cluster.client(count, group: "cman.13")
         let one = try #require(cluster.legacy[1])
-        // Until the bridge has queried the legacy members, it knows of no listeners, and counts messages instead of
-        // forwarding them.
         let listeners = Set(legacy).union([count])
         #expect(waitUntil { listeners.isSubset(of: client.members(of: "cman.13")) }, "the proxies do not listen")
         try one.burst(100, prefix: "bulk1", port: 13)

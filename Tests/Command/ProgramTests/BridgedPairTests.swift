@@ -32,7 +32,7 @@ import Testing
             $0.last { $0.hasPrefix("quorum") }?.contains("quorate=yes needed=3 votes=4") ?? false
         }
 
-        // Until the bridge has asked, it does not know who listens on the other side.
+        // Listeners appear in the group even before they send.
         try site.wait("who listens", 3...4) {
             $0.last { $0.hasPrefix("group group=cman.11") }?.contains("nodes=1,2,3,4") ?? false
         }

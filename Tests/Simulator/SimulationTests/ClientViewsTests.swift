@@ -11,7 +11,7 @@ import Testing
 
     /// Messages 1 to 4 are sent just after the first event of `history`. In it, `+` and `-` are the sender's arrival
     /// and departure, a digit is a delivery, and `x` is the receiver's expulsion.
-    private func judge(_ history: String, isFinal: Bool = true, knowsListener: Bool = true) -> ClientViews.Verdict {
+    private func judge(_ history: String, isFinal: Bool = true) -> ClientViews.Verdict {
         var views = ClientViews()
         for (second, symbol) in history.enumerated() {
             if symbol == "x" { views.expel(Self.receiver) }
@@ -21,7 +21,7 @@ import Testing
         }
         let time = Instant.zero + .milliseconds(1)
         let sendings = (1...4).map {
-            ClientViews.Sending(label: Self.label($0), time: time, knowsListener: knowsListener)
+            ClientViews.Sending(label: Self.label($0), time: time)
         }
         return views.judge(sendings, of: 1, at: Self.receiver, isFinal: isFinal)
     }
@@ -41,7 +41,7 @@ import Testing
 
     @Test func nothingExcusesASilentHole() {
         #expect(judge("+13", isFinal: false).silent == [Self.label(2)])
-        #expect(judge("+24", knowsListener: false).silent == [Self.label(3)])
+        #expect(judge("+24").silent == [Self.label(1), Self.label(3)])
     }
 
     @Test func aHoleLiesBetweenTwoDeliveries() {

@@ -24,6 +24,7 @@ struct Corpus {
         for (number, seed) in TotemNodeTarget().seeds().enumerated() { try write(seed, "totem-node", "\(number)") }
         try write(GatewayTarget.seed, "gateway", "constructed")
         try write(ResumeTarget.seed, "resume", "constructed")
+        try write(ResumeTarget.checkpointSeed, "resume", "checkpoint")
         try write(Array(StandbyTarget.seed.utf8), "standby", "constructed")
         try write(DLMSeed.bytes, "dlm", "constructed")
         for (number, seed) in AgentTarget.seeds.enumerated() { try write(Array(seed.utf8), "agent", "\(number)") }

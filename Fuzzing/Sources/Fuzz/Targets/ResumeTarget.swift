@@ -1,6 +1,7 @@
 import Sides
+import WireFormat
 
-/// The state that a bridge leaves for its successor.
+/// The state that a bridge leaves for its successor, its checkpoint, and the queries of programs.
 struct ResumeTarget: FuzzTarget {
     /// A state without native members, whose view has only the proxy of node 1.
     static var seed: [UInt8] {
@@ -10,7 +11,16 @@ struct ResumeTarget: FuzzTarget {
         return Array([[1], zeros(11), proxies, nodes, zeros(24)].joined())
     }
 
+    /// A checkpoint of an empty ring, with progress.
+    static let checkpointSeed: [UInt8] = (0..<51).map { $0 == 0 || $0 == 42 ? 1 : 0 }
+
     func run(_ input: UnsafeRawBufferPointer) {
         if let state = ResumeState(bytes: Array(input)) { expectSame(state.bytes, input, "resume state") }
+        var state = ResumeState(bytes: Self.seed)
+        state?.checkpointBytes = Array(input)
+        if let bytes = state?.checkpointBytes, !bytes.isEmpty { expectSame(bytes, input, "checkpoint") }
+        if input.count == QueryMessage.byteCount, let bytes = try? QueryMessage(reading: input).bytes() {
+            expectSame(bytes, input, "query")
+        }
     }
 }

@@ -1,6 +1,7 @@
 import BridgeConfiguration
 import Bridging
 import Configuration
+import Reporting
 import Sides
 import WireFormat
 
@@ -65,6 +66,24 @@ enum BridgeLogText {
         check the network between this host and each legacy node
         """
 
+    static let busy = """
+        messages would be lost, because a membership change, a fence or a backlog lasted 5 s: \
+        wait until `ringbridge status` is healthy, or reduce the send rate, and try again
+        """
+
+    private static var page: String { Documentation.path("docs/upgrade/cman-programs.md") }
+
+    static func describeMisnamed(_ group: String, on hosts: Set<UInt32>, nodes: [BridgeSettings.Node]) -> String {
+        let remedy =
+            group.contains("\0" as Character)
+            ? "leave the final NUL out of the name's length"
+            : "join cman.PORT for a port from 3 to 255, or the group that bridge.yaml gives that port"
+        return """
+            a program on \(Phrase.list(hosts.sorted().map { name(of: $0, nodes) })) is in the CPG group \
+            "\(group.visible)", which is not bridged: \(remedy) (\(page))
+            """
+    }
+
     static func describeRivalMasters(_ names: [String]) -> String {
         """
         the legacy transition is stalled by \(names.count == 2 ? "two" : "\(names.count)") masters, \
@@ -73,7 +92,7 @@ enum BridgeLogText {
     }
 
     /// The meaning and remedy of a refusal, if the operator can act on it (docs/upgrade/bridge.md#what-is-refused).
-    private static func explain(_ refusal: Refusal) -> String {
+    static func explain(_ refusal: Refusal) -> String {
         switch refusal {
         case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"
         case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be addressed to one node"
@@ -88,7 +107,11 @@ enum BridgeLogText {
             "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
         case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
         case .reconfiguration: "; change the votes on the other side, too"
-        case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""
+        case .sourceMismatch: "; put the sender's own node id into bytes 8 to 11 of the header, little-endian (\(page))"
+        case .portMismatch: "; put the port of the group into byte 0 of the header (\(page))"
+        case .malformed: "; begin each message with the 16-byte header, or give its port the mapping raw (\(page))"
+        case .noSuchTarget: "; address a member, or 0 for all; on the ring, write its id little-endian (\(page))"
+        case .sourceNotMember, .proxyLost, .senderGone: ""
         }
     }
 

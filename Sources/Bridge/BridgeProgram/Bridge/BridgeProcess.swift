@@ -171,7 +171,7 @@ public struct BridgeProcess: LoopParticipant {
         )
         admin = try AdminEndpoint(path: settings.adminSocket)
         do { control = try ControlSocket(beside: settings.adminSocket) } catch {
-            logger.warning("\(error); --confirm-fenced and --hand-over will not work")
+            logger.warning("\(error); --confirm-fenced, --hand-over and --restart will not work")
         }
     }
 
@@ -304,6 +304,7 @@ public struct BridgeProcess: LoopParticipant {
             obeyCommands(at: now)
             review(at: now)
             publish(at: now)
+            advanceRestart(to: now)
         }
         if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
@@ -368,7 +369,8 @@ public struct BridgeProcess: LoopParticipant {
             switch command {
             case .confirmFenced(let node): machine.fencing.confirm(node)
             case .confirmPeerFenced: updateStandby { $0.confirm(at: now) }
-            case .handOver: if !machine.isStopping { machine.requestHandOver(at: now) }
+            case .handOver: if !machine.isStopping { machine.planHandOver(at: now) }
+            case .restart: planRestart(at: now)
             }
         }
     }

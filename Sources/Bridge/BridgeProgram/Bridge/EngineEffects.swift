@@ -26,6 +26,7 @@ extension BridgeProcess {
 
     private mutating func carryOut(at now: Instant) {
         resumeRecord.store(machine.engine.resumeState, revision: machine.engine.resumeRevision)
+        resumeRecord.store(machine.engine.progress)
         guard !effects.isEmpty else { return }
         for effect in effects.effects {
             switch effect {

@@ -65,6 +65,9 @@ extension BridgeProcess {
         if machine.engine.isResuming {
             circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
         }
+        circumstances.hostProblems += machine.engine.misnamedGroups.sorted { $0.key < $1.key }.map {
+            BridgeLogText.describeMisnamed($0.key, on: $0.value, nodes: settings.nodes)
+        }
         return circumstances
     }
 }

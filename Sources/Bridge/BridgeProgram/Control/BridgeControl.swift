@@ -51,6 +51,15 @@ package struct BridgeControl {
         }
     }
 
+    /// Makes the active bridge replace its process.
+    package func restart() throws -> String {
+        let old = try ask()
+        guard !old.isOfStandby else {
+            throw Failure("this is the standby bridge, which has no proxies: restart it with `systemctl restart`")
+        }
+        return try send(.restart) { $0.started == old.started ? nil : "the bridge has restarted" }
+    }
+
     private func confirm(_ name: String, to pair: StandbyStatus) throws -> String {
         guard name == pair.peer else {
             throw Failure("this is the standby bridge, which accepts only the name \(pair.peer), not \(name)")
@@ -83,7 +92,9 @@ package struct BridgeControl {
         let deadline = MonotonicClock.now() + Self.timeout
         try ControlSocket.send(command, expires: deadline, beside: adminSocket)
         while MonotonicClock.now() < deadline {
-            if let text = try result(try ask()) { return text.visible }
+            // No bridge answers in the middle of a restart.
+            let status = command == .restart ? try? ask() : try ask()
+            if let text = try status.flatMap(result) { return text.visible }
             usleep(Self.pollMicroseconds)
         }
         throw Failure("the command took no effect within \(Self.timeout): check `ringbridge status` and the log")

@@ -13,6 +13,7 @@ final class ControlSocket: Sendable {
         /// The host of the other bridge is off.
         case confirmPeerFenced
         case handOver
+        case restart
     }
 
     private struct Request: Codable {

@@ -41,6 +41,7 @@ extension BridgeProcess {
         let orders = machine.advancePair(to: now, holdsAddresses: addresses.isReleasing, on: storage, into: &effects)
         standby.nextDeadline = now + StandbyMachine.period
         switch orders.refusal {
+        case .busy: logger.error("did not hand over: \(BridgeLogText.busy)")
         case .standbyNotReady: logger.error("did not hand over: the standby is no longer ready")
         case .unsettled: logger.error("did not hand over: a membership change or a fence is in progress")
         case nil: break

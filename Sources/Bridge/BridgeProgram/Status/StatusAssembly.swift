@@ -149,6 +149,10 @@ extension StatusDocument.Side {
             listeners: listeners,
             counters: counters
         )
+        let interrupted = side.interruptedPorts.filter { !$0.value.isEmpty }.sorted { $0.key < $1.key }.map {
+            StatusDocument.Listener(node: $0.key, ports: $0.value.sorted())
+        }
+        interruptedPorts = interrupted.isEmpty ? nil : interrupted
         rivalMasters = side.rivalMasters.isEmpty ? nil : side.rivalMasters
         lastRefusal = side.lastRefusal.map {
             StatusDocument.LastRefusal(reason: $0.reason.rawValue, ageMilliseconds: $0.age.milliseconds)

@@ -129,16 +129,17 @@ struct UpgradeAdvice {
         let remedy = side.isOperational ? ", or reduce the send rate" : ""
         var problems = side.queues.filter { $0.oldestMilliseconds > Self.backlogLimit.milliseconds }.map {
             """
-            \($0.messages) messages of \(name($0.sender)) are queued for the \(side.name) side, the oldest for \
-            \($0.oldestMilliseconds / 1000) s: wait until they are delivered\(remedy)
+            \(Phrase.count($0.messages, "message")) of \(name($0.sender)) \($0.messages == 1 ? "is" : "are") queued \
+            for the \(side.name) side, the oldest for \($0.oldestMilliseconds / 1000) s: \
+            wait until \($0.messages == 1 ? "it is" : "they are") delivered\(remedy)
             """
         }
         if let refusal = side.lastRefusal, refusal.ageMilliseconds < Self.refusalMemory.milliseconds {
             problems.append(
                 """
                 a message from the \(side.name) side was refused in the last \
-                \(Self.refusalMemory.milliseconds / 1000) s (\(refusal.reason)): see the bridge's log for the sender \
-                and the remedy
+                \(Self.refusalMemory.milliseconds / 1000) s (\(refusal.reason)): see the bridge's log for the sender\
+                \(Refusal(rawValue: refusal.reason).map(BridgeLogText.explain) ?? "")
                 """
             )
         }

@@ -56,7 +56,8 @@ struct CmanOnTotemSide: RingSide {
             readmission: timers.token + timers.consensus + .seconds(1),
             sendWindow: 64,
             largestPayload: BridgeEngine.largestPayload,
-            abilities: [.barriers, .configurationVersion]
+            abilities: [.barriers, .configurationVersion],
+            announcesListeners: true
         )
     }
 
@@ -108,6 +109,10 @@ struct CmanOnTotemSide: RingSide {
 
     mutating func call(_ index: Int, _ body: (inout ClusterProcessor, inout ProcessorEffects) -> Void) {
         ring.all[index].call(&engineEffects, body)
+    }
+
+    mutating func start(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {
+        run(index, at: now, into: &effects) { $0.start(at: now, into: &$1) }
     }
 
     func members(knownTo proxy: RingProxy) -> [UInt32] { proxy.processor.cmanMembers }

@@ -34,8 +34,14 @@ extension CmanOnTotemSide {
             guard let index = ring.index(of: proxy) else { return }
             open(port, index, at: now, into: &effects)
         case .closePort(let port, let proxy):
-            guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil else { return }
+            guard let index = ring.index(of: proxy) else { return }
+            open(port, index, at: now, into: &effects)
+            ring.all[index].openPorts.remove(port)
             run(index, at: now, into: &effects) { $0.close(port: port, at: now, into: &$1) }
+        case .survey(let port): survey(port, at: now, into: &effects)
+        case .answer:
+            // Never ordered: members answer their programs from the announcements.
+            break
         case .hidePorts(let ports, let proxy):
             guard let index = ring.index(of: proxy) else { return }
             ring.all[index].hiddenPorts = ports

@@ -24,9 +24,9 @@ struct LegacyProxy: Sendable {
     var departure: CmanLeaveReason?
     /// After leaving, it keeps acknowledging until this time.
     var lingersUntil: Instant?
-    /// The ports to which it has sent.
-    var sentPorts: Set<UInt8> = []
-    /// The ports on which it has announced a gap, and has sent nothing since.
+    /// The ports that it has ever opened, or sent to.
+    var usedPorts: Set<UInt8>
+    /// The ports whose PORTCLOSED may still be on its way, with no message behind it.
     var announcedPorts: Set<UInt8> = []
     /// When a stored HELLO was last replayed to it.
     var invited = Instant.zero
@@ -48,6 +48,7 @@ struct LegacyProxy: Sendable {
         self.identity = identity
         self.addresses = addresses
         self.node = node
+        usedPorts = identity.openPorts
     }
 
     /// Whether the messages for its node are passed on.
@@ -69,12 +70,18 @@ struct LegacyProxy: Sendable {
     /// in that time would hang the next one (docs/protocol/cman-membership.md#b6).
     var isBeingAdmitted: Bool { !isMember && (node.state == .joinAck || node.isInTransition) }
 
+    mutating func takeQuery() -> ListenerQuery? {
+        guard let (tag, port) = node.takeDeferredQuery() else { return nil }
+        return ListenerQuery(node: id, port: port, tag: tag.number)
+    }
+
     /// Calls `body` with the engine, in place.
     mutating func call(_ effects: inout CmanEffects, _ body: (inout CmanNode, inout CmanEffects) -> Void) {
         body(&node, &effects)
         nextDeadline = node.nextDeadline
         awaitsLinkTest = node.awaitsLinkTest
         isSettled = node.isSettled
+        if !announcedPorts.isEmpty, node.hasSentAll { announcedPorts.removeAll() }
     }
 }
 

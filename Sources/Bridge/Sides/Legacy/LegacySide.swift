@@ -9,8 +9,7 @@ import WireFormat
 /// - The membership is that of the lowest member proxy or, without one, the senders of HELLO.
 /// - A message of a native member reaches every proxy and is reported once. Every proxy holds its acknowledgement until
 ///   the bridge releases the message; ports 0 to 2 are acknowledged by the engines themselves.
-/// - Native members do not announce their open ports, so every mapped port of interest is probed after each transition
-///   and periodically.
+/// - Native members do not announce their open ports, so they are asked (`ListenerProber`).
 struct LegacySide: EngineSide {
     let configuration: BridgeEngineConfiguration
     private let seed: UInt64
@@ -44,6 +43,7 @@ struct LegacySide: EngineSide {
     var presumption: Presumption?
     var pendingMembership: PendingMembership?
     var resumeOutcome: ResumeOutcome?
+    var pauseEnd = Instant.zero
     var revision: UInt64 = 0
     /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that
     /// join.
@@ -106,6 +106,7 @@ struct LegacySide: EngineSide {
         at now: Instant,
         into effects: inout BridgeEffects
     ) {
+        if now < pauseEnd, isOfProgram(datagram, from: source) { return }
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
         if let proxy {
             guard let index = index(of: proxy) else { return }
@@ -274,7 +275,7 @@ struct LegacySide: EngineSide {
         }
         leaveDeadEnds(at: now, into: &effects)
         callRoll(at: now, into: &effects)
-        probeListeners(at: now, into: &effects)
+        pollListeners(at: now, into: &effects)
         finishInput(at: now, into: &effects)
     }
 
@@ -347,6 +348,7 @@ struct LegacySide: EngineSide {
         // A sender may have advanced or restarted its numbering since this process began, so restore only the numbers
         // that are still the latest.
         engine.restoreLastReliableSequences(received.restored)
+        engine.defersQueries = true
         // An engine listens on every port that it holds, but a proxy must not until the other side reports a listener.
         for port in engineConfiguration.heldPorts.subtracting(identity.openPorts) {
             engine.closePort(port, at: now, into: &engineEffects)
@@ -369,6 +371,7 @@ struct LegacySide: EngineSide {
         let wasSettled = proxies[index].isSettled
         proxies[index].call(&engineEffects, body)
         if proxies[index].isSettled != wasSettled { revision += 1 }
+        while !proxies[index].isSettled, let query = proxies[index].takeQuery() { reports.append(.query(query)) }
     }
 
     func destination(_ destination: CmanDestination, of index: Int) -> BridgeDestination {
@@ -399,16 +402,6 @@ struct LegacySide: EngineSide {
         effects.transmit(bytes, to: .legacy(proxy: BridgeDestination.host, to: .endpoint(endpoint, interface: 0)))
     }
 
-    /// Queries the native members for their open ports.
-    private mutating func probeListeners(at now: Instant, into effects: inout BridgeEffects) {
-        guard let authority else { return }
-        for probe in prober.takeDue(natives: natives.keys, at: now) {
-            run(authority, at: now, into: &effects) {
-                $0.probeListener(node: probe.node, port: probe.port, at: now, into: &$1)
-            }
-        }
-    }
-
     /// Forgets proxies whose engines have ended.
     mutating func removeEndedProxies(at now: Instant) {
         guard proxies.indices.contains(where: { proxies[$0].end != nil }) else { return }
@@ -436,11 +429,11 @@ struct LegacySide: EngineSide {
         for proxy in proxies where isUnwanted(proxy) {
             former.insert(proxy.id)
             proxyEnds[proxy.id] = now
+            prober.forget(proxy.id)
         }
         proxies.removeAll(where: isUnwanted)
         shareLink()
         isStale = true
-        if proxies.allSatisfy({ !$0.isMember }) { prober.forgetPending() }
     }
 
     /// Reports changes since the last report.

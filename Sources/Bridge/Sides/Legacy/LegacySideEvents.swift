@@ -41,21 +41,13 @@ extension LegacySide {
         case .message(let message):
             handle(message, of: index, at: now, into: &effects)
         case .unheard(let source, let target, let port):
-            // Every proxy reports a broadcast. One of them counts it, unless another forwards it.
-            guard natives[source] != nil,
-                target != 0 || isAuthority && !proxies.contains(where: { $0.node.isListening(port) })
-            else {
-                return
+            // The port is not mapped, or this proxy is leaving. Every proxy reports a broadcast.
+            guard natives[source] != nil, target != 0 || isAuthority else { return }
+            if configuration.ports.entry(for: port) == nil {
+                reports.append(.refused(.unmappedPort, node: source))
+            } else if target != 0 || !proxies.contains(where: \.forwardsMessages) {
+                reports.append(.missed(node: source, target: target, port: port))
             }
-            let isMapped = configuration.ports.entry(for: port) != nil
-            // A sender usually listens on the same port. Probing it now means that the first message from the other
-            // side is not missed.
-            if isMapped, !prober.ports.contains(port) {
-                prober.add([port])
-                prober.probeNow(at: now)
-            }
-            reports.append(.missed(node: source, target: target, port: port))
-            reports.append(isMapped ? .unheard(node: source) : .refused(.unmappedPort, node: source))
         case .sent(let tag):
             proxies[index].sent.settle(tag, refusal: nil)
             reportSettled(of: index)
@@ -64,11 +56,9 @@ extension LegacySide {
             reportSettled(of: index)
         case .portClosed(let node, let port):
             guard isAuthority, natives[node] != nil else { return }
-            reports.append(.listening(node: node, port: port, false))
+            reports.append(.portClosed(node: node, port: port))
         case .listener(let node, let port, let isListening):
-            prober.answered(ListenerProber.Probe(node: node, port: port))
-            guard let isListening, natives[node] != nil else { return }
-            reports.append(.listening(node: node, port: port, isListening))
+            noteListener(isListening, on: port, of: node)
         case .reconfigured(let node, let parameter, let value):
             isStale = true
             // Votes of members are compared anyway; the version of the configuration is each host's own.

@@ -36,12 +36,21 @@ extension LegacySide {
             }
         case .openPort(let port, let proxy):
             prober.add([port])
-            prober.probeNow(at: now)
+            survey(port, at: now, into: &effects)
             guard let index = index(of: proxy) else { return }
+            proxies[index].usedPorts.insert(port)
             call(index) { node, _ in node.openPort(port) }
         case .closePort(let port, let proxy):
             guard let index = index(of: proxy) else { return }
-            run(index, at: now, into: &effects) { $0.closePort(port, at: now, into: &$1) }
+            proxies[index].announcedPorts.insert(port)
+            run(index, at: now, into: &effects) {
+                $0.openPort(port)
+                $0.closePort(port, at: now, into: &$1)
+            }
+        case .survey(let port): survey(port, at: now, into: &effects)
+        case .answer(let query, _):
+            guard let index = index(of: query.node) else { return }
+            run(index, at: now, into: &effects) { $0.answerDeferredQuery(CmanTag(query.tag), at: now, into: &$1) }
         case .hidePorts(let ports, let proxy):
             guard let index = index(of: proxy) else { return }
             announceGap(on: ports, index, at: now, into: &effects)
@@ -76,8 +85,7 @@ extension LegacySide {
         into effects: inout BridgeEffects
     ) {
         guard proxies[index].isMember else { return }
-        for port in ports.sorted()
-        where proxies[index].node.isListening(port) || proxies[index].sentPorts.contains(port) {
+        for port in ports.intersection(proxies[index].usedPorts).sorted() {
             guard proxies[index].announcedPorts.insert(port).inserted else { continue }
             run(index, at: now, into: &effects) { $0.announceClosed(port, at: now, into: &$1) }
         }
@@ -105,7 +113,7 @@ extension LegacySide {
             reports.append(.sendFailed(from: message.source, tag, .proxyLost))
             return
         }
-        if proxies[index].sentPorts.insert(message.targetPort).inserted { revision += 1 }
+        if proxies[index].usedPorts.insert(message.targetPort).inserted { revision += 1 }
         proxies[index].announcedPorts.remove(message.targetPort)
         var failure: CmanSendError?
         var engineTag: CmanTag?

@@ -8,6 +8,8 @@ import WireFormat
 struct PendingMembership: Sendable {
     let stored: ResumeState.Membership
     let deadline: Instant
+    /// The ports on which messages from the ring were lost; nil if the predecessor has left no checkpoint.
+    let lostPorts: PortMask?
     /// When the members are next asked for a HELLO. Nil until all proxies have their addresses.
     var nextRequest: Instant?
     var requests = 0
@@ -35,10 +37,32 @@ extension LegacySide {
         var membership = ResumeState.Membership(view: proxies[authority].node.settledView)
         for proxy in proxies where proxy.isMember || proxy.isBeingAdmitted {
             guard proxy.isSettled, !proxy.isLeaving else { return nil }
-            membership.proxies[proxy.id] = proxy.sentPorts
+            membership.proxies[proxy.id] = proxy.usedPorts
         }
         return membership.view.members.allSatisfy { natives[$0] != nil || membership.proxies[$0] != nil }
             ? membership : nil
+    }
+
+    var unfinishedPorts: PortMask {
+        var ports = pendingMembership.map { $0.lostPorts ?? PortMask(PortMap.mappablePorts) } ?? PortMask()
+        for index in proxies.indices where !proxies[index].announcedPorts.isEmpty {
+            ports.formUnion(PortMask(proxies[index].announcedPorts))
+        }
+        return ports
+    }
+
+    // MARK: Pausing
+
+    mutating func pause(until end: Instant) { pauseEnd = end }
+
+    /// Whether a native member has sent `datagram` for one of its programs. It repeats that until it is acknowledged.
+    func isOfProgram(_ datagram: UnsafeRawBufferPointer, from source: Endpoint) -> Bool {
+        guard !proxies.indices.contains(where: { proxies[$0].addresses.contains(source) }) else { return false }
+        switch CmanPacket(shapeOf: datagram).body {
+        case .listenReq, .listenResp, .portClosed: return true
+        default:
+            return (try? CmanHeader(reading: datagram)).map { PortMap.mappablePorts.contains($0.targetPort) } == true
+        }
     }
 
     // MARK: Presumed members
@@ -57,7 +81,8 @@ extension LegacySide {
         guard stored.proxies.keys.allSatisfy({ isConfigured($0, as: stored.view) }) else {
             return resumeOutcome = .reconfigured
         }
-        pendingMembership = PendingMembership(stored: stored, deadline: deadline)
+        let lostPorts = state.checkpoint?.progress?.unfinishedOnLegacy
+        pendingMembership = PendingMembership(stored: stored, deadline: deadline, lostPorts: lostPorts)
     }
 
     private func isConfigured(_ proxy: UInt32, as view: SettledView) -> Bool {
@@ -112,23 +137,24 @@ extension LegacySide {
         else { return }
         switch message {
         case .hello(let hello) where pending.stored.view.matches(hello):
-            if pending.requests > 0, now < pending.deadline { resume(pending.stored, at: now, into: &effects) }
+            if pending.requests > 0, now < pending.deadline { resume(pending, at: now, into: &effects) }
         case .hello, .startTrans, .endTrans, .nodeDown: endResumption(.viewChanged, at: now, into: &effects)
         default: break
         }
     }
 
-    private mutating func resume(_ stored: ResumeState.Membership, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func resume(_ pending: PendingMembership, at now: Instant, into effects: inout BridgeEffects) {
+        let stored = pending.stored
         configVersion = stored.view.configVersion
         presumption = nil
         for index in proxies.indices {
-            guard let sentPorts = stored.proxies[proxies[index].id] else { continue }
-            proxies[index].sentPorts = sentPorts.union(proxies[index].identity.openPorts)
+            guard let usedPorts = stored.proxies[proxies[index].id] else { continue }
+            proxies[index].usedPorts.formUnion(usedPorts)
             run(index, at: now, into: &effects) { $0.resume(stored.view, at: now, into: &$1) }
-            // The predecessor's queues are lost, and so is all that the ring orders until the proxies are back in it.
-            announceGap(on: configuration.ports.ports, index, at: now, into: &effects)
+            announceGap(on: pending.lostPorts?.ports ?? configuration.ports.ports, index, at: now, into: &effects)
         }
-        reports += natives.keys.sorted().map(SideReport.interrupted)
+        // Members with the same view have given up no message, so only what the predecessor had accepted can be lost.
+        if pending.lostPorts == nil { reports += natives.keys.sorted().map(SideReport.interrupted) }
         endResumption(.resumed, at: now, into: &effects)
     }
 

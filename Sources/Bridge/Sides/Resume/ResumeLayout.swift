@@ -113,7 +113,7 @@ private struct Layout: WireStructure {
 }
 
 extension WireVisitor {
-    fileprivate mutating func countedList<S: WireStructure>(_ name: StaticString, _ elements: inout [S])
+    mutating func countedList<S: WireStructure>(_ name: StaticString, _ elements: inout [S])
         throws(WireError)
     {
         var count = UInt16(clamping: elements.count)

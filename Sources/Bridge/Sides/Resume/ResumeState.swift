@@ -15,7 +15,7 @@ public struct ResumeState: Sendable, Hashable {
     /// The legacy cluster as its proxies knew it.
     struct Membership: Sendable, Hashable {
         var view = SettledView()
-        /// The member proxies, each with the ports to which it has sent.
+        /// The member proxies, each with the ports that it has opened or sent to.
         var proxies: [UInt32: Set<UInt8>] = [:]
     }
 
@@ -29,6 +29,7 @@ public struct ResumeState: Sendable, Hashable {
     var membership: Membership?
     var ringSequences: [UInt32: UInt64] = [:]
     var reliableSequences: [UInt32: UInt16] = [:]
+    var checkpoint: Checkpoint?
 }
 
 /// What became of the legacy proxies of the previous process.

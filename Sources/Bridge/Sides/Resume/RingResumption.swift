@@ -2,20 +2,21 @@ import Bridging
 import EngineKit
 import TotemNode
 
-/// A Totem proxy joins again like a restarted daemon. If all are back before the consensus timeout, the next ring has
-/// the same members, and votequorum never misses a vote.
+/// Without a `Checkpoint`, a Totem proxy joins again like a restarted daemon. If all are back before the consensus
+/// timeout, the next ring has the same members, and votequorum never misses a vote.
 extension RingSide {
     var presumption: Presumption? { ring.presumption }
-    var revision: UInt64 { 0 }
+    var revision: UInt64 { ring.revision }
     var resumeOutcome: ResumeOutcome? { nil }
 
     mutating func presumeMembers(of state: ResumeState, at now: Instant) {
         // As long as a running proxy can take to give up a silent member.
         let timers = ring.configuration.totem.timers
         ring.presumption = Presumption(state.ringMembers, until: now + timers.token + timers.consensus * 3 / 2)
+        ring.checkpoint = ring.presumption == nil || state.progress == nil ? nil : state.checkpoint
         for member in state.ringMembers {
             ring.natives[member.id] = member.native
-            ring.parted.insert(member.id)
+            if ring.checkpoint == nil { ring.parted.insert(member.id) }
             for port in member.ports { ring.listeners[port, default: []].insert(member.id) }
             reports += member.reports
         }
@@ -39,6 +40,7 @@ extension RingSide {
             ring.farewells[node] = ring.farewells[node] ?? .unobserved
         }
         ring.presumption = nil
+        ring.checkpoint = nil
         ring.isStale = true
     }
 

@@ -23,6 +23,21 @@ protocol SideResumption: Sendable {
 
     /// Nil until it is known, and on a side whose proxies always join again.
     var resumeOutcome: ResumeOutcome? { get }
+
+    /// The place in the ring's order from which a successor could go on now, if there is one.
+    var restingPosition: UInt32? { get }
+
+    /// The ports whose close or gap has not reached all members yet.
+    var unfinishedPorts: PortMask { get }
+
+    /// Ignores what the members will repeat for a successor.
+    mutating func pause(until end: Instant)
+}
+
+extension SideResumption {
+    var restingPosition: UInt32? { nil }
+    var unfinishedPorts: PortMask { PortMask() }
+    mutating func pause(until end: Instant) {}
 }
 
 /// Native members that only the previous process has seen.

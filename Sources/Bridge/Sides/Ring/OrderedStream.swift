@@ -21,11 +21,17 @@ package struct OrderedStream: Sendable {
 
     package private(set) var ring = TotemRingID(representative: 0, sequence: 0)
     private var next: TotemRingID?
-    private var isSynchronised = false
+    private(set) var isSynchronised = false
     private var changes = [UInt32](repeating: 0, count: 256)
     private var counts = [UInt64](repeating: 0, count: 256)
 
     package init() {}
+
+    /// For processors that all continue from the same message of `ring`.
+    init(continuing ring: TotemRingID) {
+        self.ring = ring
+        isSynchronised = true
+    }
 
     package mutating func membership(_ membership: TotemMembership) {
         if membership.isTransitional {

@@ -20,6 +20,12 @@ struct RingProxies: Sendable {
     /// Native members whose last witness among the proxies was withdrawn, and how long others may take to find them.
     var unwitnessed: [UInt32: Instant] = [:]
     var presumption: Presumption?
+    /// Where new proxies continue, while the presumption lasts.
+    var checkpoint: Checkpoint?
+    /// Changes whenever this process's own checkpoint does, apart from its progress.
+    var revision: UInt64 = 0
+    /// The ports whose survey waits for the token, and since when.
+    var surveys: (ports: Set<UInt8>, began: Instant)?
     /// Native members that a proxy has lost from its ring, until one finds them again or they are reported as gone.
     var parted: Set<UInt32> = []
     /// Proxies that have left and are not reported as gone yet (`RingSide.lingering`), with the time at which to look
@@ -82,5 +88,7 @@ struct RingProxies: Sendable {
     }
 
     /// Whether anything has changed, or may have timed out.
-    mutating func mayHaveNews() -> Bool { isStale || !departed.isEmpty || !unwitnessed.isEmpty || presumption != nil }
+    mutating func mayHaveNews() -> Bool {
+        isStale || !departed.isEmpty || !unwitnessed.isEmpty || presumption != nil || surveys != nil
+    }
 }

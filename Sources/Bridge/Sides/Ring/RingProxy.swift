@@ -16,6 +16,8 @@ struct RingProxy: Sendable {
     private(set) var nextDeadline: Instant?
     /// The members of its ring; nil while that changes. Cached for the same reason.
     private(set) var settledMembers: [UInt32]?
+    /// See `TotemNode.restingPosition`. Cached too.
+    private(set) var restingPosition: UInt32?
     var stream = OrderedStream()
     /// Whether its membership was reported.
     var isMember = false
@@ -59,6 +61,7 @@ struct RingProxy: Sendable {
         body(&processor, &effects)
         nextDeadline = processor.nextDeadline
         settledMembers = processor.settledMembers
+        restingPosition = processor.restingPosition
     }
 
     /// Removes and returns its processor's oldest `CmanSighting`.

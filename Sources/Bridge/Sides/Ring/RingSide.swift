@@ -21,6 +21,9 @@ protocol RingSide: EngineSide where Engine == ClusterProcessor {
     /// Configures the services above the ring, for a new or reconfigured processor.
     func configureServices(_ configuration: inout ProcessorConfiguration, of identity: ProxyIdentity, at now: Instant)
 
+    /// Starts the processor of a new proxy.
+    mutating func start(_ index: Int, at now: Instant, into effects: inout BridgeEffects)
+
     /// Inspects a datagram of a native member before the processors do.
     mutating func inspect(_ datagram: UnsafeRawBufferPointer, from source: Endpoint)
 
@@ -138,7 +141,7 @@ extension RingSide {
         ring.all.insert(RingProxy(identity: identity, address: node.totemAddress, processor: processor), at: position)
         shareLink()
         reports.append(.proxy(identity.id, .joining))
-        run(position, at: now, into: &effects) { $0.start(at: now, into: &$1) }
+        start(position, at: now, into: &effects)
         for port in identity.openPorts.sorted() { open(port, position, at: now, into: &effects) }
     }
 
@@ -261,6 +264,7 @@ extension RingSide {
     /// Reports changes since the last report.
     mutating func reportChanges(at now: Instant) {
         guard ring.mayHaveNews() else { return }
+        defer { reportSurveys() }
         if !ring.departed.isEmpty { reportDeparted(at: now) }
         if let end = ring.unwitnessed.values.min(), end <= now { ring.isStale = true }
         if let end = ring.presumption?.deadline, end <= now { ring.isStale = true }
@@ -341,6 +345,22 @@ extension RingSide {
             ring.natives[id]?.votes = votes
             reports.append(.memberChanged(NativeMember(id: id, votes: votes)))
         }
+    }
+
+    /// A processor that has the token, and lacks no message, knows of every listener.
+    mutating func survey(_ port: UInt8, at now: Instant, into effects: inout BridgeEffects) {
+        guard let authority else { return }
+        ring.surveys = ring.surveys ?? ([], now)
+        ring.surveys?.ports.insert(port)
+        run(authority, at: now, into: &effects) { $0.awaitToken(at: now, into: &$1) }
+    }
+
+    private mutating func reportSurveys() {
+        guard let (ports, began) = ring.surveys, ring.wasOperational, let authority,
+            let caughtUp = ring.all[authority].processor.totem[0].progress.caughtUp, caughtUp >= began
+        else { return }
+        ring.surveys = nil
+        for port in ports.sorted() { reports.append(.surveyed(port: port, since: caughtUp)) }
     }
 
     /// Native programs that listen on `port` are those of `nodes` now.

@@ -16,6 +16,10 @@ struct TotemSide: RingSide {
     var ring: RingProxies
     /// Ports whose groups have changed since listeners were reported.
     var changedPorts: Set<UInt8> = []
+    /// The ports whose groups have ever had a process.
+    var usedPorts: Set<UInt8> = []
+    /// The nodes in each group whose name `PortMap.resembles` that of a port's.
+    var misnamedGroups: [String: Set<UInt32>] = [:]
     /// The group of the last message, which every proxy delivers in turn.
     var lastGroup: (name: String, port: UInt8?)?
     private var lastAuthority: UInt32?
@@ -38,7 +42,8 @@ struct TotemSide: RingSide {
             readmission: .seconds(1),
             sendWindow: 64,
             largestPayload: BridgeEngine.largestPayload,
-            broadcastOnlyPorts: Set(ports.entries.filter { $0.value.mapping == .raw }.keys)
+            broadcastOnlyPorts: Set(ports.entries.filter { $0.value.mapping == .raw }.keys),
+            announcesListeners: true
         )
     }
 
@@ -76,7 +81,17 @@ struct TotemSide: RingSide {
         ring.all[index].call(&engineEffects, body)
     }
 
-    func members(knownTo proxy: RingProxy) -> [UInt32] { proxy.processor.members }
+    /// A proxy that continues a ring has seen none of its members yet.
+    func members(knownTo proxy: RingProxy) -> [UInt32] {
+        proxy.processor.counters.ringsFormed == 0 ? [] : proxy.processor.members
+    }
+
+    /// The proxy on the ring of `authority` that has delivered the most, and so has the groups as they were reported.
+    func leader(beside authority: Int) -> Int {
+        func position(_ index: Int) -> UInt32 { ring.all[index].processor.totem[0].deliveredSequence }
+        return ring.all.indices.filter { ring.all[$0].stream.ring == ring.all[authority].stream.ring }
+            .max { Int32(bitPattern: position($0) &- position($1)) < 0 } ?? authority
+    }
 
     func isReady(_ proxy: RingProxy) -> Bool { proxy.isSynchronised }
 
@@ -120,9 +135,10 @@ struct TotemSide: RingSide {
             changedPorts.formUnion(ring.listeners.keys)
         }
         guard !changedPorts.isEmpty else { return }
+        let leader = leader(beside: authority)
         for port in changedPorts.sorted() {
             guard let entry = ports.entry(for: port) else { continue }
-            let processes = ring.all[authority].processor.processes(in: entry.group)
+            let processes = ring.all[leader].processor.processes(in: entry.group)
             let members = ring.all[authority].processor.members
             let kept = ring.listeners[port, default: []].filter { !isComplete || !members.contains($0) }
             let nodes = kept.union(processes.map(\.node))

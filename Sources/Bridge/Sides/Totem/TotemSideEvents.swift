@@ -9,12 +9,15 @@ import WireFormat
 extension TotemSide {
     /// The group that would carry barriers. A process that joins it would wait for ever.
     private static let barrierGroup = "cman.barrier"
+    private static let misnamedGroupLimit = 8
 
     mutating func handle(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = ring.all[index].id
         switch event {
         case .message, .unheard, .refused, .storeRingSequence: break
-        default: ring.isStale = true
+        default:
+            ring.isStale = true
+            ring.revision += 1
         }
         switch event {
         case .ring(let state):
@@ -28,12 +31,11 @@ extension TotemSide {
             ring.all[index].isMember = true
             reports.append(.proxy(proxy, .member))
         case .group(let membership):
-            guard let port = ports.port(for: membership.group) else {
-                if membership.group == Self.barrierGroup, index == authority { refuseBarriers(of: membership.joined) }
-                return
-            }
+            guard let port = ports.port(for: membership.group) else { return inspectUnmapped(membership, of: index) }
+            reportInOrder(membership, port: port, of: index)
             ring.all[index].stream.groupChanged(port)
             changedPorts.insert(port)
+            usedPorts.insert(port)
         case .message(let group, let process, let payload):
             handle(payload, group: group, from: process, of: index, at: now)
         case .unheard(let group, let process):
@@ -62,6 +64,27 @@ extension TotemSide {
         }
     }
 
+    /// Reports a join or a leave at its place among the messages. `reportListeners` finds what a new ring changes.
+    private mutating func reportInOrder(_ membership: CPGMembership, port: UInt8, of index: Int) {
+        guard ring.all[index].stream.isSynchronised else { return }
+        let (stretch, number) = ring.all[index].stream.delivered(port)
+        guard ring.reported.take(stretch, number) else { return }
+        let changed = Set((membership.joined + membership.left).map(\.process.node)).intersection(ring.natives.keys)
+        let present = changed.intersection(membership.members.map(\.node))
+        reportListeners(of: port, ring.listeners[port, default: []].subtracting(changed).union(present))
+    }
+
+    private mutating func inspectUnmapped(_ membership: CPGMembership, of index: Int) {
+        let name = membership.group
+        if name == Self.barrierGroup {
+            if index == authority { refuseBarriers(of: membership.joined) }
+        } else if name != ListenerQuery.group, ports.resembles(name),
+            misnamedGroups[name] != nil || misnamedGroups.count < Self.misnamedGroupLimit
+        {
+            misnamedGroups[name] = membership.members.isEmpty ? nil : Set(membership.members.map(\.node))
+        }
+    }
+
     private mutating func refuseBarriers(of processes: [CPGMembership.Change]) {
         for change in processes where ring.index(of: change.process.node) == nil {
             reports.append(.refused(.barrier, node: change.process.node))
@@ -77,7 +100,10 @@ extension TotemSide {
         at now: Instant
     ) {
         if lastGroup?.name != group { lastGroup = (group, ports.port(for: group)) }
-        guard let port = lastGroup?.port else { return }
+        guard let port = lastGroup?.port else {
+            if let payload, group == ListenerQuery.group { handleQuery(payload, from: process.node, of: index) }
+            return
+        }
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if process.node == ring.all[index].id {
             if let payload { settle(port, payload.count, of: index) }
@@ -86,9 +112,7 @@ extension TotemSide {
         guard ring.reported.take(stretch, number), ring.index(of: process.node) == nil else { return }
         // If this processor knows a member that has not been reported yet, report the member first.
         if ring.natives[process.node] == nil { reportMembers(at: now) }
-        if !ring.all.indices.contains(where: { ring.all[$0].openPorts.contains(port) }) {
-            reports.append(.unheard(node: process.node))
-        } else if let payload {
+        if let payload {
             let entry = ports.entry(for: port)
             switch engineEffects.withBytes(payload, { Self.message($0, port: port, entry: entry, from: process.node) })
             {

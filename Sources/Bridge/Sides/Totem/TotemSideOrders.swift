@@ -10,8 +10,11 @@ extension TotemSide {
     mutating func carryOut(_ order: SideOrder, at now: Instant, into effects: inout BridgeEffects) {
         switch order {
         case .admit(let identity):
+            // Without a proxy, nobody has seen their processes leave.
+            if ring.all.isEmpty { misnamedGroups = [:] }
             admit(identity, at: now, into: &effects)
-        case .withdraw(let node, _): withdraw(node, at: now, into: &effects)
+        case .withdraw(let node, _):
+            if !leaveAtOnce(node, at: now, into: &effects) { withdraw(node, at: now, into: &effects) }
         case .drop(let node): drop(node, at: now)
         case .send(let message, let tag):
             guard let index = ring.index(of: message.source) else {
@@ -28,8 +31,13 @@ extension TotemSide {
             guard let index = ring.index(of: proxy) else { return }
             open(port, index, at: now, into: &effects)
         case .closePort(let port, let proxy):
-            guard let index = ring.index(of: proxy), ring.all[index].openPorts.remove(port) != nil else { return }
+            guard let index = ring.index(of: proxy) else { return }
+            // Only a member of the group can leave it.
+            open(port, index, at: now, into: &effects)
+            ring.all[index].openPorts.remove(port)
             updateGroup(of: port, index, at: now, into: &effects)
+        case .survey(let port): survey(port, at: now, into: &effects)
+        case .answer(let query, let isListening): answer(query, isListening, at: now, into: &effects)
         case .hidePorts(let hidden, let proxy):
             guard let index = ring.index(of: proxy) else { return }
             ring.all[index].hiddenPorts = hidden
@@ -63,6 +71,18 @@ extension TotemSide {
         reportChanges(at: now)
     }
 
+    /// The group of the queries alone must not keep a proxy's votes in the ring for further rotations of the token.
+    /// Returns false if the proxy has anything else to announce.
+    private mutating func leaveAtOnce(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
+        guard let index = ring.index(of: node), ring.all[index].restingPosition != nil,
+            ring.all[index].openPorts.isSubset(of: ring.all[index].hiddenPorts),
+            !ring.configuration.totem.quorumOptions.allowDownscale
+        else { return false }
+        ring.all[index].isLeaving = true
+        run(index, at: now, into: &effects) { $0.leaveRing(at: now, into: &$1) }
+        return true
+    }
+
     private mutating func reconfigure(
         _ proxy: UInt32,
         at now: Instant,
@@ -80,8 +100,7 @@ extension TotemSide {
     }
 
     /// Keeps the proxy's process in the group of `port` while that is open and not hidden.
-    private mutating func updateGroup(of port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects)
-    {
+    mutating func updateGroup(of port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects) {
         guard let group = ports.entry(for: port)?.group else { return }
         if ring.all[index].openPorts.contains(port), !ring.all[index].hiddenPorts.contains(port) {
             run(index, at: now, into: &effects) { $0.join(group: group, pid: Self.processID, at: now, into: &$1) }

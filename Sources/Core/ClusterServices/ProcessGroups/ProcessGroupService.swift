@@ -49,6 +49,19 @@ package struct ProcessGroupService: Sendable {
     /// Longest message of a client, in bytes.
     package var largestMessage: Int { rules.largestMessage }
 
+    /// Adopts what an earlier process of this node knew.
+    mutating func restore(_ groups: [String: [CPGProcess]], members: [UInt32]) {
+        oldMembers = members
+        var unreported = ProcessorEffects()
+        for (group, processes) in groups.sorted(by: { $0.key < $1.key }) {
+            guard let name = CPGName(group.utf8) else { continue }
+            for process in processes {
+                join(process, name, reason: .join, into: &unreported)
+                if process.node == node { clients.insert(CPGClient(group: name, pid: process.pid)) }
+            }
+        }
+    }
+
     // MARK: Synchronisation
 
     /// Starts a new ring of `members`. `transitional` are those that come from this node's previous ring.

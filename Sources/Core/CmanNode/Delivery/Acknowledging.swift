@@ -93,7 +93,7 @@ extension CmanNode {
         acknowledge(
             held.sequence,
             port: held.port,
-            status: ackStatus(isDelivered: true),
+            status: ackStatus(isDelivered: sharedLink == nil || ports.contains(held.port)),
             to: held.source,
             interface: held.interface,
             into: &effects

@@ -347,7 +347,8 @@ extension CmanNode {
             effects.report(.refused(.stranger(message: packet.body.name.description, from: sender.endpoint)))
             return
         }
-        let isHeard = ports.contains(header.targetPort)
+        // A proxy's node may have a listener that it has not learned of yet.
+        let isHeard = ports.contains(header.targetPort) || sharedLink != nil && heldPorts.contains(header.targetPort)
         var tag: CmanTag?
         if isHeard, let index, !header.flags.contains(.noAck), heldPorts.contains(header.targetPort) {
             tag = makeTag()

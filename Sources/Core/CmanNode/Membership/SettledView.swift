@@ -28,7 +28,7 @@ extension CmanNode {
     /// request that was acknowledged and not answered, and its sender would wait until this node dies.
     package var isSettled: Bool {
         role.isMember && awaitedMessages == 0 && barriers.isEmpty && pendingLeave == nil
-            && sharedLink?.rollCalls.isEmpty != false
+            && sharedLink?.rollCalls.isEmpty != false && deferredQueries.isEmpty
     }
 
     /// Meaningful while `isSettled`.
@@ -50,6 +50,8 @@ extension CmanNode {
             return
         }
         sequence = UInt16(truncatingIfNeeded: random.next())
+        // An answer to the predecessor must not pass for one to this node.
+        nextProbeTag = sequence
         adoptTable(view.nodes)
         table[0].votes = own.votes
         table[0].expectedVotes = own.expectedVotes

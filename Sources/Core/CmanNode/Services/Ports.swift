@@ -11,6 +11,14 @@ struct ListenerProbe: Sendable {
     var isWaiting: Bool
 }
 
+/// A LISTENREQ that is acknowledged, and not answered yet.
+struct DeferredQuery: Sendable {
+    var tag: CmanTag
+    var query: CmanListenQuery
+    var target: MessageTarget
+    var isNew = true
+}
+
 extension CmanNode {
     private static var maximumProbes: Int { 1024 }
 
@@ -88,6 +96,21 @@ extension CmanNode {
         return isBuiltIn || ports.contains(port)
     }
 
+    /// Returns each deferred query once.
+    package mutating func takeDeferredQuery() -> (tag: CmanTag, port: UInt8)? {
+        guard let index = deferredQueries.firstIndex(where: \.isNew) else { return nil }
+        deferredQueries[index].isNew = false
+        return (deferredQueries[index].tag, deferredQueries[index].query.port)
+    }
+
+    package mutating func answerDeferredQuery(_ tag: CmanTag, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        guard let index = deferredQueries.firstIndex(where: { $0.tag == tag }) else { return }
+        let deferred = deferredQueries.remove(at: index)
+        guard role.takesPart, case .node(let node) = deferred.target, isMember(node) else { return }
+        sendListenerAnswer(deferred.query, to: deferred.target, into: &effects)
+    }
+
     mutating func answerListenerQuery(_ query: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {
         // A non-member would never acknowledge the reply, which would block all reliable messages
         // (docs/protocol/cman-membership.md#b12).
@@ -96,6 +119,17 @@ extension CmanNode {
             return
         }
         guard let target = answerTarget(sender) else { return }
+        guard defersQueries, isMember(sender.id), !isListening(query.port), deferredQueries.count < Self.maximumProbes
+        else { return sendListenerAnswer(query, to: target, into: &effects) }
+        let tag = makeTag()
+        deferredQueries.append(DeferredQuery(tag: tag, query: query, target: target))
+    }
+
+    private mutating func sendListenerAnswer(
+        _ query: CmanListenQuery,
+        to target: MessageTarget,
+        into effects: inout CmanEffects
+    ) {
         var answer = query
         answer.listening = isListening(query.port) ? 1 : 0
         send(.listenResp(answer), to: target, into: &effects)

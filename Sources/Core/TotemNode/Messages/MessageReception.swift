@@ -33,6 +33,8 @@ extension TotemNode {
     /// The highest sequence number received in this ring.
     package var highestMessageSequence: UInt32 { received.highSequence }
 
+    package var deliveredSequence: UInt32 { received.highDelivered }
+
     /// message_handler_mcast.
     ///
     /// A message is kept only in the right state: recovery messages in RECOVERY, regular ones in the ring in which they

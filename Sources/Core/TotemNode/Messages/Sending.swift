@@ -23,6 +23,7 @@ extension TotemNode {
             insert(packet, at: token.sequence)
             send(packet, into: &effects)
             received.highSequence = token.sequence
+            passing.lastSent = token.sequence
             counters.messagesSent += 1
             sent += 1
         }

@@ -23,6 +23,8 @@ package struct Assembler: Sendable {
     /// No message is open.
     package init() {}
 
+    var isBetweenMessages: Bool { lastFragment == 0 && !isDiscarding }
+
     /// Processes a packet, and calls `deliver` for each message that it completes. Returns false if a message was lost.
     package mutating func receive(
         _ packet: borrowing ProcessGroupPacket,

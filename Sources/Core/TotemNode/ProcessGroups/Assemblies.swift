@@ -22,6 +22,8 @@ struct Assemblies: Sendable {
         hasGroups = TotemRules(generation).hasGroups
     }
 
+    var isBetweenMessages: Bool { regular.values.allSatisfy(\.isBetweenMessages) }
+
     /// Forgets the open messages of senders that are gone.
     mutating func remove(_ senders: [UInt32]) {
         for sender in senders {

@@ -2,7 +2,8 @@ import EngineKit
 
 /// Tracks whether a processor keeps up with its ring. Only the token shows that it lacks no message.
 package struct DeliveryProgress: Sendable {
-    private var caughtUp: Instant?
+    /// When the processor last had every message that had been sent.
+    package private(set) var caughtUp: Instant?
     private var lastStallEnd: Instant?
 
     /// A longer time without that proof is a stall. On an idle ring, the token comes once per `hold`.

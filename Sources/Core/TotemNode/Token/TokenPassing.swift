@@ -20,6 +20,8 @@ struct TokenPassing: Sendable {
     var stuckVisits = 0
     /// The last message released (last_released).
     var lastReleased: UInt32 = 0
+    /// The last message that this processor sent.
+    var lastSent: UInt32 = 0
     /// The next processor in the ring.
     var target: UInt32 = 0
     /// The token as it was passed on last (orf_token_retransmit).
@@ -30,6 +32,7 @@ struct TokenPassing: Sendable {
     mutating func beginRecovery(at start: UInt32) {
         tokenSequence = .max
         lastReleased = start
+        lastSent = start
         stuckVisits = 0
         unchangedVisits = 0
     }

@@ -51,6 +51,8 @@ package final class BridgeHost: SimulatedHost {
     /// Set once kernels have replaced the bridge for good.
     private var standIns: StandIns?
     private var resumeBytes: [UInt8] = []
+    private var checkpointBytes: [UInt8] = []
+    private var progress: MessageProgress?
     private var resumeRevision: UInt64?
     private var resumeTime = Instant.zero
     private var effects = BridgeEffects(capacity: 4096)
@@ -83,7 +85,9 @@ package final class BridgeHost: SimulatedHost {
     func start(seed: UInt64, fencing: FencingMachine, standby: StandbyMachine?, hostNode: UInt32?) {
         guard standIns == nil else { return }
         var configuration = configuration
-        if standby?.isActive != false, let state = ResumeState(bytes: resumeBytes) {
+        if standby?.isActive != false, var state = ResumeState(bytes: resumeBytes) {
+            state.checkpointBytes = checkpointBytes
+            state.progress = progress
             configuration.resumeMembers(of: state, age: network.now - resumeTime)
         }
         resumeRevision = nil
@@ -173,7 +177,12 @@ package final class BridgeHost: SimulatedHost {
     func forgetResumeState() { resumeBytes = [] }
 
     private func storeResumeState(of engine: BridgeEngine) {
-        if resumeRevision != engine.resumeRevision { resumeBytes = engine.resumeState.bytes }
+        if resumeRevision != engine.resumeRevision {
+            let state = engine.resumeState
+            resumeBytes = state.bytes
+            checkpointBytes = state.checkpointBytes
+        }
+        progress = engine.progress
         resumeRevision = engine.resumeRevision
         if !engine.isResuming { resumeTime = network.now }
     }

@@ -73,9 +73,9 @@ package final class BridgedCluster {
     private(set) var wasSettledAtControl = false
     /// When each client on a ring without cman learned that it is in its group.
     var groupJoins: [ProcessID: Instant] = [:]
-    /// The nodes that such a client saw in the group when it sent a message.
-    var audiences: [MessageLabel: Set<UInt32>] = [:]
-    /// Messages that must arrive even if a proxy was not in the group yet, or the sender was told of a failure.
+    /// If set, these get the members' events, and the histories get none.
+    weak var programs: PortPrograms?
+    /// Messages that must arrive even if the sender was told of a failure.
     private(set) var owedToAll: Set<MessageLabel> = []
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []
     private(set) var totemHosts: [EngineHost<TotemPart>] = []

@@ -39,8 +39,7 @@ extension BridgedCluster {
     }
 
     /// Messages between processes that have been members together, without a break, since before it was sent, and have
-    /// not arrived. On the ring that time begins when the services are synchronised, and a CPG message is only for the
-    /// nodes that its sender sees in the group: a proxy joins it once the bridge knows that its node listens.
+    /// not arrived. On the ring that time begins when the services are synchronised.
     private func lossViolations() -> [Violation] {
         let living = history.processes.filter { $0.host < 2 * count && history.ends[$0] == nil }
         var togetherSince: [ProcessID: [UInt32: Instant]] = [:]
@@ -72,12 +71,10 @@ extension BridgedCluster {
             )
             for record in history.records[sender] ?? [] {
                 guard case .sent(let label, _, let target, _) = record.fact else { continue }
-                let isOwed = owedToAll.contains(label)
-                guard isOwed || !failed.contains(label) else { continue }
+                guard owedToAll.contains(label) || !failed.contains(label) else { continue }
                 for receiver in living where receiver != sender && (target == 0 || target == nodeIDs[receiver.host]) {
                     guard let there = togetherSince[sender]?[nodeIDs[receiver.host]], there < record.time,
                         let back = togetherSince[receiver]?[nodeIDs[sender.host]], back < record.time,
-                        isOwed || audiences[label]?.contains(nodeIDs[receiver.host]) != false,
                         delivered[receiver]?.contains(label) != true
                     else { continue }
                     violations.append(

@@ -61,6 +61,7 @@ final class LegacyPart: EngineEnvironment {
         on host: EngineHost<LegacyPart>
     ) {
         let process = host.process
+        if let programs = cluster.programs { return programs.observe(event, in: effects, on: host.number) }
         noteSight(event, in: effects, by: process)
         switch event {
         case .joined(let id): cluster.note(.joined(id: id), of: process)
@@ -170,7 +171,6 @@ final class TotemPart: EngineEnvironment {
                     .sent(label, port: BridgedCluster.port, target: target, members: members),
                     of: host.process
                 )
-                if !program.hasCman { cluster.audiences[label] = Set(engine.processes(in: program.group).map(\.node)) }
                 return true
             } catch {
                 return false
@@ -201,6 +201,9 @@ final class TotemPart: EngineEnvironment {
         on host: EngineHost<TotemPart>
     ) {
         let process = host.process
+        if let programs = cluster.programs {
+            return programs.observe(event, in: effects, on: host.number - cluster.count)
+        }
         noteSight(event, by: process)
         switch event {
         case .membership(let membership):

@@ -18,8 +18,6 @@ struct ClientViews {
     struct Sending {
         var label: MessageLabel
         var time: Instant
-        /// Whether the sender could see that the bridge knew of the receiver's open port.
-        var knowsListener = true
     }
 
     /// The messages that a receiver missed.
@@ -54,7 +52,7 @@ struct ClientViews {
         var previous: Int?
         var missed: [Sending] = []
         func judgeMissed(before next: Int) {
-            for sending in missed where sending.knowsListener || previous != nil {
+            for sending in missed {
                 // The receiver's last sight of the sender before the message was due.
                 let last = max(previous ?? -1, seen[..<next].lastIndex { $0.time <= sending.time } ?? -1)
                 guard (0..<next).contains(last), !seen[last..<next].contains(where: { $0.sight == .left }) else {
@@ -118,8 +116,7 @@ extension BridgedCluster {
             guard case .sent(let label, _, let target, let members) = record.fact,
                 target == 0 || target == node && members.contains(node)
             else { return nil }
-            let knowsListener = audiences[label]?.contains(node) ?? true
-            return ClientViews.Sending(label: label, time: record.time, knowsListener: knowsListener)
+            return ClientViews.Sending(label: label, time: record.time)
         }
     }
 }

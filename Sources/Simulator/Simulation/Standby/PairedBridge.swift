@@ -98,7 +98,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
 
     func handOver() {
         guard !cluster.network.isPaused(number) else { return }
-        proxies.decide { machine, now, _ in machine.requestHandOver(at: now) }
+        proxies.decide { machine, now, _ in machine.planHandOver(at: now) }
     }
 
     func receive(

@@ -165,10 +165,14 @@ final class PairedCluster {
 
     private var isBridged: Bool { bridges.contains(where: \.proxies.isActive) }
 
-    private func runOneSecond() {
-        network.run(until: network.now + .seconds(1)) {
+    func run(for time: Interval) {
+        network.run(until: network.now + time) {
             if $0 < Self.firstTask { nodes.perform($0) } else { tasks[$0 - Self.firstTask](self) }
         }
+    }
+
+    private func runOneSecond() {
+        run(for: .seconds(1))
         partitions.sample(nodes)
         harm.sample(self)
         if waitsForFence { pacemaker.schedule() }

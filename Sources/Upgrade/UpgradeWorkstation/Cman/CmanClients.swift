@@ -17,7 +17,10 @@ enum CmanClients {
 
     /// `answers` are the nodes' outputs for `query`, or nil where it failed.
     static func findings(_ answers: [(node: String, output: String?)]) -> [Finding] {
-        let remedy = "if a program sends messages between the nodes through cman, plan the bridge with --new-address"
+        let remedy = """
+            if a program sends messages between the nodes through cman, plan the bridge with --new-address, \
+            and first port the program to libcpg: see \(Documentation.path("docs/upgrade/cman-programs.md"))
+            """
         var findings = answers.compactMap { node, output -> Finding? in
             guard let output else {
                 return .warn("not checked: which programs use cman on \(node)", remedy: remedy, about: "method")
