@@ -66,6 +66,7 @@ help:
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
 	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-comparison  single faults beside the bridge and on pure Pacemaker (root); CASES=..., OPTIONS=..."
+	@echo "make test-ports  programs on cman's ports, with and without the bridge (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-migration  ringbridge upgrade from cman and rgmanager to real Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
 	@echo "make test-sweep  the driver's gates with broken tools, on mock nodes (root, hours); CASES=..., SAMPLE=n, OPTIONS=..."
@@ -176,6 +177,10 @@ test-patching: setup-interop build-tests
 
 test-bridged: setup-interop build-tests
 	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+.PHONY: test-ports
+test-ports: setup-interop build-tests
+	python3 -m lab.ports $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
 
 .PHONY: test-comparison
 test-comparison: setup-interop build-tests

@@ -48,6 +48,9 @@ def _suites() -> Iterator[Stage]:
     yield Stage("programs", "make test-programs test-records test-conversion")
     # With that variable, the rings would run the older daemon instead of corosync 3.
     yield Stage("interop", "unset RINGBRIDGE_DAEMON && make test-interop")
+    yield Stage("ports-simulated", "make test TESTS=programsObserveTheSameAsUnderCman SIMULATION_SEEDS=1000")
+    ports = 'make test-ports SEEDS=1..20 OPTIONS="--daemon $RINGBRIDGE_CMAN2005"'
+    yield Stage("ports", ports, needs="RINGBRIDGE_CMAN2005")
     yield Stage("consumer", "scripts/test-consumer")
     yield Stage("guide", PREPARE + 'RINGBRIDGE="$PWD/.build-test/debug/ringbridge" scripts/test-guide')
 

@@ -193,12 +193,16 @@ class MessageTests(JudgeTestCase):
         self.given.traffic[2] += [(55, "left 1")]
         self.assert_finds(Check.SILENT_LOSS)
 
-    def test_the_loss_goes_on_long_after_the_return(self):
-        self.given.lose(50, 80)
+    def test_the_loss_goes_on_after_the_return(self):
+        self.given.lose(50, 55)
         self.given.traffic[3] += [(51, "left 1"), (52, "joined 1")]
         self.assert_finds(Check.SILENT_LOSS)
 
-    def test_a_new_connection_may_begin_anywhere(self):
+    def test_the_start_of_a_stream_is_lost(self):
+        self.given.lose(0, 4)
+        self.assert_finds(Check.SILENT_LOSS)
+
+    def test_a_new_connection_misses_what_was_sent_before(self):
         self.given.lose(50, 70)
         self.given.traffic[3].append((69, "connected 3.200"))
         self.assert_finds()

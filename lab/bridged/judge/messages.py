@@ -7,8 +7,8 @@ from itertools import permutations
 
 from lab.bridged.judge.evidence import FRESH, Check, Event, Evidence, Finding
 
-LISTENER_DELAY = 12
-"""For how many seconds after its return a sender's messages may still be lost: the bridge polls every 10 s."""
+LOG_DELAY = 1
+"""By how many seconds a client's line may follow the message that it has sent."""
 SHORT_CUT = 2.7
 """In seconds: the 2.5 that a proxy must survive, and what the laboratory needs to end a cut."""
 
@@ -21,8 +21,6 @@ class _Stream:
 
     life: str
     number: int
-    excused_until: float = -math.inf
-    """The messages that were sent before this time may be missing."""
 
 
 def _send_times(evidence: Evidence) -> SendTimes:
@@ -46,29 +44,34 @@ def arrive_in_order(evidence: Evidence) -> Iterator[Finding]:
 
 def _check_receiver(evidence: Evidence, receiver: int, sent: SendTimes) -> Iterator[Finding]:
     streams: dict[str, _Stream] = {}
+    # The messages that a sender sent before this time may be missing.
+    owed_since: dict[str, float] = {}
+    connected = -math.inf
     for time, kind, (sender, *rest) in evidence.traffic[receiver]:
-        stream = streams.get(sender)
         if kind == "connected":
             streams = {}
-        elif kind == "left" and stream:
-            stream.excused_until = math.inf
-        elif kind == "joined" and stream:
-            stream.excused_until = min(stream.excused_until, time + LISTENER_DELAY)
+            owed_since = {}
+            connected = time + LOG_DELAY
+        elif kind == "left":
+            owed_since[sender] = math.inf
+        elif kind == "joined":
+            owed_since[sender] = min(owed_since.get(sender, math.inf), time + LOG_DELAY)
         elif kind == "damaged" or (kind == "message" and not rest[0].startswith(f"{sender}.")):
             yield Finding(time, Check.WRONG_DELIVERY, f"node{receiver} got a message that node{sender} did not send")
         elif kind == "message":
             latest = _Stream(rest[0], int(rest[1]))
-            if stream and (problem := _compare(stream, latest, sent)):
+            if problem := _compare(streams.get(sender), latest, sent, owed_since.get(sender, connected)):
                 yield Finding(time, problem[0], f"node{receiver} {problem[1]} of node{sender}")
             streams[sender] = latest
+            owed_since[sender] = -math.inf
 
 
-def _compare(previous: _Stream, latest: _Stream, sent: SendTimes) -> tuple[Check, str] | None:
+def _compare(previous: _Stream | None, latest: _Stream, sent: SendTimes, owed_since: float) -> tuple[Check, str] | None:
     # The names of one node's lives sort by time.
-    if (latest.life, latest.number) <= (previous.life, previous.number):
+    if previous and (latest.life, latest.number) <= (previous.life, previous.number):
         return Check.WRONG_DELIVERY, f"got message {latest.number} after {previous.number}"
-    first = previous.number + 1 if latest.life == previous.life else 0
-    missed = sum(sent.get((latest.life, number), 0) > previous.excused_until for number in range(first, latest.number))
+    first = previous.number + 1 if previous and latest.life == previous.life else 0
+    missed = sum(sent.get((latest.life, number), 0) > owed_since for number in range(first, latest.number))
     return (Check.SILENT_LOSS, f"missed, without notice, {missed} messages") if missed else None
 
 
