@@ -20,7 +20,12 @@ TOKEN = 10_000
 """As `convert` writes it."""
 LAYOUTS = ((2, 1), (1, 2), (2, 2))
 """The numbers of upgraded and of legacy nodes."""
-RING_FAULTS = (Fault.RING_PORT, Fault.COROSYNC, Fault.FIRST_LINK, Fault.PATH)
+LEGACY_FAULTS = (Fault.POWER, Fault.POWER_AND_DEVICE, Fault.HANG, Fault.DEAF, Fault.CABLE, Fault.SHORT_CABLE)
+"""Those that also hit a legacy node."""
+SOLE_NODE_FAULTS = (*LEGACY_FAULTS, Fault.RING_PORT, Fault.COROSYNC, Fault.FIRST_LINK, Fault.PATH)
+"""Those that also hit the only upgraded node, which has no standby bridge."""
+UDPU_FAULTS = (Fault.DEAF, Fault.RING_PORT, Fault.RING_PORT_OUT)
+"""These differ over udpu, because knet turns a one-way cut into a link that is down."""
 
 
 @dataclass(frozen=True)
@@ -32,11 +37,12 @@ class Case:
     role: str
     node: int
     fault: Fault
+    udpu: bool = False
 
     @property
     def name(self) -> str:
         """Such as `2+1-active-power`, or `3+0-any-power` for a control."""
-        return f"{self.upgraded}+{self.legacy}-{self.role}-{self.fault}"
+        return f"{self.upgraded}+{self.legacy}-{self.role}-{self.fault}{'-udpu' * self.udpu}"
 
     @property
     def control(self) -> "Case":
@@ -53,6 +59,7 @@ class Case:
             nodes=self.upgraded + self.legacy,
             upgraded=self.upgraded,
             token=TOKEN,
+            udpu=self.udpu,
             standby=self.legacy > 0,
             rings=2 if self.fault is Fault.FIRST_LINK else 1,
         )
@@ -63,12 +70,15 @@ def cases() -> Iterator[Case]:
     """Each fault on the active bridge's node, on that of the standby, and on a legacy node."""
     for upgraded, legacy in LAYOUTS:
         highest = upgraded + legacy
-        for fault in Fault:
+        for fault in Fault if upgraded > 1 else SOLE_NODE_FAULTS:
             yield Case(upgraded, legacy, "active", highest, fault)
             if upgraded > 1 and fault is not Fault.PATH:
                 yield Case(upgraded, legacy, "standby", highest - 1, fault)
-            if fault not in RING_FAULTS:
+            if fault in LEGACY_FAULTS:
                 yield Case(upgraded, legacy, "legacy", 1, fault)
+    for fault in UDPU_FAULTS:
+        yield Case(2, 1, "active", 3, fault, udpu=True)
+        yield Case(2, 1, "standby", 2, fault, udpu=True)
 
 
 def _runs(case: Case, output: Path) -> list[Evidence]:
@@ -90,12 +100,14 @@ def _range(values: Iterable[float | None]) -> str:
 
 def _cells(harms: Sequence[Harm]) -> list[str]:
     stops = _range(harm.stopped for harm in harms).replace("never", "for good")
-    return [str(len(harms)), stops, _range(harm.failover for harm in harms), _range(harm.fences for harm in harms)]
+    silences = _range(harm.silence for harm in harms).replace("never", "for good")
+    failovers = _range(harm.failover for harm in harms)
+    return [str(len(harms)), stops, failovers, _range(harm.fences for harm in harms), silences]
 
 
 def report(chosen: Iterable[Case], output: Path) -> bool:
     """Prints a row for each case that has run, and returns whether none is worse than its control."""
-    columns = ("runs", "healthy service down", "failover", "fences")
+    columns = ("runs", "healthy service down", "failover", "fences", "no messages")
     print("case", *columns, *(f"control: {column}" for column in columns), "verdict", sep=" | ")
     verdicts = []
     for case in chosen:

@@ -3,7 +3,6 @@
 import json
 import signal
 import time
-from typing import assert_never
 
 from lab.bridged.cluster import BridgedCluster
 from lab.bridged.faults import FAILING_AGENT
@@ -21,6 +20,19 @@ RECOVERY = 80
 """In seconds. A cluster that has not recovered by then counts as one that never does."""
 AFTERMATH = 15
 """For how many seconds a cluster that has recovered is watched for a second fence."""
+FIREWALLS = {
+    Fault.DEAF: {"prerouting": "iifname eth0 meta l4proto udp"},
+    Fault.MUTE: {"output": "oifname eth0 meta l4proto udp"},
+    Fault.RING_PORT: {"prerouting": "iifname eth0 udp dport 5405"},
+    Fault.RING_PORT_OUT: {"output": "oifname eth0 udp dport 5405"},
+    Fault.CMAN_PORT: {"prerouting": "iifname eth0 udp dport 6809"},
+    Fault.CMAN_PORT_OUT: {"output": "oifname eth0 udp dport 6809"},
+    Fault.PAIR_PORT: {"prerouting": "iifname eth0 udp dport 5410"},
+    Fault.PAIR_PORT_OUT: {"output": "oifname eth0 udp dport 5410"},
+    Fault.PING: {"prerouting": "iifname eth0 meta l4proto icmp"},
+    Fault.PING_OUT: {"output": "oifname eth0 meta l4proto icmp"},
+}
+"""What each of these faults drops, by the hook of nftables."""
 
 
 def suffer(fault: Fault, node: Node, cluster: BridgedCluster, observer: Observer) -> None:
@@ -53,16 +65,12 @@ def _inject(fault: Fault, faulty: list[Node], cluster: BridgedCluster) -> None:
             node.power_off()
         case Fault.HANG:
             node.host.pause()
-        case Fault.DEAF:
-            node.drop({"prerouting": "iifname eth0 meta l4proto udp"})
         case Fault.CABLE | Fault.FIRST_LINK:
             node.plug(0, False)
         case Fault.SHORT_CABLE:
             node.plug(0, False)
             time.sleep(SHORT_PULL)
             node.plug(0, True)
-        case Fault.RING_PORT:
-            node.drop({"prerouting": "iifname eth0 udp dport 5405"})
         case Fault.COROSYNC:
             node.signal("corosync", signal.SIGKILL)
         case Fault.PATH:
@@ -70,7 +78,7 @@ def _inject(fault: Fault, faulty: list[Node], cluster: BridgedCluster) -> None:
             for host, other in zip(faulty, reversed(faulty), strict=True):
                 host.drop({"prerouting": f"ether saddr {_hardware_address(other)}"})
         case _:
-            assert_never(fault)
+            node.drop(FIREWALLS[fault])
 
 
 def _hardware_address(node: Node) -> str:

@@ -4,7 +4,7 @@ import math
 import unittest
 
 from lab.bridged.comparison import cases
-from lab.bridged.judge.evidence import Evidence, Write
+from lab.bridged.judge.evidence import Evidence, Line, Write
 from lab.bridged.judge.harm import Harm
 from lab.bridged.plan import parse
 
@@ -12,7 +12,7 @@ END = 100
 CONTROL = Harm(stopped=0, failover=25, fences=1, healthy_fenced=0)
 
 
-def harm(web, mail, fenced=(3,)):
+def harm(web, mail, fenced=(3,), traffic=None):
     """node3 fails at second 10. An instance is its node, its first second, and its last."""
     journal = [{"time": 10, "event": "fault", "nodes": [3]}, {"time": END, "event": "watched"}]
     journal += [{"time": 30, "event": "fence", "node": node} for node in fenced]
@@ -20,7 +20,7 @@ def harm(web, mail, fenced=(3,)):
         name: [Write(time, node, first) for node, first, last in instances for time in range(first, last + 1)]
         for name, instances in (("web", web), ("mail", mail))
     }
-    return Harm.of(Evidence(journal, {}, writes, ""))
+    return Harm.of(Evidence(journal, traffic or {}, writes, ""))
 
 
 class MeasureTests(unittest.TestCase):
@@ -42,6 +42,20 @@ class MeasureTests(unittest.TestCase):
         measured = harm([(2, 0, END)], [(2, 0, END)], fenced=(3, 3, 1))
         self.assertEqual(measured, Harm(stopped=0, failover=None, fences=3, healthy_fenced=1))
 
+    def test_only_a_silence_between_healthy_nodes_counts(self):
+        def silence(*times):
+            received = {1: (2, times), 2: (1, range(END)), 3: (1, ())}
+            traffic = {
+                node: [Line(time, "message", [str(sender)]) for time in moments]
+                for node, (sender, moments) in received.items()
+            }
+            return harm([(2, 0, END)], [(2, 0, END)], traffic=traffic).silence
+
+        self.assertEqual(silence(*range(END)), 1)
+        self.assertEqual(silence(*range(13), *range(40, END)), 28)
+        self.assertEqual(silence(*range(13)), math.inf)
+        self.assertEqual(silence(), math.inf)
+
 
 class ComparisonTests(unittest.TestCase):
     def test_a_failover_may_be_15_seconds_later(self):
@@ -54,6 +68,9 @@ class ComparisonTests(unittest.TestCase):
             Harm(0, math.inf, 1, 0),
             Harm(0, 25, 2, 0),
             Harm(0, 25, 1, 1),
+            Harm(0, 25, 0, 0),
+            Harm(0, 25, 1, 0, silence=16),
+            Harm(0, 25, 1, 0, silence=math.inf),
         ):
             with self.subTest(worse):
                 self.assertEqual(len(list(worse.beyond([CONTROL]))), 1)

@@ -3,13 +3,13 @@
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import Self
 
 from lab.bridged.judge.evidence import FRESH, Evidence
 
 LATER = 15
-"""By how many seconds a failover may be later than in the control."""
+"""By how many seconds a failover, or the next message, may be later than in the control."""
 
 
 @dataclass(frozen=True)
@@ -24,6 +24,8 @@ class Harm:
     None if no faulty node had a service."""
     fences: int
     healthy_fenced: int
+    silence: float = 0
+    """The longest time for which one healthy node received nothing from another. cman sends only with quorum."""
 
     @classmethod
     def of(cls, evidence: Evidence) -> Self:
@@ -47,7 +49,9 @@ class Harm:
                 stops.append(math.inf)
         fenced = [event["node"] for event in evidence.events("fence")]
         healthy = sum(node not in fault["nodes"] for node in fenced)
-        return cls(max(stops), max(failovers, default=None), len(fenced), healthy)
+        pairs = permutations(set(evidence.traffic) - set(fault["nodes"]), 2)
+        silence = max((_silence(evidence, sender, receiver, began, end) for sender, receiver in pairs), default=0)
+        return cls(max(stops), max(failovers, default=None), len(fenced), healthy, silence)
 
     def beyond(self, controls: Sequence["Harm"]) -> Iterator[str]:
         """What no control excuses."""
@@ -65,3 +69,14 @@ class Harm:
             yield "a healthy node was fenced"
         if self.fences > max(control.fences for control in controls):
             yield "more fences"
+        if self.fences < min(control.fences for control in controls):
+            yield "a fence is missing"
+        if self.silence > max(control.silence for control in controls) + LATER:
+            duration = "good" if math.isinf(self.silence) else f"{self.silence:.0f} s"
+            yield f"healthy nodes exchange no messages for {duration}"
+
+
+def _silence(evidence: Evidence, sender: int, receiver: int, began: float, end: float) -> float:
+    messages = [line for line in evidence.traffic[receiver] if line.kind == "message" and int(line.words[0]) == sender]
+    times = [began, *(line.time for line in messages if began < line.time <= end)]
+    return math.inf if end - times[-1] >= FRESH else max(two - one for one, two in pairwise([*times, end]))
