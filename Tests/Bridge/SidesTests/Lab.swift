@@ -177,6 +177,12 @@ final class Lab {
 
     func startBridge(seed: UInt64 = 7) { bridgeHost.start(seed: seed) }
 
+    /// The next process has a time of day that is long after every member's join time.
+    func advanceBridgeCalendar() { bridgeHost.configuration.totem.cman?.timeOrigin = 2_000_000_000 }
+
+    /// Spares a new process the wait for the regular HELLOs.
+    func askForHellos(of nodes: [UInt32]) { bridgeHost.command { $0.askForHellos(of: nodes, into: &$2) } }
+
     /// From now on, a killed process leaves its `ResumeState` to the next.
     func keepResumeState() { bridgeHost.keepsResumeState = true }
 
@@ -249,9 +255,10 @@ final class Lab {
     }
 
     /// Isolates a ring member for `interval`.
-    func isolateTotem(_ id: UInt32, for interval: Interval) {
+    func isolateTotem(_ id: UInt32, for interval: Interval, then: () -> Void = {}) {
         network.isolate([totemCluster.hosts[host(id)].number])
         run(for: interval)
+        then()
         network.heal()
         setLoss(0)
     }

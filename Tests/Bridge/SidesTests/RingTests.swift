@@ -200,6 +200,40 @@ import TotemWire
         #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [3, 4], "\(lab.description)")
     }
 
+    /// The bridge starts during the partition, and so has seen neither member before. If the rings merge in two steps,
+    /// the members announce their disallowed nodes, which expels the proxies.
+    @Test func aMergeOfUnseenMembersIsNeverTakenForSound() {
+        var silentMerges = 0
+        for step in Int64(0)..<2 {
+            let lab = agreed(.openais080)
+            lab.killBridge()
+            lab.advanceBridgeCalendar()
+            lab.cutTotem(true)
+            lab.isolateTotem(4, for: .seconds(40)) {
+                lab.startBridge()
+                lab.run(for: .seconds(20) + .milliseconds(37 * step))
+            }
+            #expect(lab.run(atMost: .seconds(60)) { $0.processor(3)?.cmanDisallowed.isEmpty != true })
+            lab.run(for: .seconds(1))
+            guard lab.bridge?.status(at: lab.now).sides.totem.natives.count == 2 else { continue }
+            silentMerges += 1
+            #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [3, 4], "\(lab.description)")
+        }
+        #expect(silentMerges > 0)
+    }
+
+    @Test(arguments: [false, true]) func proxiesThatWereKilledAsTheyLeftAreCountedAgain(keepsState: Bool) {
+        let lab = agreed(.openais080)
+        if keepsState { lab.keepResumeState() }
+        lab.stopBridge()
+        #expect(lab.run(atMost: .seconds(5)) { $0.processor(3)?.cmanMembers.contains(1) == false })
+        lab.killBridge()
+        lab.startBridge()
+        lab.askForHellos(of: [1, 2])
+        lab.run(for: .seconds(120))
+        #expect(lab.processor(3)?.cmanMembers == [1, 2, 3, 4], "\(lab.description)")
+    }
+
     /// After a partition between two RHEL 5 members, the quorate one kills the other. Proxies must not make the wrong
     /// one quorate.
     @Test(arguments: [4, 5] as [UInt32]) func whoComesBackWithItsStateKillsNobody(_ lost: UInt32) {

@@ -30,6 +30,8 @@ struct CmanOnTotemSide: RingSide {
     var barriers: [String: Set<UInt32>] = [:]
     /// Barriers for which a member has sent COMPLETE.
     var completedBarriers: [String] = []
+    /// The nodes whose proxies an earlier bridge may have abandoned as they left, and when the ring has lost them.
+    private var quarantine: (nodes: Set<UInt32>, end: Instant)?
     var merges = RingMerges()
     private var lastQuorum: CmanOnTotemQuorum?
     var reports: [SideReport] = []
@@ -64,6 +66,34 @@ struct CmanOnTotemSide: RingSide {
     /// lost.
     var lingering: Interval? { generation == .openais080 ? traits.readmission : nil }
 
+    /// In seconds since 1970.
+    func joinTime(at time: Instant) -> UInt64 { cman.timeOrigin + UInt64(max(0, time.nanoseconds) / 1_000_000_000) }
+
+    /// A bridge that is killed cannot let its proxies linger, so the next one waits in its place.
+    mutating func beginSuccession(at now: Instant, into effects: inout BridgeEffects) {
+        let resumed = ring.configuration.predecessor?.legacyMembers.map(\.id) ?? []
+        let nodes = Set(ring.ringSequences.keys).subtracting(resumed)
+        if let lingering, !nodes.isEmpty { quarantine = (nodes, now + lingering) }
+    }
+
+    /// The state cannot say that a member's proxy is leaving, so it then offers nothing to resume.
+    func record(in state: inout ResumeState) {
+        state.ringSequences = ring.ringSequences
+        guard lingering != nil else { return }
+        let leaving = Set(ring.all.filter(\.isLeaving).map(\.id)).union(ring.departed.keys).union(
+            quarantine?.nodes ?? []
+        )
+        guard state.legacyMembers.contains(where: { leaving.contains($0.id) }) else { return }
+        state.legacyMembers = []
+        state.ringMembers = []
+        state.membership = nil
+    }
+
+    var nextDeadline: Instant? {
+        guard let end = quarantine?.end else { return ring.nextDeadline }
+        return min(end, ring.nextDeadline ?? end)
+    }
+
     /// The proxy still sends cman's LEAVE through the ring, because members fence a node that vanishes without it.
     mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) {
         ring.displaced.insert(node)
@@ -92,10 +122,7 @@ struct CmanOnTotemSide: RingSide {
             generation == .openais080 ? .cman2 : .cman3,
             clusterName: ring.configuration.clusterName,
             votes: file.votes.merging([identity.id: identity.votes]) { $1 },
-            joinTime: max(
-                cman.timeOrigin + UInt64(max(0, now.nanoseconds) / 1_000_000_000),
-                joinTimes[identity.id] ?? 0
-            )
+            joinTime: max(joinTime(at: now), joinTimes[identity.id] ?? 0)
         )
         settings.clusterID = cman.clusterID ?? settings.clusterID
         settings.expectedVotes = expectedVotes
@@ -123,6 +150,10 @@ struct CmanOnTotemSide: RingSide {
 
     /// Runs after every input: proxies join in turn, and announce their nodes' open ports.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
+        if let end = quarantine?.end, end <= now {
+            quarantine = nil
+            ring.isStale = true
+        }
         guard ring.isStale else { return reportChanges(at: now) }
         for index in ring.all.indices where !ring.all[index].isMember && isReady(ring.all[index]) {
             ring.all[index].isMember = true
@@ -143,7 +174,8 @@ struct CmanOnTotemSide: RingSide {
     }
 
     private func mayJoin(_ node: UInt32) -> Bool {
-        generation == .totem2005 ? ring.all.allSatisfy(\.isMember) : lingering == nil || !isInRing(node)
+        guard quarantine?.nodes.contains(node) != true else { return false }
+        return generation == .totem2005 ? ring.all.allSatisfy(\.isMember) : lingering == nil || !isInRing(node)
     }
 
     /// A member reports its open ports on request, and from then on announces changes to all members. The ports are

@@ -25,7 +25,8 @@ extension CmanOnTotemSide {
             guard !membership.isTransitional else { return }
             joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
             if generation == .openais080 {
-                merges.enter(membership, from: ring.all[index].processor.totem[0].formerRings)
+                let formerRings = ring.all[index].processor.totem[0].formerRings
+                merges.enter(membership, from: formerRings, freshSince: joinTime(at: now - traits.readmission))
             }
         case .cman(let event): handle(event, of: index, at: now, into: &effects)
         case .killed:

@@ -18,12 +18,15 @@ struct RingMerges: Sendable {
     private var separated: Set<Set<UInt32>> = []
     /// As of each node's last complete ring. They outlive the proxies that saw them.
     private var joinTimes: [UInt32: UInt64] = [:]
+    /// A member with an earlier join time has run for long enough to have been declared dead.
+    private var freshSince: UInt64 = 0
     private var lastComplete: TotemRingID?
     /// The last rings that a proxy has entered, oldest first.
     private var recent: [TotemMembership] = []
 
     /// A proxy has entered the ring of `membership`, whose members come from `formerRings`.
-    mutating func enter(_ membership: TotemMembership, from formerRings: [UInt32: TotemRingID]) {
+    mutating func enter(_ membership: TotemMembership, from formerRings: [UInt32: TotemRingID], freshSince: UInt64) {
+        self.freshSince = freshSince
         for (node, ring) in formerRings {
             for (other, otherRing) in formerRings where node < other && ring != otherRing {
                 // After an interrupted recovery, members come from different rings without having lost each other.
@@ -46,7 +49,10 @@ struct RingMerges: Sendable {
         var withOldState: Set<UInt32> = []
         for node in processor.members {
             guard let (joinTime, isDirty) = processor.cmanAnnouncement(of: node) else { continue }
-            if joinTimes.updateValue(joinTime, forKey: node) == joinTime || isDirty { withOldState.insert(node) }
+            let isKnown = joinTimes.updateValue(joinTime, forKey: node) == joinTime
+            // It may have been a member while the bridge was not there to see it.
+            let isOld = natives.contains(node) && joinTime < freshSince
+            if isKnown || isOld || isDirty { withOldState.insert(node) }
         }
         let merged = separated.filter { $0.isSubset(of: withOldState) && !$0.isDisjoint(with: natives) }
         unconfirmed = Set(merged.joined()).intersection(natives).sorted()
