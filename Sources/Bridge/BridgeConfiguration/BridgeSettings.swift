@@ -72,6 +72,8 @@ public struct BridgeSettings: Sendable {
     public var legacyObeysStrangers = false
     /// Whether the legacy members are known to survive `CmanNode.unsafePayloads`.
     public var legacyAllowsUnsafeSizes = false
+    /// Whether the bridge starts although both sides can have quorum without it.
+    package var allowsSplitBrain = false
     /// Whether the bridge adds and removes addresses itself.
     public var manageAddresses: Bool
     /// A program that manages the addresses instead. It is called with `acquire|release ADDRESS INTERFACE`.

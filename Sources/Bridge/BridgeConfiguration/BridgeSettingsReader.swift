@@ -20,7 +20,7 @@ struct BridgeSettingsReader {
         try root.allowOnly([
             "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture",
             "captureDirection",
-            "recordings", "fencing", "standby",
+            "recordings", "fencing", "standby", "allowSplitBrain",
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
@@ -82,6 +82,7 @@ struct BridgeSettingsReader {
         try TimerOverrides.apply(try legacy.section("timers"), to: &result.legacyTimers)
         result.legacyObeysStrangers = try legacy.flag("obeyStrangers") ?? false
         result.legacyAllowsUnsafeSizes = try legacy.flag("allowUnsafeSizes") ?? false
+        result.allowsSplitBrain = try root.flag("allowSplitBrain") ?? false
         let views = UpgradeCautions.viewSize(of: result)
         if views.severity == .critical { warnings.append(UpgradeCautions.warning(views)) }
         result.legacyInterface = try legacy.text("interface")

@@ -15,6 +15,8 @@ package enum UpgradeCautions {
         )
     }
 
+    static let twoNodes = "with two_node, stopping the bridge causes a split brain: each node runs all services"
+
     /// The seconds that fenced must wait, because the bridge starts the proxies one at a time.
     private static let longEnough = 120
 
@@ -92,7 +94,7 @@ package enum UpgradeCautions {
                 "two nodes",
                 isGrave: true,
                 at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
-                "with two_node, stopping the bridge causes a split brain: each node runs all services",
+                twoNodes,
                 """
                 add a third node first, or stop both nodes and start both with corosync \
                 (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))

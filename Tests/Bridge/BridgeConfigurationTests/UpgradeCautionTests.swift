@@ -82,6 +82,31 @@ import Testing
         )
     }
 
+    @Test(
+        arguments: [
+            ("", "", nil), (#"<cman expected_votes="1"/>"#, "", nil),
+            (#"<cman two_node="1" expected_votes="1"/>"#, "", "with two_node"), ("", "two_node: 1", "with two_node"),
+            (#"<cman expected_votes="1"/>"#, "expected_votes: 1", "with these expected votes"),
+            (#"<cman expected_votes="3"/><quorumd votes="1" label="q"/>"#, "", nil),
+            (#"<cman expected_votes="3"/><quorumd votes="1" label="q"/>"#, "expected_votes: 1", "with the quorum disk"),
+        ] as [(String, String, String?)]
+    )
+    func aSplitBrainNeedsASetting(cman: String, option: String, problem: String?) throws {
+        func refusal(_ line: String) throws -> ConfigurationError? {
+            let settings = try BridgeSettingsTests.read(
+                yaml: BridgeSettingsTests.yaml + "\n" + line,
+                clusterConf: BridgeSettingsTests.clusterConf.replacing(#"votes="2""#, with: #"votes="1""#)
+                    .replacing("<clusternodes>", with: "\(cman)<clusternodes>"),
+                corosyncConf: BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: option)
+            )
+            do { try settings.refuseSplitBrain() } catch { return error }
+            return nil
+        }
+        #expect(try refusal("").map { String($0.problem.prefix(problem?.count ?? 0)) } == problem)
+        #expect(try refusal("")?.remedy.contains("allowSplitBrain: true") != false)
+        #expect(try refusal("allowSplitBrain: true") == nil)
+    }
+
     /// A node without an id would get one derived from its address, which no legacy cluster uses.
     @Test func everyNodeHasTheIDOfTheLegacyCluster() {
         let error = #expect(throws: ConfigurationError.self) {
