@@ -199,7 +199,7 @@ Part.bridge.module(
 )
 Part.bridge.module(
     "BridgeDecisions",
-    ["BridgeStandby", "Bridging", "CmanNode", "EngineKit", "Sides", "TotemNode"],
+    ["BridgeStandby", "Bridging", "CmanNode", "CmanWire", "EngineKit", "Sides", "TotemNode", "WireFormat"],
     isHot: true
 )
 Part.bridge.module(

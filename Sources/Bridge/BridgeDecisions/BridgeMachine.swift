@@ -20,8 +20,8 @@ package protocol BridgeStorage {
 /// Besides running `engine`, the caller
 /// - passes each of its notes to `record`;
 /// - calls `review` twice a second;
-/// - with a standby, calls `advancePair` and then `followRole` once per `StandbyMachine.period`, and only then sends
-///   a heartbeat.
+/// - with a standby, calls `checkFirewall`, `advancePair` and then `followRole` once per `StandbyMachine.period`, and
+///   only then sends a heartbeat.
 package struct BridgeMachine {
     package struct Rules {
         /// The upgraded node on which this bridge runs; nil for a separate host.
@@ -46,10 +46,13 @@ package struct BridgeMachine {
     /// False while this bridge is the standby.
     package internal(set) var isActive: Bool
     package private(set) var isStopping = false
-    /// Whether the ring gets no proxies, because this host hears none of its other members while they run.
+    /// Whether the ring gets no proxies, because this host has lost its other members while they run.
     package internal(set) var isYielding = false
     /// Set while a handover waits for the proxies to settle.
     var handOverDeadline: Instant?
+    /// The side whose loss is the reason for that handover.
+    var lostSide: SideID?
+    var reachComparison: ReachComparison?
     var ringBrokenSince: Instant?
     var lastReview: Instant?
     /// Until when the ring gets no proxies, because this host has been paused.

@@ -6,6 +6,12 @@ import Sides
 /// What the active bridge does about a fault of its own node (docs/internals/standby-design.md#who-fences). It acts
 /// while the ring is broken, because the votes of its proxies decide which part of the next ring may fence.
 extension BridgeMachine {
+    /// `isRefused` says whether the firewall of this host drops what its corosync sends to the other bridge's node.
+    package mutating func checkFirewall(at now: Instant, isRefused: () -> Bool) {
+        let isMuted = standby?.isRingInDoubt(at: now) == true && isRefused()
+        standby?.isMuted = isMuted
+    }
+
     mutating func reviewOwnNode(
         _ status: BridgeStatus,
         _ surroundings: Surroundings,
@@ -24,6 +30,8 @@ extension BridgeMachine {
         }
         let isCutOff = isYielding || engine.hasLostLegacySide(at: now)
         standby?.isCutOff = isCutOff
+        let doubtsLegacySide = engine.doubtsLegacySide(at: now)
+        standby?.doubts.legacy = doubtsLegacySide
     }
 
     private mutating func reviewRing(
@@ -36,6 +44,8 @@ extension BridgeMachine {
         let peerRing = standby?.peerRing(at: now)
         let broken = ringBrokenSince.map { now - $0 } ?? .zero
         let natives = status.sides.totem.natives.map(\.id)
+        let doubtsRing = peerRing != nil && natives.contains(peer) && broken >= rules.consensus / 10
+        standby?.doubts.totem = doubtsRing
         if isYielding {
             // A ring that still lists a proxy is the former one.
             let proxies = Set(status.sides.legacy.natives.map(\.id))
@@ -46,6 +56,7 @@ extension BridgeMachine {
             isYielding =
                 peerRing.map { !$0.members.contains(host) || !proxies.isDisjoint(with: $0.members) }
                 ?? !(hearsLegacySide || proxies.isEmpty)
+            if isYielding, standby?.peer(at: now)?.canFence == false { standDown(losing: .totem, at: now) }
         } else if let peerRing, natives.contains(host), natives.contains(peer), !isStopping {
             if hasSeenCorosync, surroundings.ring == nil {
                 // On a busy host, the query fails although corosync sends.
@@ -55,7 +66,11 @@ extension BridgeMachine {
             } else if broken >= rules.consensus / 2, now - peerRing.since >= rules.token + broken {
                 let lastOther = natives.filter { $0 != host }.compactMap { surroundings.lastHeard[$0] }.max()
                 let isDeaf = lastOther.map { now - $0 >= broken } ?? true
-                isYielding = isDeaf && standby?.peer(at: now)?.canFence == true && standby?.canHandOver(at: now) == true
+                // To each of two nodes, its own deafness looks the same as the other's silence.
+                guard isDeaf || standby?.isMuted == true, standby?.peer(at: now)?.isMuted != true else { return }
+                // A swap keeps the legacy side's quorum, but must not abandon the proxies in a transition.
+                isYielding = !(engine.isResumable && canStandDown(at: now))
+                if !isYielding { standDown(losing: .totem, at: now) }
             }
         }
     }

@@ -1,7 +1,9 @@
 import BridgeStandby
 import Bridging
+import CmanWire
 import EngineKit
 import Sides
+import WireFormat
 
 /// Starts and ends the proxies of a bridge that takes turns with another.
 extension BridgeMachine {
@@ -11,6 +13,8 @@ extension BridgeMachine {
         package var fenceMethod: Int?
         /// Why a handover was given up. A bridge that is stopping then withdraws its proxies.
         package var refusal: HandOverRefusal?
+        /// The side whose loss has just made this bridge hand over.
+        package var lostSide: SideID?
     }
 
     package enum HandOverRefusal {
@@ -41,10 +45,31 @@ extension BridgeMachine {
         return isNew
     }
 
-    /// The address of `node` on `side` has sent a packet. `members` is the count in a HELLO.
-    package mutating func overhear(_ node: UInt32, on side: SideID, members: Int? = nil, at now: Instant) {
-        standby?.overhear(node, on: side, members: members, at: now)
+    /// The address of `node` on `side` has sent a packet.
+    package mutating func overhear(_ node: UInt32, on side: SideID, at now: Instant) {
+        standby?.overhear(node, on: side, at: now)
     }
+
+    /// The legacy address of `node` has sent `datagram` to the group.
+    package mutating func overhear(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant) {
+        var members: Int?
+        if case .hello = CmanPacket(shapeOf: datagram).body {
+            if case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body { members = Int(hello.members) }
+        } else if let header = try? CmanHeader(reading: datagram), header.sequence != 0, !header.flags.contains(.noAck)
+        {
+            standby?.overhear(message: header.sequence, from: node, at: now)
+        }
+        standby?.overhear(node, on: .legacy, members: members, at: now)
+    }
+
+    /// Hands over without waiting for the proxies to settle, which they cannot do without `side`.
+    mutating func standDown(losing side: SideID, at now: Instant) {
+        guard canStandDown(at: now) else { return }
+        handOverDeadline = now
+        lostSide = side
+    }
+
+    func canStandDown(at now: Instant) -> Bool { fencing.running == nil && standby?.canHandOver(at: now) == true }
 
     /// Returns false if no standby is ready.
     @discardableResult
@@ -73,7 +98,10 @@ extension BridgeMachine {
         into effects: inout BridgeEffects
     ) -> PairOrders {
         var orders = PairOrders()
+        compareReach(at: now, into: &effects)
         orders.refusal = attemptHandOver(on: storage, at: now, into: &effects)
+        if let side = lostSide.take(), standby?.isActive == false { orders.lostSide = side }
+        if orders.lostSide == .legacy { standby?.noteLostLegacySide() }
         if hasStopped, !holdsAddresses { updateStandby(on: storage) { $0.stop(at: now) } }
         var method: Int?
         updateStandby(on: storage) { method = $0.advance(to: now) }
@@ -96,6 +124,7 @@ extension BridgeMachine {
         isYielding = false
         handOverDeadline = nil
         ringBrokenSince = nil
+        reachComparison = nil
         self.standby?.isCutOff = false
         guard isActive else {
             engine = BridgeEngine(configuration: configuration, seed: seed)
@@ -135,7 +164,7 @@ extension BridgeMachine {
         guard isSettled || deadline <= now else { return nil }
         handOverDeadline = nil
         // For a bridge that stops anyway, even a rejoin is better than a partition.
-        if isSettled || isStopping {
+        if isSettled || isStopping || lostSide != nil {
             brief(from: storage, isHealthy: false)
             let proxies = engine.resumeState.bytes
             updateStandby(on: storage) { $0.handOver(proxies, at: now) }

@@ -31,6 +31,17 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     var ring: [UInt32]?
     /// Whether the active bridge has taken its proxies out of the ring, because of a fault of its host's network.
     var isCutOff: Bool?
+
+    // Release f686aca sends none of the rest.
+
+    /// Whether the active bridge misses the HELLOs or the answers of a legacy member.
+    var doubtsLegacySide: Bool?
+    /// The legacy members that have just answered the standby's `ReachTest`.
+    var reached: [UInt32]?
+    /// Whether the ring of the active bridge is broken, so that both hosts check their firewalls.
+    var doubtsRing: Bool?
+    /// Whether the sender's firewall drops what its corosync sends to the receiver's node.
+    package var isMuted: Bool?
 }
 
 /// What the active bridge tells the standby, which has none of its files.

@@ -40,9 +40,16 @@ public struct StandbyMachine {
     package var hasRingLink = true
     /// See `PairHeartbeat.isCutOff`.
     package var isCutOff = false
+    /// See `PairHeartbeat.doubtsLegacySide` and `doubtsRing`.
+    package var doubts = PerSide(both: false)
+    /// See `PairHeartbeat.isMuted`.
+    package var isMuted = false
 
     private let session: UInt64
     private var overheard = Overheard()
+    private var reachTest: ReachTest
+    /// The result of the standby's last test, until this bridge has begun to repeat it.
+    private var challenge: [UInt32]?
     /// The latest heartbeat that was no replay.
     private var contact: (heartbeat: PairHeartbeat, time: Instant)?
     /// The latest heartbeat of any kind. Through a one-way cut, none can prove that it is new.
@@ -75,6 +82,7 @@ public struct StandbyMachine {
         tenure = stored
         termBegan = now
         lastAdvance = now
+        reachTest = ReachTest(at: now)
         // A first host that has lost its disk must hear of later terms before it starts.
         earliestStart = now + (stored.isPaired ? Self.retransmissions : Self.lifetime)
         state = stored.holder != rules.seat ? .noContact : stored.hasStarted ? .active : .starting
@@ -129,8 +137,32 @@ public struct StandbyMachine {
             briefing: isActive || outgoing != nil ? briefing : nil,
             parcel: outgoing.map { .init(state: $0.state, ageMilliseconds: UInt16(clamping: $0.age.milliseconds)) },
             ring: hasRingLink ? ring?.sorted() : nil,
-            isCutOff: isActive && isCutOff ? true : nil
+            isCutOff: isActive && isCutOff ? true : nil,
+            doubtsLegacySide: isActive && doubts.legacy ? true : nil,
+            reached: state == .ready ? reachTest.challenge(at: now) : nil,
+            doubtsRing: isActive && doubts.totem ? true : nil,
+            isMuted: isMuted ? true : nil
         )
+    }
+
+    /// Whether the active bridge, whichever that is, needs to know `isMuted`.
+    package func isRingInDoubt(at now: Instant) -> Bool { isActive ? doubts.totem : peer(at: now)?.doubtsRing == true }
+
+    /// The legacy members that have just answered the standby, and that this bridge should reach too.
+    package mutating func takeChallenge() -> [UInt32]? { challenge.take() }
+
+    /// The legacy members to ask for `ReachTest.requests` HELLOs now.
+    package mutating func takeTestedMembers(at now: Instant) -> Set<UInt32> {
+        guard state == .ready || state == .noQuorum, let peer = peer(at: now), peer.state == .active else { return [] }
+        let period = rules.helloPeriod
+        let isRepeating = overheard.lastRetransmission.map { now - $0 < Self.questionPeriod } == true
+        let missesProxies =
+            records.values.contains(NodeRecord(side: .totem, standing: .member))
+            && now - (overheard.lastProxy(records) ?? termBegan) > period + Self.questionPeriod
+        let doubt: ReachTest.Doubt? =
+            isRepeating ? .retransmission : missesProxies || peer.doubtsLegacySide == true ? .silence : nil
+        let members = overheard.legacyMembers(records, helloPeriod: period, at: now)
+        return reachTest.begin(with: members, doubt: doubt, helloPeriod: period, at: now) ? members : []
     }
 
     /// The legacy members to ask for a HELLO now, because a fence waits for them to drop the proxies.
@@ -161,7 +193,14 @@ public struct StandbyMachine {
     /// The address of `node` on `side` has sent a packet. `members` is the count in a HELLO.
     package mutating func overhear(_ node: UInt32, on side: SideID, members: Int? = nil, at now: Instant) {
         overheard.times[side][node] = now
-        if let members { overheard.memberCounts[node] = members }
+        guard let members else { return }
+        overheard.hellos[node] = (members, now)
+        reachTest.noteHello(from: node)
+    }
+
+    /// The legacy address of `node` has sent a message that its receivers must acknowledge.
+    package mutating func overhear(message sequence: UInt16, from node: UInt32, at now: Instant) {
+        overheard.noteMessage(sequence, from: node, at: now)
     }
 
     /// Handles a heartbeat that has passed authentication.
@@ -179,6 +218,7 @@ public struct StandbyMachine {
             ((now - Self.lifetime).nanoseconds...now.nanoseconds).contains(echo.clock)
         else { return }
         if peer(at: now)?.ring == nil { peerRingSince = now }
+        if isActive, peer(at: now)?.reached == nil { challenge = heartbeat.reached ?? challenge }
         contact = (heartbeat, now)
         // The second host may act on the administrator's word once it is paired, so the first must know by then.
         if rules.seat == .first || heartbeat.isPaired { tenure.isPaired = true }
@@ -204,6 +244,9 @@ public struct StandbyMachine {
         if holdsTerm, let peer = peer(at: now), peer.state != .stopped { begin(tenure.term + 1, at: now) }
         state = .stopped
     }
+
+    /// This bridge has handed over because it lost the legacy side, so it is not ready until a member answers.
+    package mutating func noteLostLegacySide() { reachTest.presumeUnheard() }
 
     /// The administrator states that the other host is off.
     package mutating func confirm(at now: Instant) {
@@ -245,6 +288,9 @@ public struct StandbyMachine {
         majoritySince = nil
         peerCutOffSince = nil
         hasSharedRing = false
+        doubts = PerSide(both: false)
+        reachTest = ReachTest(at: now)
+        challenge = nil
         fence = Fence()
     }
 
@@ -293,6 +339,7 @@ public struct StandbyMachine {
     }
 
     private mutating func watch(at now: Instant) -> Int? {
+        reachTest.advance(to: now)
         hasSharedRing = hasSharedRing || ring != nil && !hasPeerLeftRing
         let heard = PerSide(legacy: natives(.legacy, now), totem: natives(.totem, now))
         let all = heard.legacy.union(heard.totem)
@@ -302,7 +349,9 @@ public struct StandbyMachine {
         } else if let peer = peer(at: now), peer.state != .stopped, tenure.isPaired, !hasPeerYielded(at: now) {
             // A firewall must show now, and not only when the other host's vote is gone.
             let hearsAll = records.allSatisfy { $0.value.standing != .member || all.contains($0.key) }
-            let isReady = hearsAll ? rules.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
+            let hearsEnough = hearsAll ? rules.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
+            let isReady =
+                hearsEnough && !reachTest.isUnheard || peer.doubtsLegacySide == true && reachesMajority(at: now)
             state = peer.files != rules.files ? .differentFiles : isReady ? .ready : .noQuorum
             fence = Fence()
         } else if let obstacle = obstacleToFencing(heard, at: now) {
@@ -313,6 +362,14 @@ public struct StandbyMachine {
             return min(fence.nextMethod, rules.methods - 1)
         }
         return nil
+    }
+
+    /// This count does not rely on the active bridge. It suffices for a role swap, but not for a fence.
+    private func reachesMajority(at now: Instant) -> Bool {
+        let legacy = overheard.legacyMembers(records, helloPeriod: rules.helloPeriod, at: now)
+            .intersection(reachTest.reached)
+        let hosts = overheard.ringHosts(records, at: now)
+        return !legacy.isEmpty && rules.isMajority(legacy.union(hosts.intersection(ring ?? hosts)))
     }
 
     private func obstacleToFencing(_ heard: PerSide<Set<UInt32>>, at now: Instant) -> StandbyState? {

@@ -30,7 +30,8 @@ package struct FencingStatus: Codable, Sendable, Equatable {
         /// The state as a sentence, for the status and the log.
         package var summary: String {
             switch state {
-            case .fenced: "\(name) was fenced by the bridge"
+            // A standby may have left the fence to Pacemaker.
+            case .fenced: "\(name) was fenced successfully"
             case .confirmed: "\(name) was fenced by hand, as the administrator confirmed"
             case .leftToPeers: "\(name) is not fenced by the bridge: that is up to the members of the \(side) side"
             case .manual: "\(name) is not fenced: its side has no member left, and the bridge is not set up to fence"

@@ -181,6 +181,13 @@ public struct BridgeEngine: Sendable {
         (sides.legacy[0] as? LegacySide)?.isCutOff(at: now) ?? false
     }
 
+    /// Whether the HELLOs of a legacy member are missing, or the link keeps a proxy from joining.
+    package func doubtsLegacySide(at now: Instant) -> Bool {
+        (sides.legacy[0] as? LegacySide)?.isInDoubt(at: now) ?? false
+    }
+
+    package var legacyTally: LegacyTally { (sides.legacy[0] as? LegacySide)?.tally ?? LegacyTally() }
+
     /// Asks legacy members for a HELLO, from the host's own address. The engine need not have started.
     package func askForHellos(of nodes: [UInt32], into effects: inout BridgeEffects) {
         for node in nodes {

@@ -92,6 +92,23 @@ private struct Pair {
         #expect(pair.second.state == .noQuorum)
     }
 
+    @Test func aStandbyThatNoMemberAnswersIsNotReady() {
+        var pair = Pair()
+        func run(_ seconds: Int, answers: Int) {
+            for _ in 0..<seconds {
+                pair.second.overhear(1, on: .legacy, members: 4, at: pair.now)
+                for node in pair.second.takeTestedMembers(at: pair.now) {
+                    for _ in 0..<answers { pair.second.overhear(node, on: .legacy, members: 4, at: pair.now) }
+                }
+                pair.run(1)
+            }
+        }
+        run(60, answers: 1)
+        #expect(pair.second.state == .noQuorum)
+        run(6, answers: ReachTest.requests)
+        #expect(pair.second.state == .ready)
+    }
+
     @Test func takesOverOnlyAfterAFenceHasSucceeded() {
         var pair = Pair()
         pair.cut(for: 14)

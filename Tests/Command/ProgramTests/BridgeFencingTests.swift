@@ -46,7 +46,7 @@ import Testing
         try site.folder.write("hook.works", "")
         try site.folder.write("hook.log", "")
         try site.startBridge()
-        try waitForStatus("node1 was fenced by the bridge")
+        try waitForStatus("node1 was fenced successfully")
         try waitForStatus("problem: node1 is down: it was fenced")
         #expect(calls == "fence node1 legacy\n")
     }

@@ -56,9 +56,14 @@ enum BridgeLogText {
     }
 
     static let yielding = """
-        this host receives nothing from the ring's other members, although the standby's corosync runs: \
+        this host has lost contact with the ring's other members, although the standby's corosync runs: \
         the ring gets no proxies, so that the standby can fence this node; check its firewall and its ring network
         """
+
+    static func describeLoss(of side: SideID, port: UInt16) -> String {
+        "this host has lost the \(side.name) side, so the standby takes over: "
+            + "check its network, and that its firewall allows UDP port \(port) in both directions"
+    }
 
     static let withheldVotes = """
         the ring does not get the legacy nodes' votes, because they have quorum and admit no proxy: \

@@ -49,6 +49,9 @@ public struct BridgeProcess: LoopParticipant {
     var members: BridgedView
     var events = StatusEvents()
     var sending = SendFailureWatch()
+    var knetSending = SendFailureWatch()
+    /// Whether this process has been the standby, and has then replaced the other bridge.
+    var hasTakenOver = false
     var beginning = MonotonicClock.now()
     let hostNode: UInt32?
     private(set) var isDriven = false
@@ -83,6 +86,8 @@ public struct BridgeProcess: LoopParticipant {
 
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
+        // `upgrade plan` has checked that. An upgrade that an earlier release has planned must be able to go on.
+        if !options.isDriven { try settings.refuseSplitBrain() }
         // A hook may need any capability.
         let hasHook = if case .hook = settings.fencing.method { true } else { settings.addressHook != nil }
         let excess = Privileges.membership.keep(bindsChildren: !hasHook)
@@ -90,6 +95,7 @@ public struct BridgeProcess: LoopParticipant {
         logger[metadataKey: "cluster"] = "\(settings.cluster)"
         if let excess { logger.warning("\(excess)") }
         for warning in settings.warnings { logger.warning("\(warning)") }
+        if let caution = settings.lowQuorum { logger.warning("\(UpgradeCautions.warning(caution))") }
         for finding in HostChecks(settings).transport { logger.warning("\(finding.sentence)") }
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
@@ -268,8 +274,8 @@ public struct BridgeProcess: LoopParticipant {
             settle(at: now)
         } else if !machine.isActive {
             sockets.receive(token, at: now, refused: { _, _ in }) { datagram, source, _ in
-                guard let (node, members) = standby?.sender(of: datagram, from: source.address) else { return }
-                machine.overhear(node, on: .legacy, members: members, at: now)
+                guard let node = standby?.legacyNodes[source.address] else { return }
+                machine.overhear(datagram, from: node, at: now)
             }
         } else {
             sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) {

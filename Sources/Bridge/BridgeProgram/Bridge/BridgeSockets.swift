@@ -124,8 +124,13 @@ final class BridgeSockets {
         return [Endpoint(address, secondPort)]
     }
 
-    /// The latest send error, with its target; nil if there has been none.
-    var lastSendError: SystemCallError? { outgoing.lastError ?? second?.lastError }
+    /// The number of datagrams that the kernel has refused, and the latest error with its target.
+    typealias SendFailures = (count: UInt64, latest: SystemCallError?)
+
+    var sendFailures: SendFailures {
+        (outgoing.failed + (second?.failed ?? 0), outgoing.lastError ?? second?.lastError)
+    }
+    var knetSendFailures: SendFailures { knet?.sendFailures ?? (0, nil) }
 
     /// Whether the proxy of `node` on `side` has an open socket.
     func isOpen(_ node: UInt32, on side: SideID) -> Bool { proxies[side][node] != nil }

@@ -37,6 +37,8 @@ final class KnetProxies {
     var sent: UInt64 { buffers.sent }
     /// Datagrams that the kernel refused.
     var failed: UInt64 { buffers.failed }
+    /// Without the probes of the path MTU, which are meant to be too large at times.
+    var sendFailures: BridgeSockets.SendFailures { (buffers.failed - buffers.tooLarge, buffers.lastError) }
 
     /// The nodes that have a proxy.
     var proxies: some Collection<UInt32> { hosts.keys }

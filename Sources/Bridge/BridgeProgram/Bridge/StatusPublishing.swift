@@ -46,7 +46,7 @@ extension BridgeProcess {
         circumstances.isDriven = isDriven
         if let standby, let pair = machine.standby {
             circumstances.standby = standby.status(of: pair, at: now)
-            circumstances.hasJustTakenOver = pair.tenure.term > 0 && circumstances.age <= UpgradeAdvice.hearingSeconds
+            circumstances.hasJustTakenOver = hasTakenOver && circumstances.age <= UpgradeAdvice.hearingSeconds
             circumstances.hostProblems += standby.problems(of: pair, at: now)
         }
         if machine.isYielding { circumstances.hostProblems.append(BridgeLogText.yielding) }
@@ -57,9 +57,8 @@ extension BridgeProcess {
             )
         }
         circumstances.ring = machine.engine.ringDoubts(at: now)
-        if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
-            circumstances.hostProblems.append(SendFailureWatch.describe(error))
-        }
+        circumstances.hostProblems += sending.problems(sockets.sendFailures, at: now)
+        circumstances.hostProblems += knetSending.problems(sockets.knetSendFailures, at: now)
         circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
         if machine.engine.withholdsLegacyVotes { circumstances.hostProblems.append(BridgeLogText.withheldVotes) }
         if machine.engine.isResuming {

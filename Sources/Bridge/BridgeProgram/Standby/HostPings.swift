@@ -19,7 +19,7 @@ final class HostPings {
     /// Needs CAP_NET_RAW.
     init(_ hosts: [(node: UInt32, address: IPAddress)]) throws(SystemCallError) {
         let isIPv4 = hosts.first?.address.family != .ipv6
-        let type = Int32(SOCK_RAW.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
+        let type = RawPackets.socketType
         let number = socket(isIPv4 ? AF_INET : AF_INET6, type, Int32(isIPv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6))
         guard number >= 0 else { throw SystemCallError("open the standby's ICMP socket", code: errno) }
         descriptor = FileDescriptor(owning: number)
@@ -33,22 +33,10 @@ final class HostPings {
     /// A request that cannot be sent counts as unanswered.
     func ask() {
         for (index, host) in hosts.enumerated() {
-            var request: [UInt8] = [requestType, 0, 0, 0] + cookie + Self.bytes(index)
-            var sum = stride(from: 0, to: Self.size, by: 2).reduce(0) { $0 + Self.word(request, at: $1) }
-            while sum > 0xFFFF { sum = sum & 0xFFFF + sum >> 16 }
+            var request: [UInt8] = [requestType, 0, 0, 0] + cookie + RawPackets.bytes(index)
             // For IPv6 the kernel replaces the checksum.
-            request[2..<4] = Self.bytes(~sum)[...]
-            if isIPv4 {
-                var target = sockaddr_in()
-                target.sin_family = sa_family_t(AF_INET)
-                withUnsafeMutableBytes(of: &target.sin_addr) { $0.copyBytes(from: host.address.networkBytes.prefix(4)) }
-                send(request, to: target)
-            } else {
-                var target = sockaddr_in6()
-                target.sin6_family = sa_family_t(AF_INET6)
-                withUnsafeMutableBytes(of: &target.sin6_addr) { $0.copyBytes(from: host.address.networkBytes) }
-                send(request, to: target)
-            }
+            request[2..<4] = RawPackets.bytes(RawPackets.checksum(of: request))[...]
+            RawPackets.send(request, to: host.address, through: descriptor.number)
         }
     }
 
@@ -61,22 +49,9 @@ final class HostPings {
             // With IPv4, the IP header comes first.
             let reply = buffer[..<count].suffix(Self.size)
             guard reply.first == replyType, reply.dropFirst(4).dropLast(2).elementsEqual(cookie) else { continue }
-            let index = Self.word(buffer, at: count - 2)
+            let index = RawPackets.word(buffer, at: count - 2)
             if index < hosts.count { nodes.insert(hosts[index].node) }
         }
         return nodes
     }
-
-    private func send(_ request: [UInt8], to target: some Any) {
-        withUnsafeBytes(of: target) {
-            let address = $0.baseAddress?.assumingMemoryBound(to: sockaddr.self)
-            _ = sendto(descriptor.number, request, request.count, 0, address, socklen_t($0.count))
-        }
-    }
-
-    private static func word(_ bytes: [UInt8], at offset: Int) -> Int {
-        Int(bytes[offset]) << 8 | Int(bytes[offset + 1])
-    }
-
-    private static func bytes(_ word: Int) -> [UInt8] { [word >> 8, word].map { UInt8(truncatingIfNeeded: $0) } }
 }

@@ -3,6 +3,7 @@ import BridgeDecisions
 import BridgeStandby
 import Bridging
 import ClusterTransport
+import Configuration
 import EngineKit
 import LinuxRuntime
 import Logging
@@ -38,12 +39,19 @@ extension BridgeProcess {
         if let succeeded = standby.takeFenceResult() {
             updateStandby { $0.finishFencing(succeeded: succeeded, at: now) }
         }
+        machine.checkFirewall(at: now) { standby.firewall?.isRefused() == true }
         let orders = machine.advancePair(to: now, holdsAddresses: addresses.isReleasing, on: storage, into: &effects)
         standby.nextDeadline = now + StandbyMachine.period
         switch orders.refusal {
         case .standbyNotReady: logger.error("did not hand over: the standby is no longer ready")
         case .unsettled: logger.error("did not hand over: a membership change or a fence is in progress")
         case nil: break
+        }
+        if let side = orders.lostSide {
+            let port = side == .legacy ? settings.clusterConf.port : settings.corosyncConf.port
+            let text = BridgeLogText.describeLoss(of: side, port: port)
+            logger.warning("\(text)")
+            events.add(.alarm, side: side.name, text, at: WallClock.now())
         }
         if let method = orders.fenceMethod, let silence = machine.standby?.silence(at: now) {
             standby.fence(with: method, silentFor: silence)
@@ -71,7 +79,10 @@ extension BridgeProcess {
                 }
             }
             announce("this bridge has handed its proxies over")
-        case .tookOver: announce("this bridge is now active, in term \(machine.standby?.tenure.term ?? 0)")
+        case .tookOver:
+            let term = machine.standby?.tenure.term ?? 0
+            hasTakenOver = term > 0
+            announce("this bridge is now active, in term \(term)")
         case nil: break
         }
         settle(at: now)

@@ -4,7 +4,6 @@ import BridgeStatusAPI
 import Bridging
 import ClusterTransport
 import CmanNode
-import CmanWire
 import Configuration
 import EngineKit
 import LinuxRuntime
@@ -26,7 +25,9 @@ final class Standby {
     private var nextPing = Instant.zero
     /// This host answers its own pings whether or not corosync runs.
     private let corosync: PortWatch?
-    private let legacyNodes: [IPAddress: UInt32]
+    let legacyNodes: [IPAddress: UInt32]
+    /// Nil unless both bridges run on nodes.
+    let firewall: FirewallProbe?
     private var methods: [[FencePlan.Call]] = []
     /// The other node's name in Pacemaker, if that is asked to fence it before `methods` are tried.
     private var pacemakerName: String?
@@ -51,6 +52,13 @@ final class Standby {
         pings = try HostPings(settings.nodes.filter { $0 != local.node }.map { ($0.id, $0.totemAddress) })
         corosync = local.node.map { PortWatch(Endpoint($0.totemAddress, settings.corosyncConf.port)) }
         legacyNodes = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.legacyAddress, $0.id) })
+        let peerNode = pair[seat.other].node
+        if let own = local.node, let other = settings.nodes.first(where: { $0.id == peerNode }) {
+            let port = settings.corosyncConf.port
+            firewall = FirewallProbe(source: own.totemAddress, target: other.totemAddress, port: port)
+        } else {
+            firewall = nil
+        }
         file = try TenureFile(besideState: settings.stateFile, adminSocket: settings.adminSocket)
     }
 
@@ -92,15 +100,6 @@ final class Standby {
         }
         storeFailure = nil
         return true
-    }
-
-    /// The node whose legacy address has sent `datagram`, with its count of the members if that is a HELLO.
-    func sender(of datagram: UnsafeRawBufferPointer, from source: IPAddress) -> (node: UInt32, members: Int?)? {
-        guard let node = legacyNodes[source] else { return nil }
-        guard case .hello = CmanPacket(shapeOf: datagram).body,
-            case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body
-        else { return (node, nil) }
-        return (node, Int(hello.members))
     }
 
     func receive(at now: Instant) -> [PairHeartbeat] { link.receive(at: now) }

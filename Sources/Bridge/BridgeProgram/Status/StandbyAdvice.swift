@@ -25,7 +25,7 @@ extension StandbyStatus {
         case .noQuorum:
             """
             if this lasts, start the nodes that are down, and check that \(role == .active ? peer : host) receives \
-            cman's broadcasts and can ping the upgraded nodes
+            cman's broadcasts, can send to cman's port, and can ping the upgraded nodes
             """
         case .manual where isPeerDeaf == true:
             "nothing is bridged: repair the network of \(peer), or power it off and run \(confirm)"

@@ -239,6 +239,12 @@ struct SendFailureWatch {
         return seen.last - seen.first >= Self.minimumDuration
     }
 
+    /// The same, and describes the latest error if they do.
+    mutating func problems(_ total: BridgeSockets.SendFailures, at now: Instant) -> [String] {
+        guard isPersistent(total.count, at: now), let error = total.latest else { return [] }
+        return [Self.describe(error)]
+    }
+
     /// The error with its remedy.
     static func describe(_ error: SystemCallError) -> String {
         let remedy =

@@ -34,6 +34,7 @@ struct LegacySide: EngineSide {
     var deadlock = ElectionDeadlock()
     var rivalry = MasterRivalry()
     var rollCall = RollCall()
+    var tally = LegacyTally()
     var linkTest: LinkTest?
     var linkVerdict = LinkVerdict()
     var farewells = Farewells()
@@ -189,6 +190,7 @@ struct LegacySide: EngineSide {
         if let end = proxyEnds[sender], now < end + Self.echoes { return }
         // The node's own host is sending again.
         if former.remove(sender) != nil { isStale = true }
+        tally.count(packet.body, from: sender)
         reviewResumption(packet.body, from: sender, at: now, into: &effects)
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)

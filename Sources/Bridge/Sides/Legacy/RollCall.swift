@@ -82,6 +82,11 @@ extension LegacySide {
         }
     }
 
+    func isInDoubt(at now: Instant) -> Bool {
+        natives.isEmpty || natives.keys.contains { !observer.hasHeard($0, since: now - observer.longestSilence) }
+            || linkVerdict.failingSince != nil && proxies.contains { !$0.isMember }
+    }
+
     /// Most changes of the ring are over before the first round.
     mutating func followOtherSide(isOperational: Bool, at now: Instant) {
         guard callsRoll else { return }
@@ -126,7 +131,9 @@ extension LegacySide {
 
     /// An overdue member must answer for the consensus timeout, in which a ring that the same cut has split merges.
     mutating func noteRollCallAnswer(from node: UInt32, at now: Instant) {
-        guard var answers = rollCall.pending.removeValue(forKey: node) else { return }
+        // The HELLOs that a standby asks for come all at once, and say nothing about this bridge.
+        guard var answers = rollCall.pending[node], now - answers.last >= rollCall.interval / 2 else { return }
+        rollCall.pending[node] = nil
         if now - answers.last > configuration.legacy.timers.hello / 2 {
             answers.count = 0
             answers.first = now

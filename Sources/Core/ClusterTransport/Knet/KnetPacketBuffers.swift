@@ -1,4 +1,5 @@
 import KnetNode
+import LinuxRuntime
 import WireFormat
 
 /// The receive and send buffers shared by all knet hosts of this process. The hosts take turns, so 2 MB suffice for any
@@ -20,7 +21,9 @@ package final class KnetPacketBuffers {
     /// Datagrams that the kernel refused.
     package var failed: UInt64 { outgoing.failed }
     /// Refused datagrams that were too large for the interface.
-    var tooLarge: UInt64 { outgoing.tooLarge }
+    package var tooLarge: UInt64 { outgoing.tooLarge }
+    /// The latest send error, with its target.
+    package var lastError: SystemCallError? { outgoing.lastError }
 
     /// Reads a batch from `socket` and calls `body` with each datagram.
     func receive(from socket: DatagramSocket, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {

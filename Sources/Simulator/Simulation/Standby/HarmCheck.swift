@@ -29,6 +29,8 @@ struct HarmCheck {
 
     private var faulty: Set<Int> { injuries.reduce(into: []) { $0.formUnion($1.machines) } }
 
+    private var isHarmless: Bool { injuries.count == 1 && HostFault.harmless.contains(injuries[0].fault) }
+
     mutating func note(_ fault: HostFault, on machines: Set<Int>, isLasting: Bool, at now: Instant) {
         injuries.append(Injury(fault: fault, machines: machines, time: now, isLasting: isLasting))
     }
@@ -42,6 +44,7 @@ struct HarmCheck {
         guard injuries.count == 1 else { return }
         if fences.count > 1 { add("one fault costs one fence", text) }
         if injuries[0].fault == .firstLink { add("the loss of one link fences no node", text) }
+        if isHarmless { add("a closed port of the bridge fences no node", text) }
     }
 
     mutating func sample(_ cluster: PairedCluster) {
@@ -60,6 +63,14 @@ struct HarmCheck {
             guard cluster.kernel(of: machine)?.quorum.isQuorate != true else { continue }
             add("the service of a healthy node runs", "it stops on machine \(machine) at \(now.seconds)")
         }
+        // In an idle cluster, nothing shows that one kernel misses the proxies until it drops them.
+        if isHarmless, injuries[0].fault != .legacyPath {
+            let kernels = (0..<shape.legacy).map { cluster.kernel(of: $0)?.quorum.isQuorate }
+            let ring = shape.upgraded.map { cluster.ring(of: $0)?.isQuorate }
+            if (kernels + ring).contains(where: { $0 != true }) {
+                add("a closed port of the bridge costs no quorum", "it does at \(now.seconds)")
+            }
+        }
         lendingSince = lendsDespiteCut(cluster) ? lendingSince ?? now : nil
         if let lendingSince, now - lendingSince > Self.lendingGrace {
             add("a bridge that is cut off lends no votes", "it has since \(lendingSince.seconds)")
@@ -73,7 +84,7 @@ struct HarmCheck {
         fencing: Interval,
         in shape: PairedCluster.Shape
     ) -> [Violation] {
-        guard injuries.count == 1, let injury = injuries.first, injury.isLasting, shape.ringHasServices,
+        guard injuries.count == 1, let injury = injuries.first, injury.isLasting, shape.ringHasServices, !isHarmless,
             ![.powerAndDevice, .firstLink].contains(injury.fault), injury.machines.allSatisfy(shape.upgraded.contains)
         else { return found }
         let time = injury.machines.compactMap { recoveries[$0] }.map { $0 - (injury.time + reforming) - fencing }.min()

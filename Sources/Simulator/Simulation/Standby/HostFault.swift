@@ -1,5 +1,5 @@
 /// A fault of one machine, which leaves all others healthy.
-package enum HostFault: CaseIterable, Sendable {
+package enum HostFault: Sendable {
     case power
     /// Its fence device loses power too.
     case powerAndDevice
@@ -15,9 +15,23 @@ package enum HostFault: CaseIterable, Sendable {
     case firstLink
     /// It loses contact with the machine before it, and nobody can tell which of the two is at fault.
     case path
+    /// Its firewall drops what it sends to the ring's port.
+    case ringPortOut
+    /// It receives nothing on cman's port, sends nothing to it, or neither.
+    case cmanPort, cmanPortOut, cmanPortBoth
+    /// Its packets do not reach the first legacy node.
+    case legacyPath
+    /// The same as `cmanPort` and `cmanPortOut`, for the heartbeats.
+    case pairPort, pairPortOut
 
     /// Those that a legacy node can have.
     static let general: [HostFault] = [.power, .powerAndDevice, .hang, .deaf, .cable]
+    /// Those that a seed draws for an upgraded node.
+    static let drawn = general + [.ringPort, .corosyncCrash, .firstLink, .path]
+    /// Those that pure Pacemaker does not notice, so that they must cost nothing.
+    package static let harmless: [HostFault] = [
+        .cmanPort, .cmanPortOut, .cmanPortBoth, .legacyPath, .pairPort, .pairPortOut,
+    ]
 
     /// Whether a bridge on that machine hears no legacy node.
     var cutsOffBridge: Bool { [.deaf, .cable, .firstLink].contains(self) }

@@ -10,6 +10,9 @@ package struct HostFaultScenario: Scenario {
     /// False hides from the standby what the legacy members count, to show that the checks notice.
     package var isSound = true
     package var separateHosts = 0
+    /// False for udpu.
+    package var hasKnet = true
+    package var canStandbyFence = true
     private let faults: ClosedRange<Int>
 
     private static let formation = Interval.seconds(90)
@@ -21,6 +24,9 @@ package struct HostFaultScenario: Scenario {
 
     /// The machine of the bridge in `seat`.
     package func machine(of seat: Seat, seed: UInt64) -> Int { shape(seed: seed).machine(of: seat) }
+
+    /// Whether the second seat's machine runs a bridge.
+    package func hasStandby(seed: UInt64) -> Bool { machine(of: .second, seed: seed) >= shape(seed: seed).legacy }
 
     private func shape(seed: UInt64) -> PairedCluster.Shape {
         var random = RandomSource(seed: ~seed)
@@ -36,7 +42,7 @@ package struct HostFaultScenario: Scenario {
         if random.chance(0.5) { script.add(.traffic(for: Self.span + Self.aftermath), at: begin - .seconds(5)) }
         for _ in 0..<random.choice(Array(faults)) {
             let machine = random.chance(0.5) ? shape.machine(of: .first) : random.choice(Array(shape.machines))
-            let kinds = machine < shape.legacy ? HostFault.general : HostFault.allCases
+            let kinds = machine < shape.legacy ? HostFault.general : HostFault.drawn
             let fault = random.choice(kinds.filter { $0 != .path || machine > shape.legacy })
             let mayEnd = [.hang, .deaf, .cable, .ringPort].contains(fault) && random.chance(0.5)
             let length = mayEnd ? random.interval(upTo: Self.span) : nil
@@ -48,6 +54,8 @@ package struct HostFaultScenario: Scenario {
     package func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = PairedCluster(shape(seed: seed), token: Self.token, seed: seed)
         cluster.isSound = isSound
+        cluster.hasKnet = hasKnet
+        cluster.canStandbyFence = canStandbyFence
         cluster.harm.freezes = freezes
         cluster.fenceLatency = cluster.random.choice([.seconds(1), .seconds(5), .seconds(25)])
         cluster.network.tap = tap

@@ -2,7 +2,6 @@ import BridgeDecisions
 import BridgeStandby
 import Bridging
 import CmanNode
-import CmanWire
 import EngineKit
 import Sides
 import TotemNode
@@ -65,7 +64,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
         var rules = StandbyRules(seat: seat, votes: votes, majority: majority, delay: delay, helloPeriod: hello)
         rules.delayAfterRing = hello * 3
         rules.peerNode = cluster.shape.node(of: seat.other)
-        rules.methods = 1
+        rules.methods = cluster.canStandbyFence ? 1 : 0
         session = cluster.random.next() | 1
         let standby =
             stored.map {
@@ -117,12 +116,9 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
             }
             if isNews { advance(on: network) }
         } else if !proxies.isActive, let address = source.address.ipv4Number {
-            var members: Int?
-            if viaGroup, cluster.isSound, case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body {
-                members = Int(hello.members)
-            }
             proxies.decide { machine, now, _ in
-                machine.overhear(address & 0xFFFF, on: viaGroup ? .legacy : .totem, members: members, at: now)
+                if viaGroup, cluster.isSound { return machine.overhear(datagram, from: address & 0xFFFF, at: now) }
+                machine.overhear(address & 0xFFFF, on: viaGroup ? .legacy : .totem, at: now)
             }
         }
     }
@@ -170,6 +166,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
             if let result = peerFenceResult.take() {
                 machine.updateStandby(on: self) { $0.finishFencing(succeeded: result, at: now) }
             }
+            machine.checkFirewall(at: now) { cluster.muted.contains(cluster.shape.machine(of: seat)) }
             let orders = machine.advancePair(to: now, holdsAddresses: false, on: self, into: &effects)
             if orders.fenceMethod != nil { silence = machine.standby?.silence(at: now) }
         }

@@ -35,6 +35,10 @@ final class PairedCluster {
     var harm = HarmCheck()
     /// Whether a standby learns how many members the kernels count.
     var isSound: Bool
+    var hasKnet = true
+    var canStandbyFence = true
+    /// The machines whose firewall refuses the ring's packets.
+    private(set) var muted: Set<Int> = []
     /// With a fixed latency, a fenced machine stays off.
     var fenceLatency: Interval?
     private lazy var pacemaker = SimulatedPacemaker(in: self)
@@ -277,7 +281,8 @@ final class PairedCluster {
         let processes = own.filter { host in !responders.contains { $0.number == host } }
         let others = (fault == .path ? [machine - 1] : shape.machines.filter { $0 != machine }).flatMap(hosts)
         let inbound = others.flatMap { source in own.map { [source, $0] } }
-        let both = inbound + inbound.map { [$0[1], $0[0]] }
+        let outbound = inbound.map { [$0[1], $0[0]] }
+        let both = inbound + outbound
         switch fault {
         case .power: powerOff(machine)
         case .powerAndDevice:
@@ -293,11 +298,29 @@ final class PairedCluster {
         case .deaf: block(inbound.filter { processes.contains($0[1]) }, for: time)
         case .cable, .path: block(both, for: time)
         case .ringPort: block(inbound.filter(isOfRing), for: time)
+        case .ringPortOut:
+            muted.insert(machine)
+            if let time { after(time) { $0.muted.remove(machine) } }
+            block(outbound.filter(isOfRing), for: time)
+        case .cmanPort: block(inbound.filter(isOfCman), for: time)
+        case .cmanPortOut: block(outbound.filter(isOfCman), for: time)
+        case .cmanPortBoth: block(both.filter(isOfCman), for: time)
+        case .legacyPath: block(outbound.filter { $0[1] == 0 }, for: time)
+        case .pairPort: block(inbound.filter(isOfPair), for: time)
+        case .pairPortOut: block(outbound.filter(isOfPair), for: time)
         case .firstLink: block(both.filter { !$0.allSatisfy(isCorosync) }, for: time)
         }
     }
 
     private func isCorosync(_ host: Int) -> Bool { (nodes.count..<2 * nodes.count).contains(host) }
+
+    private func isOfPair(_ link: [Int]) -> Bool { link.allSatisfy(bridges.map(\.number).contains) }
+
+    /// A standby also overhears the other bridge's proxies.
+    private func isOfCman(_ link: [Int]) -> Bool {
+        link.contains { $0 < shape.legacy }
+            || bridges.contains { $0.proxies.number == link[0] } && bridges.contains { $0.number == link[1] }
+    }
 
     private func isOfRing(_ link: [Int]) -> Bool {
         link.contains(where: isCorosync)
@@ -311,7 +334,7 @@ final class PairedCluster {
             brokenLinks[link, default: 0] += 1
             drop(link, for: time)
             if let time { after(time) { $0.brokenLinks[link, default: 0] -= 1 } }
-            guard isOfRing(link), time.map({ $0 > linkTimeout }) ?? true else { continue }
+            guard hasKnet, isOfRing(link), time.map({ $0 > linkTimeout }) ?? true else { continue }
             after(linkTimeout) { cluster in
                 let downtime = time.map { $0 - linkTimeout + cluster.linkDelay }
                 for direction in [link, link.reversed()] { cluster.drop(direction, for: downtime) }
@@ -331,7 +354,7 @@ final class PairedCluster {
 
     /// The nodes whose knet pings reach `host`, even over a link that is down.
     func pingers(of host: Int) -> [UInt32] {
-        guard fenceLatency != nil else { return [] }
+        guard hasKnet, fenceLatency != nil else { return [] }
         return shape.upgraded.filter { ring(of: $0) != nil && brokenLinks[[nodes.count + $0, host], default: 0] == 0 }
             .map { UInt32($0 + 1) }
     }
