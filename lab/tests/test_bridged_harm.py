@@ -76,6 +76,12 @@ class ComparisonTests(unittest.TestCase):
                 self.assertEqual(len(list(worse.beyond([CONTROL]))), 1)
                 self.assertFalse(list(worse.beyond([CONTROL, worse])))
 
+    def test_a_control_that_stalls_excuses_one_fence_of_the_faulty_node(self):
+        stalled = [Harm(0, math.inf, 0, 0, silence=math.inf)]
+        self.assertFalse(list(CONTROL.beyond(stalled)))
+        self.assertTrue(list(Harm(0, 25, 2, 0).beyond(stalled)))
+        self.assertTrue(list(Harm(0, 25, 1, 1).beyond(stalled)))
+
     def test_without_a_control_nothing_passes(self):
         self.assertTrue(list(CONTROL.beyond([])))
 

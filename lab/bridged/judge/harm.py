@@ -67,7 +67,8 @@ class Harm:
             )
         if self.healthy_fenced > max(control.healthy_fenced for control in controls):
             yield "a healthy node was fenced"
-        if self.fences > max(control.fences for control in controls):
+        # A control that stalls for good lacks a fence itself.
+        if self.fences > max(max(control.fences, math.isinf(control.silence)) for control in controls):
             yield "more fences"
         if self.fences < min(control.fences for control in controls):
             yield "a fence is missing"
