@@ -57,6 +57,8 @@ struct PcapFormat {
     private let byteOrder: ByteOrder
     private let nanosecondsPerUnit: Int64
     private let linkType: LinkType
+    /// Before version 2.4, a packet's two lengths can be in either order (`lengths_swapped` in libpcap's sf-pcap.c).
+    private let maySwapLengths: Bool
 
     /// The byte order of a pcap file that begins with `magic`; nil if it is not a pcap file.
     static func byteOrder(of magic: UnsafeRawBufferPointer) -> ByteOrder? {
@@ -74,16 +76,17 @@ struct PcapFormat {
         }
         let header = PcapFileHeader(stream.bytes(PcapFileHeader.size), byteOrder)
         stream.advance(PcapFileHeader.size)
-        guard header.majorVersion == 2, header.minorVersion == 4 else {
+        guard header.majorVersion == 2, header.minorVersion <= 4 else {
             throw CaptureError(
                 path: stream.name,
-                reason: "pcap version \(header.majorVersion).\(header.minorVersion) is not supported, only 2.4"
+                reason: "pcap version \(header.majorVersion).\(header.minorVersion) is not supported, only 2.0 to 2.4"
             )
         }
         self.byteOrder = byteOrder
         nanosecondsPerUnit = header.magic == PcapFileHeader.nanosecondMagic ? 1 : 1000
         linkType = header.linkType
         snapLength = Int(header.snapLength)
+        maySwapLengths = header.minorVersion < 4
     }
 
     /// The one interface of its packets.
@@ -96,10 +99,7 @@ struct PcapFormat {
     private func headerOfWholePacket(in bytes: UnsafeRawBufferPointer, at place: Int) -> PcapPacketHeader? {
         let room = bytes.count &- place &- PcapPacketHeader.size
         guard room >= 0, let start = bytes.baseAddress else { return nil }
-        let header = PcapPacketHeader(
-            UnsafeRawBufferPointer(start: start + place, count: PcapPacketHeader.size),
-            byteOrder
-        )
+        let header = packetHeader(UnsafeRawBufferPointer(start: start + place, count: PcapPacketHeader.size))
         return Int(header.capturedLength) <= room ? header : nil
     }
 
@@ -138,7 +138,7 @@ struct PcapFormat {
             guard stream.held > 0 else { return nil }
             throw CaptureError(path: stream.name, reason: "the file ends inside the header of a packet")
         }
-        let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
+        let header = packetHeader(stream.bytes(PcapPacketHeader.size))
         let length = Int(header.capturedLength)
         guard length <= PacketReader.frameLimit else {
             throw CaptureError(
@@ -160,6 +160,15 @@ struct PcapFormat {
             originalLength: original,
             bytes: bytes
         )
+    }
+
+    @inline(__always)
+    private func packetHeader(_ bytes: UnsafeRawBufferPointer) -> PcapPacketHeader {
+        var header = PcapPacketHeader(bytes, byteOrder)
+        if maySwapLengths, header.capturedLength > header.originalLength {
+            swap(&header.capturedLength, &header.originalLength)
+        }
+        return header
     }
 
     /// In nanoseconds since 1970. Two 32-bit numbers cannot overflow the result.

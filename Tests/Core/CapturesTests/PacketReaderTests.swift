@@ -33,9 +33,18 @@ import WireFormat
                 == "a section header without the magic number of either byte order"
         )
         #expect(reason([0x1F, 0x8B, 9, 9, 9])?.hasPrefix("the compressed data is damaged") == true)
-        var old = CaptureFileBuilder()
-        old.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1, minor: 2)
-        #expect(reason(old.bytes) == "pcap version 2.2 is not supported, only 2.4")
+        var unknown = CaptureFileBuilder()
+        unknown.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1, minor: 5)
+        #expect(reason(unknown.bytes) == "pcap version 2.5 is not supported, only 2.0 to 2.4")
+    }
+
+    @Test(arguments: [(1, [99, 3]), (3, [99, 3]), (3, [3, 99])] as [(UInt16, [UInt32])])
+    func oldVersionsMayHaveTheOriginalLengthFirst(minor: UInt16, lengths: [UInt32]) throws {
+        var file = CaptureFileBuilder()
+        file.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1, minor: minor)
+        for field in [0, 0] + lengths { file.append(field) }
+        file.append(raw: [1, 2, 3])
+        #expect(try read(file.bytes).packets == [ReadPacket(0, .ethernet, nil, [1, 2, 3], original: 99)])
     }
 
     /// Either byte order, with micro- and nanoseconds, plain and gzip'd.
