@@ -209,9 +209,9 @@ import TotemWire
             lab.killBridge()
             lab.advanceBridgeCalendar()
             lab.cutTotem(true)
-            lab.isolateTotem(4, for: .seconds(40)) {
+            lab.isolateTotem(4, for: .seconds(40 + 20 * step)) {
                 lab.startBridge()
-                lab.run(for: .seconds(20) + .milliseconds(37 * step))
+                lab.run(for: .seconds(20 + 40 * step))
             }
             #expect(lab.run(atMost: .seconds(60)) { $0.processor(3)?.cmanDisallowed.isEmpty != true })
             lab.run(for: .seconds(1))
