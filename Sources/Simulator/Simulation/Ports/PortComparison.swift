@@ -54,6 +54,9 @@ package final class PortComparison {
             profile: .kernel,
             seed: seed
         )
+        // Kernels miscount an acknowledgement that is overtaken, and then reorder their own messages
+        // (docs/protocol/cman-membership.md#b7).
+        cluster.network.setProfile(LinkProfile(jitter: .zero))
         for node in 0..<count {
             cluster.start(node)
             cluster.run(for: Self.forming / 2)
