@@ -14,6 +14,8 @@ struct ReachComparison {
     var nextRound: Instant
 
     static let mostRounds = 2
+    /// The standby's test began at most this long before its challenge is taken up.
+    static let oldestChallenge = StandbyMachine.period * 5
 }
 
 /// Gives the proxies to a standby that reaches more of the legacy members
@@ -44,6 +46,8 @@ extension BridgeMachine {
 
     private mutating func newComparison(at now: Instant) -> ReachComparison? {
         guard let challenge = standby?.takeChallenge(), !isStopping, sharesRingWithStandby(at: now) else { return nil }
+        // The members may have answered the standby just before a transition, in which they answer nobody.
+        if let change = engine.legacyTally.lastChange, now - change < ReachComparison.oldestChallenge { return nil }
         let side = engine.status(at: now).sides.legacy
         let reached = Set(challenge).subtracting(side.proxies.map(\.node))
         let members = reached.union(side.natives.map(\.id))

@@ -191,7 +191,7 @@ struct LegacySide: EngineSide {
         if let end = proxyEnds[sender], now < end + Self.echoes { return }
         // The node's own host is sending again.
         if former.remove(sender) != nil { isStale = true }
-        tally.count(packet.body, from: sender)
+        tally.count(packet.body, from: sender, at: now)
         reviewResumption(packet.body, from: sender, at: now, into: &effects)
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)
