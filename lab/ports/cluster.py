@@ -19,6 +19,8 @@ UPGRADED = (3, 4)
 TIMEOUT = 90
 RESTART_SECONDS = 0.2
 """As in the unit of the bridge."""
+CHECK_SECONDS = 3
+"""A CHECK transition can follow a join, and the daemon of 2005 loses the messages that it blocks."""
 BRIDGE_YAML = "/mnt/bridge.yaml"
 FAST_TIMERS = "{ joinWait: 1500, newCluster: 700, duplicateJoin: 1 s, hello: 1 s }"
 """Shortens the forming of an emulated cluster."""
@@ -81,6 +83,7 @@ class PortCluster:
             options = f"-X -d -c lab -r 1 -e {len(NODES)} -n 10.77.1.{node} -o node{node} -N {node}"
             Child(host, tool, "join", *options.split())
             require(f"cman on node{node}", lambda: host.run(tool, "wait").code == 0, 0.5)
+            time.sleep(CHECK_SECONDS)
             client = Path(__file__).with_name("libcman_client.py")
             return CmanPrograms(node, self.observations, host, "python3", client, daemon / "lib/libcman.so")
         command = [self._software.ringbridge, "node", "--json", "--config", f"/mnt/node{node}.yaml"]
