@@ -3,6 +3,7 @@ import EngineKit
 import Glibc
 import LinuxRuntime
 import Reporting
+import Synchronization
 import UpgradeAgent
 import UpgradeDriver
 
