@@ -154,14 +154,14 @@ import UpgradeDriver
     }
 
     @Test func aDeviceWithoutHostsIsAskedForThem() throws {
-        let cluster = Cluster(resources: device(["pcmk_host_map": ""]))
+        let cluster = Cluster(resources: device("pdu", ["pcmk_host_map": ""]))
         #expect(try cluster.findings { _ in (0, "n1,\nN2,\n") } == [] && cluster.asked("plug") == ["n2"])
         #expect(try cluster.findings { _ in (0, "n22,\n") } == ["cannot fence n2 (pdu does not list it)"])
         #expect(try cluster.findings { $0["action"] == "list" ? Self.denied : Self.on } == [])
     }
 
     @Test func aSubstituteThatSwitchesIsNotRun() throws {
-        let cluster = Cluster(resources: device(["pcmk_status_action": "off", "pcmk_monitor_action": "list"]))
+        let cluster = Cluster(resources: device("pdu", ["pcmk_status_action": "off", "pcmk_monitor_action": "list"]))
         #expect(try cluster.findings() == [Self.mute] && cluster.asked("action") == ["list"])
     }
 
@@ -183,7 +183,7 @@ import UpgradeDriver
 
     @Test func aSecretNeedsItsFiles() throws {
         let path = "\(FenceHost.secrets)/pdu/key"
-        var cluster = Cluster(resources: device(["key": "lrm://"]), files: [path: "abc\n"])
+        var cluster = Cluster(resources: device("pdu", ["key": "lrm://"]), files: [path: "abc\n"])
         #expect(try cluster.findings() == ["\(path) is missing or damaged (see `cibsecret sync`)"])
         cluster.files["\(path).sign"] = "900150983cd24fb0d6963f7d28e17f72\n"
         #expect(try cluster.findings { _ in (1, "abc?") } == ["the plug of n2 on pdu fails (...?)"])
