@@ -41,6 +41,7 @@ def _options() -> argparse.Namespace:
         quick = [name for name in options.names if not HAZARDS[name].spoils_baseline]
         options.names = random.Random(options.sample).sample(quick, min(SAMPLED_HAZARDS, len(quick)))
         options.count = SAMPLED_FAULTS
+        options.telling = True
     return options
 
 
