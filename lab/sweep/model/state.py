@@ -41,6 +41,8 @@ class Node:
     daemons: set[str] = field(default_factory=set)
     """Init scripts and units, without `.service`."""
     enabled: set[str] = field(default_factory=set)
+    addresses: frozenset[str] | None = None
+    """Once the driver has changed them. The lane's network stays as it is."""
     ccsd_version: int = 7
     has_locks: bool = False
     has_firewall_open: bool = True

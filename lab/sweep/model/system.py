@@ -5,6 +5,7 @@ import re
 
 from lab.legacy.system import Generation
 from lab.sweep.calls import DONE, RUN, WORKSTATION, Call, Reply, failure
+from lab.sweep.machines import NETWORKS
 from lab.sweep.model import cman, corosync, pacemaker, programs, storage
 from lab.sweep.model.state import MOUNT, PROCESSES, Cluster, Node, Part
 
@@ -109,9 +110,13 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
         case (
             ["systemctl", "daemon-reload" | "mask" | "unmask", *_]
             | ["certutil", *_]
-            | ["ip", "addr", "add" | "del", *_]
         ):
             pass
+        case ["ip", "addr", "add" | "del" as verb, address, *_]:
+            known = node.addresses or frozenset(f"{network}.{node.number}/24" for network in NETWORKS)
+            node.addresses = known | {address} if verb == "add" else known - {address}
+        case ["ip", "-o", "addr"] if node.addresses:
+            return Reply("".join(f"2: eth0    inet {each} scope global eth0\n" for each in sorted(node.addresses)))
         case ["pidof", *_, name]:
             return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
         case ["rpm", *_]:
