@@ -4,7 +4,7 @@ from lab.sweep.calls import DONE, Reply, failure
 from lab.sweep.machines import DISK
 from lab.sweep.model.state import UUID, Cluster, Node, Part
 
-TOOLS = ("lvm", "lvs", "vgs", "pvs", "blkid", "dmsetup", "tunegfs2", "dlm_tool", "mount", "umount")
+TOOLS = ("lvm", "lvs", "vgs", "pvs", "vgchange", "blkid", "dmsetup", "tunegfs2", "dlm_tool", "mount", "umount")
 GROUP_UUID = "AAAAAA-bbbb-cccc-dddd-eeee-ffff-GGGGGG"
 
 
