@@ -33,6 +33,12 @@ struct SystemChecks {
         obstacles += services.filter { $0.nodes.contains(node.name) }.flatMap {
             $0.uncheckedParts(in: results, on: node.name, of: .inactive) + $0.doubts(in: results, on: node.name)
         }
+        for service in services where service.nodes.contains(node.name) {
+            for resource in service.resources where results[resource]?.isInstalled == false {
+                let text = "the agent or script of \(resource) is missing, so it may be active unnoticed: install it"
+                obstacles.append(Obstacle(.wrongSystem, node: node.name, text).final.offering(.inactive))
+            }
+        }
         guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
         // These can move or fail over to the node as soon as it has joined.
         for service in state.resources(of: state.journal.released) where service.nodes.contains(node.name) {
