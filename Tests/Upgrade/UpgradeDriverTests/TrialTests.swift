@@ -176,6 +176,20 @@ import UpgradeModel
         #expect(admin.cluster.settings.isEmpty)
     }
 
+    @Test func aFencedPrimaryThatBootsWithoutItsStackIsNamedEachTime() throws {
+        let admin = Administrator.patching(replicating: .pgsqlms)
+        admin.cluster.stepListener = { step in
+            guard step == .stop, admin.cluster.currentStep?.node == "node2" else { return }
+            admin.cluster.nodes[0].active = []
+            admin.cluster.fencings["node1"] = admin.cluster.now + 0.1
+        }
+        for _ in 1...2 {
+            let text = try admin.apply().text
+            #expect(text.contains("was fenced") && text.contains("has no primary"), "\(text)")
+            #expect(text.ranges(of: "node1: corosync does not run on this node: start it").count == 1, "\(text)")
+        }
+    }
+
     @Test func aRebootBeforeTheNodeHasJoinedIsALoss() throws {
         let admin = Administrator.patching()
         admin.cluster.listener = { event in

@@ -33,6 +33,8 @@ cibadmin --query --scope resources | sed '/role="Promoted"/s/interval="[^"]*"/in
     cibadmin --replace --scope resources --xml-pipe
 crm_resource --wait
 """
+USUAL_DEADTIME = "crm_attribute --name dc-deadtime --update 20s; crm_resource --wait"
+"""With the laboratory's 3 s, a booting node would elect itself before its link is up, and be fenced again."""
 GATE_TIMEOUT = 60
 """In seconds. It outlasts the boot of a fenced node."""
 
@@ -85,7 +87,7 @@ def check_last_words(result: Line, advised: str | None) -> Iterator[str]:
     words = str([result.get("summary"), result.get("seen")])
     if not re.search(r"was fenced at \d\d:\d\d:\d\d", words):
         yield "the fence is not named"
-    if "start it" in words:
+    if "start it" in words or "--query-timeout" in words:
         yield "the advice is out of date"
     if not advised or "--accept" in advised:
         yield "the way back is not advised first"
@@ -107,7 +109,9 @@ def _attempt(crash: Crash, installation: Installation, directory: Path) -> Resul
         administrator.prepare()
         if crash.is_unnoticed:
             require(site.servers[1].host.run("sh", "-ec", RARE_MONITOR, timeout=TIMEOUT), "change the monitor")
-        if not crash.boots_at_once:
+        if crash.boots_at_once:
+            require(site.servers[1].host.run("sh", "-ec", USUAL_DEADTIME, timeout=TIMEOUT), "set dc-deadtime")
+        else:
             site.boot_time = faults.BOOT_TIME
         victim = next(node for node in site.servers.values() if node.number != crash.replica)
         timer = threading.Timer(crash.delay, victim.signal, ("corosync", signal.SIGKILL))

@@ -97,7 +97,14 @@ extension PacemakerMethod {
             let losses = present.lossReports.filter { loss in
                 !outcome.seen.contains { $0.isOf(.nodeLost) && $0.node == loss.node }
             }
+            // The loss explains why the node's tools gave no answer.
+            outcome.seen.removeAll { $0.isOf(problem: .unknown) && losses.map(\.node).contains($0.node) }
             outcome.seen = losses + outcome.seen.map(present.updating)
+            if outcome.seen.contains(where: { $0.check == .primaryRuns }) {
+                outcome.seen += present.stoppedStacksOfLostNodes.filter { stack in
+                    !outcome.seen.contains { $0.kind == stack.kind && $0.node == stack.node }
+                }
+            }
             if !losses.isEmpty, let command = commandAfterHarm(in: present), present.lostPeerAdvice == nil {
                 outcome.remedy = "Deal with the above, then run \(command)."
             }
@@ -142,6 +149,13 @@ extension PacemakerMethod {
 }
 
 extension ClusterSnapshot {
+    /// A fenced node often boots without its cluster stack, and may have the only current copy.
+    fileprivate var stoppedStacksOfLostNodes: [Obstacle] {
+        health().filter {
+            $0.isOf(problem: .corosyncStopped, .pacemakerStopped) && $0.node.flatMap { survey.losses[$0] } != nil
+        }
+    }
+
     /// Replaces the remedy for a node or a daemon that is back.
     fileprivate func updating(_ obstacle: Obstacle) -> Obstacle {
         guard obstacle.isOf(problem: .corosyncStopped, .pacemakerStopped, .nodeMissing, .noQuorum),
