@@ -230,9 +230,11 @@ struct FenceDevice {
     private func reason(in output: String) -> String {
         let lines = output.split(whereSeparator: \.isNewline).filter { line in
             !["for usage", "validate-all failed", "BEGIN failed"].contains { line.contains($0) }
-                && !(isGlue && ["Performing: ", "failed: "].contains(where: line.hasPrefix))
+                && !(isGlue && ["Performing: ", "failed: ", "logd is not running"].contains(where: line.hasPrefix))
         }
         guard var line = lines.last.map(String.init) else { return "" }
+        // The time before it would make each repetition a new finding.
+        if let level = line.firstRange(of: " ERROR: ") { line = String(line[level.upperBound...]) }
         for secret in secrets where !secret.isEmpty { line = line.replacing(secret, with: "...") }
         return " (\(Secrets.masked(String(line.prefix(Self.longestQuote)))))"
     }

@@ -66,7 +66,7 @@ import UpgradeDriver
 
     private static let on: FenceHost.Answer = (0, "Status: ON\n")
     private static let off: FenceHost.Answer = (2, "Status: OFF\n")
-    private static let denied: FenceHost.Answer = (1, "No login with hunter2\n\nPlease use '-h' for usage\n")
+    private static let denied: FenceHost.Answer = (1, "09:06:21,501 ERROR: No login with hunter2\n\n'-h' for usage\n")
     private static let mute = "[Not checked: the plugs of pdu, which gives no `status`.]"
     private static let ban = "<rsc_location id='b' rsc='pdu' node='n1' score='-INFINITY'/>"
 
