@@ -72,6 +72,12 @@ package struct StorageSurvey {
             throw UnknownAnswer(cause: "`vgs` and `pvs` list different volume groups")
         }
         clusteredGroups = names(in: groups) { $0.hasSuffix("c") }
+        guard
+            groups.allSatisfy({ !$0[1].hasSuffix("c") })
+                || volumes.contains(where: { volume in groups.contains { $0[0] == volume[0] } })
+        else {
+            throw UnknownAnswer(cause: "`lvs` lists no volume, although there is a clustered group")
+        }
         mirroredGroups = names(in: volumes) { $0 == "mirror" }.intersection(clusteredGroups)
         replicatedGroups = names(in: disks) { Self.replicaDevices.contains(where: $0.hasPrefix) }.intersection(
             clusteredGroups

@@ -37,7 +37,7 @@ import Testing
         }
         if check == .stoppedByRgmanager { cluster["n2"].active.remove("db") }
         cluster.interceptor = { _, request in
-            if case .query(.probeByShell) = request, check == .stopKnown { .probes([:]) } else { nil }
+            if case .query(.probeByShell) = request, check == .stopKnown { .answers([:]) } else { nil }
         }
         let outcome = try cluster.driver { $0.accepted = Waivers(whole: Check.acceptable.filter { $0 != check }) }
             .apply()

@@ -62,7 +62,6 @@ import UpgradeModel
                 // Only a side that may still start the services is a reason to leave them down.
                 let mayStart = cluster.journal.contains { $0.step == .restoreService }
                 #expect(mayStart && outcome.remedy?.contains("unsafe") == true, "\(place): \(outcome.text)")
-                print("UNSAFE", method, size, place)
             }
             fault.isRepaired = true
             outcome = try cluster.type(line)
