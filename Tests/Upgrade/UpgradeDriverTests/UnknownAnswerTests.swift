@@ -19,7 +19,7 @@ import Testing
         return try #require(seen.first)
     }
 
-    @Test func theWaiverOfAProbeOutlastsItsCause() throws {
+    @Test func theWaiverOfAProbeCoversOnlyItsCause() throws {
         let found = try ["one cause", "another"].map { cause in
             try obstacle { query in
                 guard case .probeByShell(let probes) = query else { return nil }
@@ -27,7 +27,7 @@ import Testing
             }
         }
         #expect(found[0].text.contains("(one cause)") && found[0].waiver?.check == .stopKnown)
-        #expect(found[0].waiver == found[1].waiver)
+        #expect(found[0].waiver != found[1].waiver)
     }
 
     @Test func noGateWaitsForAProgramThatTheAgentMisses() throws {

@@ -131,6 +131,31 @@ import UpgradeModel
         #expect(runsAll(cluster))
     }
 
+    @Test func aRetryAfterAFailedPublicationValidatesAgain() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        _ = try cluster.driver().apply()
+        cluster.interceptor = { _, request in
+            if case .change(.shell(.activate)) = request { .failure(Obstacle(.stepFailed, "it fails")) } else { nil }
+        }
+        #expect(try cluster.driver().apply().outcome == .failed)
+        cluster.interceptor = { _, _ in nil }
+        cluster.isValid = false
+        #expect(
+            try cluster.driver().apply().seen.first?.check == .validation && cluster.started.isEmpty && runsAll(cluster)
+        )
+    }
+
+    @Test func theLastLivingCmanNeedsConsent() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 3)
+        _ = try cluster.driver().apply()
+        cluster["n3"].isOn = false
+        for name in TwoSidedCluster.services {
+            _ = cluster.oldSide.make(.relocate(service: name, to: "n2"), on: cluster["n2"])
+        }
+        let outcome = try cluster.driver(fenced: "n3").apply()
+        #expect(outcome.reason == .pointOfNoReturn && cluster["n2"].hasCman && runsAll(cluster), "\(outcome.text)")
+    }
+
     @Test func aFailedStopEndsTheWaitAndNamesItsCleanup() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         for _ in 0..<2 { _ = try cluster.driver().apply() }

@@ -106,6 +106,11 @@ extension Obstacle {
 }
 
 extension Driver {
+    /// Their waivers can take effect without a gate's finding.
+    private static let waivedOutsideGates: [Check] = [
+        .lostNode, .fsck, .primaryRuns, .caughtUp, .follow, .bundlePromotion,
+    ]
+
     /// Journals the waivers that were `given`, and the `findings` that they have let through, each once.
     func recordWaivers(_ given: [Waiver] = [], of findings: [Obstacle] = []) throws {
         var records = given.map { WaiverRecord(time: site.now, waiver: $0) }
@@ -123,6 +128,11 @@ extension Driver {
     var notesOnWaivers: [String] {
         let used = Set(progress.waivers.filter { $0.finding != nil }.map(\.waiver))
         return progress.waivers.filter { $0.finding != nil || !used.contains($0.waiver) }.map { record in
+            if record.finding == nil, record.waiver.finding != nil,
+                !Self.waivedOutsideGates.contains(record.waiver.check)
+            {
+                return "Given at \(site.clock(record.time)): \(record.waiver.text). No gate has reported that finding."
+            }
             let detail = record.finding.map { "\($0)." } ?? "The risk: \(record.waiver.check.risk ?? "")"
             return "Accepted at \(site.clock(record.time)): \(record.waiver.text). \(detail)"
         }

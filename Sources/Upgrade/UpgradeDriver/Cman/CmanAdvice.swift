@@ -44,12 +44,17 @@ extension CmanMethod: MethodAdvice {
     // MARK: The point of no return
 
     func needsConsent(toStop node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool {
-        node == plan.nodes.last && !state.isPastPointOfNoReturn
+        state.isLastWithCman(node) && !state.isPastPointOfNoReturn
     }
 
     func pointOfNoReturn(at node: UpgradePlan.Node, on snapshot: ClusterSnapshot) -> DriverOutcome {
         let later = cman.handovers.filter { $0.position == plan.nodes.count }.map(\.names)
         let exception = later.isEmpty ? "" : " but \(Phrase.list(later))"
+        guard !state.hasLostOldNode else {
+            let summary = "An old node is lost, and no running cman is left once \(node.name) is upgraded."
+            let remedy = "To give the rollback up, run \(DriverOutcome.commandOfConsent)."
+            return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
+        }
         guard plan.nodes.count > 1 else {
             let summary = "\(node.name) is the only node, so its stop ends the rollback, and stops every service."
             let remedy = "Back it up, then run \(DriverOutcome.commandOfConsent)."

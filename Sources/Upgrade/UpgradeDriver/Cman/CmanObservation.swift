@@ -22,7 +22,7 @@ extension CmanMethod: MethodObservation {
         }
         problems += snapshot.survey.ports.filter { $0.answer == nil }.compactMap(\.obstacle)
         if !isRunning, progress.hasStarted(.publish), Republication(sides(of: snapshot)) != nil {
-            let text = "the old nodes differ in their versions of cluster.conf: `apply` or `rollback` repairs that"
+            let text = "the old side has different versions of cluster.conf: `apply` or `rollback` repairs that"
             problems.append(Obstacle(.filesChanged, text))
         }
         return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }

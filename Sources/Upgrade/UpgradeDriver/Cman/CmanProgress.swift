@@ -108,6 +108,9 @@ struct CmanProgress: Sendable {
         case (.removeService, _): removed.insert(index)
         case (.validate, .done): attempts += 1
         case (.startService, _): released.insert(index)
+        // The services run in rgmanager again, so the next attempt begins anew.
+        case (.enableService, .done) where handover?.isReturning == false:
+            handover = Handover(index: index, started: [.validate])
         case (.startApplication, _): converted.insert(index)
         case (.restoreService, _), (.republish, _): removed.remove(index)
         case (.monitorService, .done):

@@ -32,6 +32,11 @@ struct CmanState {
         return pending.first { cman.handovers[$0].position <= progress.upgraded.count || needsRescue($0) }
     }
 
+    /// Whether no cman runs once `node` has left. The nodes after it may be fenced.
+    func isLastWithCman(_ node: UpgradePlan.Node) -> Bool {
+        node == plan.nodes.last || oldNodes.allSatisfy { $0 == node }
+    }
+
     /// Whether the last cman has been stopped.
     var isPastPointOfNoReturn: Bool { plan.order.last.map(journal.stoppedNodes.contains) == true }
 

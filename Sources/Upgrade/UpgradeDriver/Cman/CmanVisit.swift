@@ -191,7 +191,7 @@ struct CmanVisit {
 
     /// The first node has no CIB before it has joined, and no service before a handover.
     private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
-    private var consent: [Check] { node == state.plan.nodes.last ? [.consentToLastCman] : [] }
+    private var consent: [Check] { state.isLastWithCman(node) ? [.consentToLastCman] : [] }
 
     private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
         GateDefinition(name, checks, subject: .node(node, visit.purpose))

@@ -19,7 +19,7 @@ extension Check {
     package static let inactive = Check(
         "inactive",
         requires: "nothing of a service is active on the node, or would start there at boot",
-        remedy: "Stop and disable it on the new system",
+        remedy: "Let the new system show it as stopped and disabled",
         risk: "Can destroy data: a service or its storage is active on two nodes.",
         phase: .probe
     )

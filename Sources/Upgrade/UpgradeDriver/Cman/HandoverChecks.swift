@@ -224,7 +224,7 @@ struct HandoverChecks {
                 return [answer].obstacles { results in
                     let surprises = service.probes.keys.sorted().filter { results[$0] != expected }
                     return surprises.filter { results[$0] != .yes || !isShared($0, of: service, on: answer.node) }
-                        .map { surprise(results[$0] ?? .absent, from: $0, of: service) }
+                        .map { surprise(results[$0] ?? .absent, from: $0, of: service, instead: expected) }
                 }
             }
         }
@@ -239,7 +239,12 @@ struct HandoverChecks {
         }
     }
 
-    private func surprise(_ answer: ProbeAnswer, from resource: String, of service: CmanPlan.Service) -> Obstacle {
+    private func surprise(
+        _ answer: ProbeAnswer,
+        from resource: String,
+        of service: CmanPlan.Service,
+        instead expected: ProbeAnswer
+    ) -> Obstacle {
         guard snapshot.rgmanager[service.name]?.state != .changing else {
             return Obstacle(.cman, "rgmanager is starting or stopping \(service.name): wait for it").found(
                 by: .stoppedByRgmanager
@@ -249,10 +254,15 @@ struct HandoverChecks {
         if let cause = answer.cause {
             let fault = "\(subject) does not say whether it runs"
             let remedy = "repair its tool, or let its script's `status` exit with 3 once it has stopped"
-            // The cause differs between nodes and moments, and one waiver has to last for the whole handover.
-            let finding = Waiver(.stopKnown, saying: "\(fault): \(remedy)").finding
+            // A script says "stopped" in the same way on each node. Any other answer is another finding, and so is the
+            // same answer while its service runs.
+            let finding = Waiver(.stopKnown, saying: "\(subject) \(expected == .yes) \(cause)").finding
             return Obstacle(.resource, "\(fault) (\(cause)): \(remedy)").lasting(Self.lag)
-                .offering(.stopKnown, of: finding, "; to take that for stopped, pass")
+                .offering(
+                    .stopKnown,
+                    of: finding,
+                    expected == .yes ? "; to override this, pass" : "; to take that for stopped, pass"
+                )
         }
         let text =
             answer == .yes

@@ -55,6 +55,8 @@ struct HandoverProcedure {
         // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
         return steps.filter { step in
             switch step.id {
+            // Until the services stop, a resumed run validates again.
+            case .validate: !hasStarted(.disableService)
             case .disableService: !isDone(.removeService)
             case .connectReplicas, .clearVolumes: !isDone(.startService)
             default: !isDone(step.id)

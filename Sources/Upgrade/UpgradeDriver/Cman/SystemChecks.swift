@@ -198,7 +198,7 @@ struct SystemChecks {
             guard !isStopped, !result.isActive else { return [] }
             return [
                 "the probe of \(resource) does not report it as stopped\(result.quotedReason): "
-                    + "repair its agent or script"
+                    + "repair its agent, or let its script's `status` exit with 3"
             ]
         }
         let command = Shell.line(["crm_resource", "--validate", "--resource", resource])

@@ -97,8 +97,7 @@ extension PacemakerMethod {
             let losses = present.lossReports.filter { loss in
                 !outcome.seen.contains { $0.isOf(.nodeLost) && $0.node == loss.node }
             }
-            // The loss explains why the node's tools gave no answer.
-            outcome.seen.removeAll { $0.isOf(problem: .unknown) && losses.map(\.node).contains($0.node) }
+            outcome.seen.removeAll(where: present.isExplainedByLoss)
             outcome.seen = losses + outcome.seen.map(present.updating)
             if outcome.seen.contains(where: { $0.check == .primaryRuns }) {
                 outcome.seen += present.stoppedStacksOfLostNodes.filter { stack in
@@ -149,6 +148,12 @@ extension PacemakerMethod {
 }
 
 extension ClusterSnapshot {
+    /// Whether a tool gave no answer while its node was being lost.
+    fileprivate func isExplainedByLoss(_ obstacle: Obstacle) -> Bool {
+        guard obstacle.isOf(problem: .unknown), let node = obstacle.node else { return false }
+        return survey.losses[node] != nil && survey[node]?.observed.pacemaker.reason == nil
+    }
+
     /// A fenced node often boots without its cluster stack, and may have the only current copy.
     fileprivate var stoppedStacksOfLostNodes: [Obstacle] {
         health().filter {
