@@ -13,7 +13,7 @@ from pathlib import Path
 from lab.campaign import campaign, command
 from lab.harness import LaboratoryError
 from lab.sweep import snapshots
-from lab.sweep.hazards import CHECKS, HAZARDS, omissions
+from lab.sweep.hazards import CHECKS, HAZARDS, OF_DATA, omissions
 from lab.sweep.machines import Machines, install
 from lab.sweep.trials import Result, Selection, Sweep
 
@@ -38,7 +38,9 @@ def _options() -> argparse.Namespace:
     options = parser.parse_and_check_lanes()
     options.names = list(parser.select(HAZARDS, options.names))
     if options.sample is not None:
-        quick = [name for name in options.names if not HAZARDS[name].spoils_baseline]
+        quick = [hazard.name for hazard in OF_DATA if hazard.name in options.names and not hazard.spoils_baseline]
+        if not quick:
+            parser.error("--sample draws from the hazards to data: name one of them, or use --count")
         options.names = random.Random(options.sample).sample(quick, min(SAMPLED_HAZARDS, len(quick)))
         options.count = SAMPLED_FAULTS
         options.telling = True

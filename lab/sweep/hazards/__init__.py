@@ -6,11 +6,11 @@ from lab.harness import REPOSITORY
 from lab.sweep.hazards import cman, pacemaker
 
 CHECKS = REPOSITORY / "docs/reference/checks.md"
+OF_DATA = [*cman.OF_DATA, *pacemaker.OF_DATA]
 HAZARDS = {
     hazard.name: hazard
     for hazard in (
-        *cman.OF_DATA,
-        *pacemaker.OF_DATA,
+        *OF_DATA,
         *cman.OF_SERVICES,
         *cman.OF_NODES,
         *pacemaker.OF_LEAVING,

@@ -107,10 +107,7 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             if unit == "corosync.service" and cluster.machines.path(node.name, RELAY_DROP_IN).exists():
                 node.run(programs.RELAY, verb == "start")
             pacemaker.settle(cluster)
-        case (
-            ["systemctl", "daemon-reload" | "mask" | "unmask", *_]
-            | ["certutil", *_]
-        ):
+        case ["systemctl", "daemon-reload" | "mask" | "unmask", *_] | ["certutil", *_]:
             pass
         case ["ip", "addr", "add" | "del" as verb, address, *_]:
             known = node.addresses or frozenset(f"{network}.{node.number}/24" for network in NETWORKS)
