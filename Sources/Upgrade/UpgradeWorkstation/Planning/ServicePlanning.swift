@@ -72,7 +72,13 @@ extension Planner {
                 }
             case .failure(let obstacle):
                 let summary = "DRBD resources without a promotable clone are not checked (\(obstacle.sentence))"
-                findings.append(.warn(summary, remedy: "check any in a healthy hook", about: "applications"))
+                let waiver = Waiver(.replication, of: "drbdsetup@\(answer.node)")
+                let remedy = "check any in a healthy hook"
+                if request.accepted.covers(waiver) {
+                    findings.append(.warn(summary, remedy: remedy, about: "applications"))
+                } else {
+                    fail("applications", summary, remedy: "fix that, or \(remedy) and pass \(waiver.option)")
+                }
             }
         }
         plan.drbd = holders.filter { $0.value.count > 1 }
