@@ -62,7 +62,6 @@ import UpgradeModel
                 // Only a side that may still start the services is a reason to leave them down.
                 let mayStart = cluster.journal.contains { $0.step == .restoreService }
                 #expect(mayStart && outcome.remedy?.contains("unsafe") == true, "\(place): \(outcome.text)")
-                print("UNSAFE", method, size, place)
             }
             fault.isRepaired = true
             outcome = try cluster.type(line)
@@ -130,6 +129,31 @@ import UpgradeModel
         for line in Self.course { #expect(try cluster.type(line).outcome == .failed && runsAll(cluster)) }
         cluster.rebootOldNodes()
         #expect(runsAll(cluster))
+    }
+
+    @Test func aRetryAfterAFailedPublicationValidatesAgain() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        _ = try cluster.driver().apply()
+        cluster.interceptor = { _, request in
+            if case .change(.shell(.activate)) = request { .failure(Obstacle(.stepFailed, "it fails")) } else { nil }
+        }
+        #expect(try cluster.driver().apply().outcome == .failed)
+        cluster.interceptor = { _, _ in nil }
+        cluster.isValid = false
+        #expect(
+            try cluster.driver().apply().seen.first?.check == .validation && cluster.started.isEmpty && runsAll(cluster)
+        )
+    }
+
+    @Test func theLastLivingCmanNeedsConsent() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 3)
+        _ = try cluster.driver().apply()
+        cluster["n3"].isOn = false
+        for name in TwoSidedCluster.services {
+            _ = cluster.oldSide.make(.relocate(service: name, to: "n2"), on: cluster["n2"])
+        }
+        let outcome = try cluster.driver(fenced: "n3").apply()
+        #expect(outcome.reason == .pointOfNoReturn && cluster["n2"].hasCman && runsAll(cluster), "\(outcome.text)")
     }
 
     @Test func aFailedStopEndsTheWaitAndNamesItsCleanup() throws {

@@ -5,6 +5,7 @@ import re
 
 from lab.legacy.system import Generation
 from lab.sweep.calls import DONE, RUN, WORKSTATION, Call, Reply, failure
+from lab.sweep.machines import NETWORKS
 from lab.sweep.model import cman, corosync, pacemaker, programs, storage
 from lab.sweep.model.state import MOUNT, PROCESSES, Cluster, Node, Part
 
@@ -52,6 +53,7 @@ def install(cluster: Cluster, node: Node) -> None:
         "/etc/fstab": "/dev/sda / ext4 defaults 1 1\n",
         "/etc/passwd": machines.read(node.name, "/etc/passwd") + f"shop:x:{USER}:{USER}::/:/bin/sh\n",
         "/proc/stat": "btime 1\n",
+        "/proc/sys/net/ipv4/conf/eth0/promote_secondaries": "0\n",
         "/usr/sbin/dlm_stonith": "libstonithd.so.26\n",
         "/sys/block/sdb/holders/.none": "",
         f"{MOUNT}/orders/first": "",
@@ -105,12 +107,13 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             if unit == "corosync.service" and cluster.machines.path(node.name, RELAY_DROP_IN).exists():
                 node.run(programs.RELAY, verb == "start")
             pacemaker.settle(cluster)
-        case (
-            ["systemctl", "daemon-reload" | "mask" | "unmask", *_]
-            | ["certutil", *_]
-            | ["ip", "addr", "add" | "del", *_]
-        ):
+        case ["systemctl", "daemon-reload" | "mask" | "unmask", *_] | ["certutil", *_]:
             pass
+        case ["ip", "addr", "add" | "del" as verb, address, *_]:
+            known = node.addresses or frozenset(f"{network}.{node.number}/24" for network in NETWORKS)
+            node.addresses = known | {address} if verb == "add" else known - {address}
+        case ["ip", "-o", "addr"] if node.addresses:
+            return Reply("".join(f"2: eth0    inet {each} scope global eth0\n" for each in sorted(node.addresses)))
         case ["pidof", *_, name]:
             return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
         case ["rpm", *_]:

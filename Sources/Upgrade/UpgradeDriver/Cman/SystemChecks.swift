@@ -33,6 +33,12 @@ struct SystemChecks {
         obstacles += services.filter { $0.nodes.contains(node.name) }.flatMap {
             $0.uncheckedParts(in: results, on: node.name, of: .inactive) + $0.doubts(in: results, on: node.name)
         }
+        for service in services where service.nodes.contains(node.name) {
+            for resource in service.resources where results[resource]?.isInstalled == false {
+                let text = "the agent or script of \(resource) is missing, so it may be active unnoticed: install it"
+                obstacles.append(Obstacle(.wrongSystem, node: node.name, text).final.offering(.inactive))
+            }
+        }
         guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
         // These can move or fail over to the node as soon as it has joined.
         for service in state.resources(of: state.journal.released) where service.nodes.contains(node.name) {
@@ -192,7 +198,7 @@ struct SystemChecks {
             guard !isStopped, !result.isActive else { return [] }
             return [
                 "the probe of \(resource) does not report it as stopped\(result.quotedReason): "
-                    + "repair its agent or script"
+                    + "repair its agent, or let its script's `status` exit with 3"
             ]
         }
         let command = Shell.line(["crm_resource", "--validate", "--resource", resource])
