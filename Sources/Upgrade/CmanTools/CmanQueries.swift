@@ -1,7 +1,7 @@
 /// How a node is asked for its report.
 extension CmanReport {
     static let statusQuery = ShellCommand(.survey, ["cman_status"], text: "cman_tool status")
-    /// A file that does not arrive whole is no XML. bash 3.0 drops DEL from an output, so that travels as STX, which XML
+    /// A file that does not arrive whole is no XML. bash 3.0 drops DEL from an output, so it travels as STX, which XML
     /// forbids.
     static let fileQuery = ShellCommand(
         #"tr '\177' '\002' < \#(ClusterConfRevision.path)"#,

@@ -63,7 +63,7 @@ struct FenceProbes {
     func results(on host: FenceHost = FenceHost()) -> [String: ProbeResult] {
         guard !targets.isEmpty, !routes.onlyVotes(node) else { return [:] }
         if let option = routes.disablingOption {
-            return [option: Self.gap("fencing is disabled (\(option) is false)")]
+            return [option: Self.failure("fencing is disabled (\(option) is false)")]
         }
         let verdicts = askDevices(on: host)
         var results: [String: ProbeResult] = [:]
@@ -99,7 +99,7 @@ struct FenceProbes {
     /// A device may fail if another route has reached the plug, as with a VM that runs on one of several hosts.
     private func judge(_ target: String, _ verdicts: Verdicts) -> [String: ProbeResult] {
         let (all, gap) = routes.routes(to: target)
-        if let gap { return [target: Self.gap("no fence device covers \(target): \(gap)")] }
+        if let gap { return [target: Self.failure("no fence device covers \(target): \(gap)")] }
         let delegates = targets.filter { $0.isInRing && $0.name != target }.map(\.name)
         func verdict(_ id: String) -> FenceDevice.Verdict? { verdicts[id]?[target] }
         func refusal(_ id: String) -> String? {
@@ -143,13 +143,6 @@ struct FenceProbes {
     private static func failure(_ text: String) -> ProbeResult {
         var result = ProbeResult(monitor: nil, validation: nil)
         result.mismatches = [.init(.system, text)]
-        return result
-    }
-
-    /// A failure that `plan` reports too.
-    private static func gap(_ text: String) -> ProbeResult {
-        var result = failure(text)
-        result.validation = ProbeResult.notConfigured
         return result
     }
 }

@@ -52,4 +52,16 @@ import UpgradeModel
         }
         #expect(try admin.apply().outcome == .finished && asked == ["node2", "node1", "node2"])
     }
+
+    @Test func aMemberThatSSHDoesNotReachIsStillATarget() throws {
+        let admin = Administrator.patching()
+        var targets: [String] = []
+        admin.cluster.interceptor = { node, request, reply in
+            if case .query(.probeFencing(let running, _)) = request { targets = running }
+            return node == "node2" ? .failure(Obstacle(.unreachable, "does not answer")) : reply
+        }
+        let driver = try admin.driver()
+        try driver.waitForGate(driver.procedure.visit(admin.plan.nodes[0], .upgrade).gate(.online, [.fencing]))
+        #expect(targets.contains("node2"))
+    }
 }

@@ -54,9 +54,13 @@ import Testing
     @Test func aFailedProbeInARollbackStartsNothing() throws {
         let cluster = try beforeHandover()
         _ = try cluster.driver().apply()
-        cluster.editProbe = { _, resource, result in if resource == "web" { result.monitor = 1 } }
+        var status: Int32 = 1
+        cluster.editProbe = { _, resource, result in if resource == "web" { result.monitor = status } }
         let waiver = try #require(try cluster.driver().rollBack(nil).seen.first?.waiver)
-        #expect(cluster.active(onNew: false).isEmpty && waiver.text == "stop-known:web@n1")
+        status = 127
+        #expect(try cluster.driver { $0.accepted = Waivers([waiver]) }.rollBack(nil).outcome == .failed)
+        #expect(cluster.active(onNew: false).isEmpty && waiver.check == .stopKnown)
+        status = 1
         #expect(try cluster.driver { $0.accepted = Waivers([waiver]) }.rollBack(nil).outcome == .rolledBack)
     }
 

@@ -85,7 +85,8 @@ systemctl show --all -- shop.service | grep -qx ActiveState=active || exit 3
 END
 chmod +x /etc/init.d/shop"""
 _WEB = f"""<group id="web"><primitive id="web-address" class="ocf" provider="heartbeat" type="IPaddr2">
-<instance_attributes id="w"><nvpair id="w-ip" name="ip" value="{WEB_ADDRESS}"/><nvpair id="w-nic" name="nic" value="eth0"/>
+<instance_attributes id="w"><nvpair id="w-ip" name="ip" value="{WEB_ADDRESS}"/>
+<nvpair id="w-nic" name="nic" value="eth0"/>
 <nvpair id="w-mask" name="cidr_netmask" value="24"/></instance_attributes></primitive>
 <primitive id="nginx" class="lsb" type="web"/></group>"""
 _WEB_SETUP = f"""printf %s {shlex.quote((GUEST / "nginx").read_text())} > /usr/sbin/nginx

@@ -108,7 +108,7 @@ struct CmanProgress: Sendable {
         case (.removeService, _): removed.insert(index)
         case (.validate, .done): attempts += 1
         case (.startService, _): released.insert(index)
-        // The services run in rgmanager again, so the next attempt begins anew.
+        // The services run in rgmanager again, so the next attempt starts over.
         case (.enableService, .done) where handover?.isReturning == false:
             handover = Handover(index: index, started: [.validate])
         case (.startApplication, _): converted.insert(index)

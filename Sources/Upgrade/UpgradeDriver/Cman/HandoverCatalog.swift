@@ -87,7 +87,7 @@ extension Check {
         try $0.ask(.serving, about: $0.handover.owners).map { $0.lasting(HandoverChecks.servingTime) }
     }
 
-    // MARK: The way back
+    // MARK: The rollback
 
     package static let convertedData = Check(
         "converted-data",

@@ -191,7 +191,8 @@ struct HandoverChecks {
         let text = "\(resource) may still be active, because its probe fails\(result?.quotedReason ?? ""): repair that"
         return Obstacle(.resource, text).lasting(lag).offering(
             .stopKnown,
-            of: "\(resource)@\(node)",
+            of: Waiver(.stopKnown, saying: "\(resource) \(result?.monitor ?? -1) \(result?.reason ?? "")", on: node)
+                .finding,
             ", or make sure that it has stopped and pass"
         )
     }

@@ -123,7 +123,7 @@ struct HandoverProcedure {
         ]
     }
 
-    /// The way back without a publication, for services that rgmanager lists and Pacemaker does not run.
+    /// A rollback without a publication, for services that rgmanager lists and Pacemaker does not run.
     var restart: Step {
         let free = gate(.release, [.cmanAnswers, .agreesWithRgmanager] + devicesReleased(by: .new, .mounts))
         return step(.enableService, gates: [free], actions: services.flatMap(enabling) + [.wait(recovery)])

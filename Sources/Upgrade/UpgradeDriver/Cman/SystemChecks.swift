@@ -225,7 +225,11 @@ extension ProbeResult {
         let text =
             "\(resource) does not say whether it runs (\(doubt)): let its `status` exit with 3 once it has stopped"
         return Obstacle(.resource, node: node, text).lasting(HandoverChecks.lag)
-            .offering(.stopKnown, of: "\(resource)@\(node)", "; to take that for stopped, pass")
+            .offering(
+                .stopKnown,
+                of: Waiver(.stopKnown, saying: "\(resource) \(doubt)", on: node).finding,
+                "; to take that for stopped, pass"
+            )
     }
 }
 

@@ -42,7 +42,7 @@ extension CmanState {
         }
     }
 
-    /// A reinstallation can take hours. Meanwhile the visited node runs neither stack, and so has no part in a handover.
+    /// A reinstallation can take hours. Meanwhile the visited node runs neither stack, so it has no part in a handover.
     var mayRescueDuringVisit: Bool {
         guard let visit = progress.visit, visit.purpose == .upgrade, oldNodes.isEmpty else { return false }
         return visit.hasDone(.stop) && !visit.hasStarted(.startCorosync)

@@ -86,7 +86,7 @@ struct GateTimer {
     /// How much longer the checks must keep passing.
     func remaining(at now: Double) -> Double { duration - max(0, now - (passingSince ?? now)) }
 
-    /// When the gate fails if its obstacles stay. A start gets the limit that `plan` has printed, whatever the gate's is.
+    /// When the gate fails if its obstacles stay. A start gets the limit that `plan` has printed, in any case.
     var expiry: Double {
         let own = obstacleSince.map { $0.value + $0.key.timeout }.min() ?? .infinity
         guard awaitsOnlyStarts, let longest = obstacleSince.keys.map(\.timeout).max() else { return min(own, deadline) }

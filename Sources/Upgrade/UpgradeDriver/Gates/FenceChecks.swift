@@ -27,11 +27,6 @@ extension GateEvaluation {
     /// For how many seconds a device may fail. Many refuse a login while Pacemaker monitors them.
     private static let fenceTimeout = 15.0
 
-    /// Whether `plan` has been told to go without fencing. Its findings, unlike those of a gate, have no node.
-    private var isGapAccepted: Bool {
-        options.accepted.all.contains { $0.check == .fencing && $0.finding?.contains("@") != true }
-    }
-
     /// Asks the node that returns, the nodes that stay when one leaves, or at the end all of them.
     func fenceFaults() -> [Obstacle] {
         let absent = snapshot.progress.withdrawn.union(snapshot.lockedOut.map(\.name))
@@ -43,14 +38,18 @@ extension GateEvaluation {
         }
         // A guest node is fenced by the stop of its resource.
         let targets = snapshot.plan.pacemakerNodes + snapshot.plan.nodes.filter { $0.kind == .remote }
+        // A member that ssh does not reach must still be fenced if it fails.
+        let running = targets.filter {
+            snapshot.survey.hasAnswer(from: $0.name) || [.online, .standby].contains(snapshot.state(of: $0))
+        }
         let faults = fenceFaults(
             on: fencers.map(\.name),
-            against: targets.map(\.name).filter(snapshot.survey.hasAnswer)
+            against: running.map(\.name)
         )
         return faults.map { $0.isMissingAnswer ? $0 : snapshot.blamingUpdate($0) }
     }
 
-    /// The nodes take turns, because many devices accept only one login at a time. `cib` is for a node without Pacemaker.
+    /// The nodes take turns, because many devices accept only one login at a time. `cib` is for a node that joins.
     func fenceFaults(on nodes: [String], against running: [String], cib: String? = nil) -> [Obstacle] {
         nodes.flatMap { node -> [Obstacle] in
             let bootID = snapshot.survey[node]?.system.bootID
@@ -63,7 +62,6 @@ extension GateEvaluation {
             let faults = answers.obstacles { results in
                 results.sorted { $0.key < $1.key }.flatMap { device, result -> [Obstacle] in
                     if let remark = result.reason { fencingProofs.remarks.insert(remark) }
-                    if result.validation == ProbeResult.notConfigured, isGapAccepted { return [] }
                     return (result.mismatches?.map(\.text) ?? ["not checked: \(device)"]).map {
                         Obstacle(.resource, "\($0): correct that").lasting(Self.fenceTimeout).offering(
                             .fencing,

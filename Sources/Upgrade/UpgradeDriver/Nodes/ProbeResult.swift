@@ -22,7 +22,6 @@ package struct ProbeResult: Codable, Sendable, Equatable {
 
     package static let success: Int32 = 0
     package static let notInstalled: Int32 = 5
-    package static let notConfigured: Int32 = 6
     package static let notRunning: Int32 = 7
     /// Invalid parameters, insufficient privileges, and not configured.
     private static let misconfigured: Set<Int32?> = [2, 4, 6]

@@ -39,7 +39,7 @@ extension PacemakerMethod {
         return progress.returningCopies != copies
     }
 
-    /// A ban may expire only if the driver is killed, and so cannot say that the copy is still behind. Returns the failures.
+    /// A ban may expire only if the driver is killed. Returns the failures.
     func makeBansLast() -> [Obstacle] {
         progress.returningCopies.filter { plan.mark(of: $0) != nil }.flatMap { copy -> [Obstacle] in
             var ban = plan.ban(of: copy)
