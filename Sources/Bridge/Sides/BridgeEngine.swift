@@ -87,7 +87,7 @@ public struct BridgeEngine: Sendable {
             case .group(let side, let interface): (side, interface, nil)
             case .proxy(let node, let side, let interface): (side, interface, node)
             }
-        if now < pauseEnd, side == .totem, progress?.unfinishedOnRing.isEmpty == true { return }
+        if now < pauseEnd, side == .totem, progressOfQueues?.unfinishedOnRing.isEmpty == true { return }
         sides[side][0].receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
         settle(at: now, into: &effects)
     }
@@ -284,6 +284,12 @@ public struct BridgeEngine: Sendable {
 
     /// Nil while a successor could not tell what it has missed. Store it before the effects are carried out.
     package var progress: MessageProgress? {
+        var progress = progressOfQueues
+        progress?.unfinishedOnRing.formUnion(sides.legacy[0].unreliablePorts)
+        return progress
+    }
+
+    private var progressOfQueues: MessageProgress? {
         guard let position = sides.totem[0].restingPosition else { return nil }
         var unfinished = bridge.unfinishedPorts(on: .legacy)
         unfinished.formUnion(sides.legacy[0].unfinishedPorts)
@@ -305,7 +311,7 @@ public struct BridgeEngine: Sendable {
             sides.legacy[0].pause(until: pauseEnd)
             settle(at: now, into: &effects)
         }
-        guard now < pauseEnd, let progress else { return false }
+        guard now < pauseEnd, let progress = progressOfQueues else { return false }
         return progress.unfinishedOnLegacy.isEmpty && progress.unfinishedOnRing.isEmpty
     }
 

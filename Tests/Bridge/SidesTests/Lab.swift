@@ -387,6 +387,15 @@ final class Lab {
         }
     }
 
+    /// A broadcast with MSG_NOACK.
+    func sendUnreliably(_ id: UInt32, number: UInt32) {
+        command(legacy: id) { node, now, effects in
+            Self.payload(number).withUnsafeBytes {
+                _ = try? node.send($0, from: Self.port, to: Self.port, node: 0, flags: .noAck, at: now, into: &effects)
+            }
+        }
+    }
+
     private static func payload(_ number: UInt32) -> [UInt8] {
         (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
     }

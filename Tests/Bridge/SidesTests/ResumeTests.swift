@@ -100,6 +100,23 @@ import VirtualNetworking
         try halves.expectStreams()
     }
 
+    @Test func theLossOfAMessageThatNoKernelRepeatsIsAnnounced() throws {
+        let halves = Halves()
+        let lab = halves.lab
+        lab.sendUnreliably(2, number: 1)
+        lab.run(for: .seconds(2))
+        halves.restart {
+            lab.sendUnreliably(2, number: 2)
+            lab.run(for: .milliseconds(200))
+        }
+        lab.run(for: .seconds(3))
+        lab.sendUnreliably(2, number: 3)
+        lab.run(for: .seconds(1))
+        let program = try #require(lab.totem[4])
+        #expect(lab.received(by: 4, from: 2).map(\.number) == [1, 3])
+        #expect(program.notices[program.inbox.count - 1]?.contains(2) == true)
+    }
+
     @Test func aKillWithABacklogLeavesAGapOnlyOnItsPort() throws {
         let halves = Halves()
         let lab = halves.lab

@@ -45,6 +45,7 @@ struct LegacySide: EngineSide {
     var pendingMembership: PendingMembership?
     var resumeOutcome: ResumeOutcome?
     var pauseEnd = Instant.zero
+    var unreliablePorts = PortMask()
     var revision: UInt64 = 0
     /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that
     /// join.

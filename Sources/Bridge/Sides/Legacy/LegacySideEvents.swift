@@ -98,6 +98,7 @@ extension LegacySide {
         case .new(let receipt):
             // If this proxy knows a sender that has not been reported yet, report the sender first.
             if natives[message.source] == nil { reportMembers() }
+            if receipt == nil { unreliablePorts.insert(message.targetPort) }
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
             if receipt != nil, continuity[message.source]?.doubtsMessage(at: now) == true {
                 reports.append(.possiblyInterrupted(message.source))

@@ -55,13 +55,14 @@ extension LegacySide {
 
     mutating func pause(until end: Instant) { pauseEnd = end }
 
-    /// Whether a native member has sent `datagram` for one of its programs. It repeats that until it is acknowledged.
+    /// Whether a native member has sent `datagram` for one of its programs, and repeats it until it is acknowledged.
     func isOfProgram(_ datagram: UnsafeRawBufferPointer, from source: Endpoint) -> Bool {
         guard !proxies.indices.contains(where: { proxies[$0].addresses.contains(source) }) else { return false }
         switch CmanPacket(shapeOf: datagram).body {
         case .listenReq, .listenResp, .portClosed: return true
         default:
-            return (try? CmanHeader(reading: datagram)).map { PortMap.mappablePorts.contains($0.targetPort) } == true
+            guard let header = try? CmanHeader(reading: datagram) else { return false }
+            return PortMap.mappablePorts.contains(header.targetPort) && !header.flags.contains(.noAck)
         }
     }
 
