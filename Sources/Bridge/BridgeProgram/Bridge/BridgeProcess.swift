@@ -86,8 +86,6 @@ public struct BridgeProcess: LoopParticipant {
 
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
-        // `upgrade plan` has checked that. An upgrade that an earlier release has planned must be able to go on.
-        if !options.isDriven { try settings.refuseSplitBrain() }
         // A hook may need any capability.
         let hasHook = if case .hook = settings.fencing.method { true } else { settings.addressHook != nil }
         let excess = Privileges.membership.keep(bindsChildren: !hasHook)
@@ -99,6 +97,8 @@ public struct BridgeProcess: LoopParticipant {
         for finding in HostChecks(settings).transport { logger.warning("\(finding.sentence)") }
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
+        // `upgrade plan` has checked that. To refuse a bridge that is restarting would itself cause the split brain.
+        if !options.isDriven, !process.machine.engine.isResuming { try settings.refuseSplitBrain() }
         process.isDriven = options.isDriven
         // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
         // corosync.conf disables it.
@@ -196,7 +196,7 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func begin() throws(SystemCallError) {
         let now = MonotonicClock.now()
         if let links = settings.corosyncConf.knet?.links.count, links > 1, settings.secondAddresses.isEmpty {
-            // `upgrade plan` refuses that key.
+            // The files of a plan cannot be changed.
             let remedy = isDriven ? "" : ": set totem.secondInterface to add the second"
             logger.notice("proxies use only the first of \(links) links\(remedy)")
         }
