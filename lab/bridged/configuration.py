@@ -60,10 +60,11 @@ def corosync(shape: BridgedShape) -> str:
 
 def bridge_yaml(shape: BridgedShape) -> str:
     """bridge.yaml"""
+    interfaces = "interface: eth0" + ", secondInterface: eth1" * (shape.rings > 1)
     lines = [
         f"cluster: {CLUSTER}",
         "legacy: { clusterConf: /etc/cluster/cluster.conf, interface: eth0 }",
-        "totem: { corosyncConf: /etc/corosync/corosync.conf, interface: eth0 }",
+        f"totem: {{ corosyncConf: /etc/corosync/corosync.conf, {interfaces} }}",
         "manageAddresses: true",
     ]
     if not shape.careless:

@@ -14,7 +14,7 @@ from lab.driver.installation import HOOKS
 from lab.driver.server import Server
 from lab.driver.site import WORKSTATION
 from lab.legacy.system import CLUSTER_CONF, Generation
-from lab.migration.configuration import SPARE_HOSTS, public_address
+from lab.migration.configuration import SECOND_LINK, SPARE_HOSTS, public_address
 from lab.migration.site import Site
 
 PATIENT = 180
@@ -78,6 +78,8 @@ class Administrator:
         options = ["--ssh=root@node1", f"--output={DIRECTORY}", f"--hooks={HOOKS}"]
         if site.case.is_bridged:
             options += [f"--new-address={shape.name(node)}={shape.address(node)}/24" for node in shape.members]
+        if site.case.has_second_link:
+            options.append(f"--converted={self._convert_with_second_link()}")
         if site.case.has_bridge_host:
             options.append("--bridge-host=root@bridge")
         elif site.case.is_bridged:
@@ -86,6 +88,27 @@ class Administrator:
             options.append(f"--qdevice={public_address(WORKSTATION)}")
         expect(self.call("plan", *options), method="bridge" if site.case.is_bridged else "cutover")
         expect(self.call("apply", DIRECTORY, "--dry-run"), event="dry-run")
+
+    def _convert_with_second_link(self) -> str:
+        """Returns the directory of the conversion."""
+        shape = self.site.shape
+        workstation = self.site.workstation
+        workstation.write("/root/cluster.conf", self.site.cluster_conf())
+        addresses = " ".join(f"--new-address={shape.name(node)}={shape.address(node)}" for node in shape.members)
+        script = [f"ringbridge convert /root/cluster.conf --output=/root/new {addresses}", "cd /root/new"]
+        for node in shape.members:
+            script.append(f"sed -i '/nodeid: {node}$/a ring1_addr: {public_address(SECOND_LINK + node)}' corosync.conf")
+        script.append(r"sed -i '/^totem:/a \  secondInterface: eth1' bridge.yaml")
+        if (output := workstation.host.run("sh", "-ec", "\n".join(script), timeout=PATIENT)).code:
+            raise Stuck(f"the conversion failed: {output.errors}")
+        return "/root/new"
+
+    def _check_links(self) -> None:
+        """Each upgraded node should reach all other nodes, or their proxies, on both links."""
+        for node in self.site.side(upgraded=True):
+            links = self.site.shell(node, "corosync-cfgtool -s").text
+            if links.split().count("connected") != 2 * (self.site.case.nodes - 1):
+                raise Stuck(f"{node.host.name} lacks a link: {links}")
 
     def await_services(self, seconds: float) -> bool:
         """Whether each client has got a new acknowledgement in time."""
@@ -100,6 +123,8 @@ class Administrator:
         self.await_services(CLIENT_PATIENCE)
         self.site.journal.record("checkpoint", since=since, upgraded=upgraded, crossings=crossings)
         self.note_versions()
+        if self.site.case.has_second_link:
+            self._check_links()
 
     def note_versions(self) -> None:
         """All disks, ccsd and cman of the old cluster should have one version of cluster.conf."""

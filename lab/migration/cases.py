@@ -35,6 +35,8 @@ class Case:
     course: Course
     has_bridge_host: bool = False
     """Otherwise the bridge runs on upgraded nodes."""
+    has_second_link: bool = False
+    """The ring and its proxies also use the public network."""
     has_heavy_node: bool = False
     """node1 has two votes."""
     gets_quorum_device: bool = False
@@ -52,6 +54,7 @@ class Case:
         return (
             f"{self.nodes} nodes of {self.generation}, {self.course}"
             + ", with a host for the bridge" * self.has_bridge_host
+            + ", with a second link" * self.has_second_link
             + ", with two votes for node1" * self.has_heavy_node
             + ", to a quorum device" * self.gets_quorum_device
             + ", with HA-LVM" * self.has_storage
@@ -99,6 +102,7 @@ CASES = {
     "bridge-death-between-handovers": Case(Generation.RHEL4, 3, Course.DEATH_BETWEEN_HANDOVERS),
     "separate-bridge-upgrade": Case(Generation.RHEL4, 3, Course.UPGRADE, has_bridge_host=True),
     "separate-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_bridge_host=True),
+    "two-links-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_second_link=True),
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
     "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),

@@ -8,6 +8,8 @@ from lab.bridged.plan import BRIDGE, BridgedShape
 from lab.cluster.shape import Shape
 from lab.driver.site import WORKSTATION
 
+SECOND_LINK = 80
+"""A node's number plus this is the host number of its `ring1_addr`."""
 SPARE_HOSTS = (71, 72)
 """The host numbers of the addresses for `--spare-address`."""
 

@@ -217,6 +217,8 @@ public struct StandbyMachine {
         guard heartbeat.seat != rules.seat, heartbeat.term < Int64.max else { return }
         let stamp = heartbeat.stamp
         if let last = sign?.heartbeat.stamp, last.session == stamp.session, stamp.clock < last.clock { return }
+        // The copy that has taken the second network.
+        if let sign, sign.heartbeat == heartbeat, now - sign.time < Self.period { return }
         sign = (heartbeat, now)
         // A deaf bridge echoes nothing. Its session and clock show that this is no replay from before the last contact.
         let isNew = contact.map {

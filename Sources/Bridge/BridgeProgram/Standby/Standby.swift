@@ -60,6 +60,14 @@ final class Standby {
             firewall = nil
         }
         file = try TenureFile(besideState: settings.stateFile, adminSocket: settings.adminSocket)
+        // A bridge that has lost the first network can then still hand its proxies over.
+        let second = [seat, seat.other].map { seat in
+            pair[seat].node.flatMap { settings.secondAddresses[$0] }.map { Endpoint($0, pair[seat].endpoint.port) }
+        }
+        guard let own = second[0], let other = second[1] else { return }
+        do { try link.addPath(from: own, to: other, registry: registry) } catch {
+            logger.warning("heartbeats use only the first network: \(error); add that address, and restart the bridge")
+        }
     }
 
     /// A machine with the term of the previous process.

@@ -11,6 +11,8 @@ package struct CmanPlan: Codable, Sendable {
         /// Only with the bridge.
         package var oldAddress: InterfaceAddress?
         package var newAddress: InterfaceAddress?
+        /// Its `ring1_addr`, if its proxy has that until the node is upgraded.
+        package var secondAddress: InterfaceAddress?
         /// The commands that keep Pacemaker away from the node, and those that undo that.
         package var exclusion: [[String]] = []
         package var inclusion: [[String]] = []
@@ -27,6 +29,7 @@ package struct CmanPlan: Codable, Sendable {
         package var swap: String? {
             guard let oldAddress, let newAddress else { return nil }
             return "replace \(oldAddress.text) with \(newAddress.text) on \(newAddress.interface)"
+                + (secondAddress.map { ", and add \($0.text) to \($0.interface)" } ?? "")
         }
     }
 

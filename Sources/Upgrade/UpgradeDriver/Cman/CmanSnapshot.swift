@@ -112,14 +112,16 @@ struct CmanSnapshot {
             entry.system = NodeReport.System()
             entry.system?.bootID = bootID
         }
-        if entry.step == .stage, let addresses = survey[node]?.addresses, let own = state.cman.nodes[node],
-            let old = own.oldAddress, let new = own.newAddress,
-            addresses.contains(old.host) || !addresses.contains(new.host)
-        {
-            entry.warnings = [
-                "Before \(node) reboots, replace \(old.text) with \(new.text) in its network configuration."
-            ]
+        guard entry.step == .stage, let addresses = survey[node]?.addresses, let own = state.cman.nodes[node],
+            let old = own.oldAddress, let new = own.newAddress
+        else { return }
+        var changes: [String] = []
+        if addresses.contains(old.host) || !addresses.contains(new.host) {
+            changes.append("replace \(old.text) with \(new.text)")
         }
+        if let second = own.secondAddress, !addresses.contains(second.host) { changes.append("add \(second.text)") }
+        guard !changes.isEmpty else { return }
+        entry.warnings = changes.map { "Before \(node) reboots, \($0) in its network configuration." }
     }
 }
 

@@ -94,8 +94,9 @@ struct CmanVisit {
         let isRestart = state.progress.history.contains { $0.step == .cancelRollback && $0.node == node.name }
         // Once corosync runs, the old address may be that of the node's proxy.
         let swapping = swap(own.oldAddress, for: own.newAddress).map { Action.when(.unitIsStopped(.corosync), $0) }
+        let addressing = swapping + (own.secondAddress.map { shell(.addAddress($0)) } ?? [])
         let start =
-            (isRestart ? send(installation) : []) + swapping + reconfiguringRing(files) + send(.start([.corosync]))
+            (isRestart ? send(installation) : []) + addressing + reconfiguringRing(files) + send(.start([.corosync]))
         // Until corosync runs, the administrator can still reboot the node without harm.
         let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy, .fitToJoin] + fencing)
         var steps = [Step(.startCorosync, gates: [harmless], actions: start)]
@@ -146,7 +147,8 @@ struct CmanVisit {
         steps.append(publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), stopped: [node]))
         let storage = state.rejoiningStorage(node)
         let generation = state.cman.generation
-        let joining = swap(own.newAddress, for: own.oldAddress) + shell(.join(generation))
+        let release = own.secondAddress.map { shell(.removeAddress($0)) } ?? []
+        let joining = release + swap(own.newAddress, for: own.oldAddress) + shell(.join(generation))
         let fencing = shell(.start(own.scripts.filter { $0 == (generation == .kernel ? .fenced : .cman) }))
         let start = joining + [.wait(gate(.cman, [.joinedCman]))] + fencing
         steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))

@@ -20,9 +20,8 @@ extension CmanPlanner {
         _ = try YAMLSection(text: text, file: path(of: .bridge))
         guard let root = try YAMLNode.document(text) else { return }
         var settings = YAMLValue(root)
-        if root["totem"]?["secondInterface"] != nil, ring.networks.count > 1 {
-            let summary = "bridge.yaml gives the proxies a second link, but the driver moves only ring0_addr to a node"
-            planner.fail("addresses", summary, remedy: "remove totem.secondInterface")
+        if let interface = root["totem"]?["secondInterface"]?.text, ring.networks.count > 1 {
+            planSecondLink(ring, interface: interface)
         }
         // The new systems may have other names for their interfaces.
         planAddresses(ring, interface: request.cman.bridgeHost == nil ? root["totem"]?["interface"]?.text : nil)
@@ -100,6 +99,23 @@ extension CmanPlanner {
         }
     }
 
+    private func planSecondLink(_ ring: CorosyncConf, interface: String) {
+        for node in ring.nodes {
+            guard let address = node.addresses.dropFirst().first.flatMap({ IPAddress($0) }),
+                let neighbour = hosts[node.name]?.addresses.first(where: { $0.hasInSubnet("\(address)") })
+            else {
+                planner.fail(
+                    "addresses",
+                    "the ring1_addr of \(node.name) is not an IP address in one of that node's subnets",
+                    remedy: "give it an unused address on the second network, or remove totem.secondInterface"
+                )
+                continue
+            }
+            let second = InterfaceAddress("\(address)", prefixLength: neighbour.prefixLength, interface: interface)
+            cman.nodes[node.name]?.secondAddress = second
+        }
+    }
+
     private func planHosts(like old: InterfaceAddress, interface: String) {
         let spares = request.cman.spareAddresses
         if let host = request.cman.bridgeHost, spares.isEmpty {
@@ -122,8 +138,8 @@ extension CmanPlanner {
         }
         var taken = Set(hosts.values.flatMap(\.addresses).map(\.host))
         taken.formUnion(document.services.flatMap(\.resources).compactMap(\.address))
-        for address in plan.order.compactMap({ cman.nodes[$0]?.newAddress?.host }) + spares
-        where !taken.insert(address).inserted {
+        let ringAddresses = plan.order.flatMap { [cman.nodes[$0]?.newAddress, cman.nodes[$0]?.secondAddress] }
+        for address in ringAddresses.compactMap({ $0?.host }) + spares where !taken.insert(address).inserted {
             planner.fail("addresses", "\(address) is in use, or is given twice", remedy: "choose an unused address")
         }
     }

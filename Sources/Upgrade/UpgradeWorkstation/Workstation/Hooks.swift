@@ -49,6 +49,7 @@ struct Hooks {
             "STANDBY": standby,
             "OLD_ADDRESS": plan.cman?.nodes[node.name]?.oldAddress?.text,
             "NEW_ADDRESS": plan.cman?.nodes[node.name]?.newAddress?.text,
+            "SECOND_ADDRESS": plan.cman?.nodes[node.name]?.secondAddress?.text,
             "SERVICES": services.isEmpty ? nil : services.joined(separator: "\n"),
             "METHOD": plan.method.rawValue,
             "PATCH": plan.isPatchRun ? "yes" : "no",
