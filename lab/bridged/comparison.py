@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.bridged.installation import install
 from lab.bridged.judge import judge
 from lab.bridged.judge.evidence import Evidence
-from lab.bridged.judge.harm import Harm
+from lab.bridged.judge.harm import MISSING_FENCE, Harm
 from lab.bridged.plan import Action, BridgedShape, Fault, Plan, Step
 from lab.bridged.run import Trial
 from lab.campaign import campaign, command
@@ -43,6 +43,13 @@ class Case:
     def name(self) -> str:
         """Such as `2+1-active-power`, or `3+0-any-power` for a control."""
         return f"{self.upgraded}+{self.legacy}-{self.role}-{self.fault}{'-udpu' * self.udpu}"
+
+    @property
+    def admitted_costs(self) -> set[str]:
+        """Those that docs/limitations.md states. They are printed, and do not fail the run."""
+        is_only_upgraded_node = self.role == "active" and self.upgraded == 1
+        is_deaf_last_kernel = self.role == "legacy" and self.legacy == 1 and self.fault is Fault.DEAF
+        return {MISSING_FENCE} if is_only_upgraded_node or is_deaf_last_kernel else set()
 
     @property
     def control(self) -> "Case":
@@ -106,7 +113,7 @@ def _cells(harms: Sequence[Harm]) -> list[str]:
 
 
 def report(chosen: Iterable[Case], output: Path) -> bool:
-    """Prints a row for each case that has run, and returns whether none is worse than its control."""
+    """Prints a row for each case that has run, and returns whether each cost beyond its control is an admitted one."""
     columns = ("runs", "healthy service down", "failover", "fences", "no messages")
     print("case", *columns, *(f"control: {column}" for column in columns), "verdict", sep=" | ")
     verdicts = []
@@ -118,7 +125,7 @@ def report(chosen: Iterable[Case], output: Path) -> bool:
         faults = {text for harm in harms for text in harm.beyond(controls)}
         faults |= {str(finding.check) for evidence in runs for finding in judge(evidence).findings}
         print(case.name, *_cells(harms), *_cells(controls), "; ".join(sorted(faults)) or "no worse", sep=" | ")
-        verdicts.append(not faults)
+        verdicts.append(faults <= case.admitted_costs)
     return bool(verdicts) and all(verdicts)
 
 

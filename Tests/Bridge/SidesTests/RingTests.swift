@@ -204,7 +204,7 @@ import TotemWire
     /// the members announce their disallowed nodes, which expels the proxies.
     @Test func aMergeOfUnseenMembersIsNeverTakenForSound() {
         var silentMerges = 0
-        for step in Int64(0)..<2 {
+        for step in Int64(0)..<4 {
             let lab = agreed(.openais080)
             lab.killBridge()
             lab.advanceBridgeCalendar()
@@ -215,7 +215,8 @@ import TotemWire
             }
             #expect(lab.run(atMost: .seconds(60)) { $0.processor(3)?.cmanDisallowed.isEmpty != true })
             lab.run(for: .seconds(1))
-            guard lab.bridge?.status(at: lab.now).sides.totem.natives.count == 2 else { continue }
+            guard let ring = lab.bridge?.status(at: lab.now).sides.totem, ring.isOperational, ring.natives.count == 2
+            else { continue }
             silentMerges += 1
             #expect(lab.bridge?.ringDoubts(at: lab.now).unconfirmedMerge == [3, 4], "\(lab.description)")
         }

@@ -8,6 +8,7 @@ from typing import Self
 
 from lab.bridged.judge.evidence import FRESH, Evidence
 
+MISSING_FENCE = "a fence is missing"
 LATER = 15
 """By how many seconds a failover, or the next message, may be later than in the control."""
 
@@ -71,7 +72,7 @@ class Harm:
         if self.fences > max(max(control.fences, math.isinf(control.silence)) for control in controls):
             yield "more fences"
         if self.fences < min(control.fences for control in controls):
-            yield "a fence is missing"
+            yield MISSING_FENCE
         if self.silence > max(control.silence for control in controls) + LATER:
             duration = "good" if math.isinf(self.silence) else f"{self.silence:.0f} s"
             yield f"healthy nodes exchange no messages for {duration}"
