@@ -96,7 +96,7 @@ package enum UpgradeCautions {
                 at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
                 twoNodes,
                 """
-                add a third node first, or stop both nodes and start both with corosync \
+                add a third node first, or use the method cutover; the bridge starts only with allowSplitBrain \
                 (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))
                 """
             )

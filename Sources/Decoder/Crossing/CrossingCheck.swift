@@ -181,6 +181,11 @@ package final class CrossingCheck {
     private func handOut() {
         for var passage in shared.passages {
             if clocks.mayDiffer, passage.outcome.isFault { passage = passage.doubted(.clocksUnknown) }
+            if shared.roster.hasUnknownGroup, passage.outcome.isFault, case .message(let port, _, _) = passage.subject,
+                !shared.roster.confirmedPorts.contains(port)
+            {
+                passage = passage.doubted(.groupUnknown)
+            }
             summary.count(passage)
             onPassage(passage)
         }

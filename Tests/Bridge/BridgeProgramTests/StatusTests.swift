@@ -69,7 +69,7 @@ import Testing
         document.legacy.queues = [StatusDocument.Queue(sender: 3, messages: 1, bytes: 1, oldestMilliseconds: 5)]
         let text = StatusText.render(document)
         #expect(text.contains("port 11 of node 3 has had a gap") && text.contains(" 1 message of node 3 is queued"))
-        let problem = BridgeLogText.describeMisnamed("cman.60\0", on: [3], nodes: [])
+        let problem = BridgeLogText.describeMisnamed("cman.60\0", on: [3], nodes: [], ports: [])
         #expect(problem.contains("final NUL") && !problem.utf8.contains(0))
     }
 

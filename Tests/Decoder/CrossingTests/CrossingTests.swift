@@ -66,6 +66,11 @@ import WireFormat
         #expect(summary.messages.doubts == [.listenerUnknown: 16])
     }
 
+    @Test func aProgramInTheWrongGroupIsNoMistakeOfTheBridge() throws {
+        let result = try Recording("wrong-group.pcap").checked()
+        #expect(result.faults == [] && result.summary.messages.doubts[.groupUnknown] != nil)
+    }
+
     /// Frames 678 and 681 have the first copy for node 3. Here it goes to cman's port 2, so that no number is skipped.
     /// The listeners are seen in frames 506 and 513, and the pause after them is cut short.
     @Test func theFirstMessageOfAStreamMustCross() throws {

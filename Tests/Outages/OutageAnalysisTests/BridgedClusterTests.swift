@@ -64,6 +64,13 @@ import TotemSecurity
         #expect(alarms(try analysis(path).reportWithSymptoms()) == expected)
     }
 
+    @Test func aPlannedRestartCountsNeitherAsADeathNorAsAHandover() throws {
+        let findings = try analysis("Tests/Captures/bridge/restarts-and-kill.pcap.gz").report().findings
+        #expect(findings.filter { $0.kind == "bridge-resumed" }.map(\.severity) == ["notice"])
+        #expect(findings.filter { $0.kind == "bridge-handed-over" }.map(\.frames.count) == [1])
+        #expect(findings.filter { $0.severity != "notice" }.map(\.kind) == ["bridge-died"])
+    }
+
     @Test func aMirrorPortDoesNotCondemnTheSurvivor() throws {
         let report = try analysis("Tests/Captures/bridge/mirror.pcap.gz").report()
         let summaries = report.findings.filter { $0.severity != "notice" }.map(\.summary)

@@ -78,11 +78,20 @@ enum BridgeLogText {
 
     private static var page: String { Documentation.path("docs/upgrade/cman-programs.md") }
 
-    static func describeMisnamed(_ group: String, on hosts: Set<UInt32>, nodes: [BridgeSettings.Node]) -> String {
+    static func describeMisnamed(
+        _ group: String,
+        on hosts: Set<UInt32>,
+        nodes: [BridgeSettings.Node],
+        ports: [BridgeSettings.Port]
+    ) -> String {
         let remedy =
-            group.contains("\0" as Character)
-            ? "leave the final NUL out of the name's length"
-            : "join cman.PORT for a port from 3 to 255, or the group that bridge.yaml gives that port"
+            if group.contains("\0" as Character) {
+                "leave the final NUL out of the name's length"
+            } else if let port = ports.first(where: { group == "cman.\($0.number)" }) {
+                "join \"\(port.group.visible)\", which bridge.yaml gives that port"
+            } else {
+                "join cman.PORT for a port from 3 to 255, or the group that bridge.yaml gives that port"
+            }
         return """
             a program on \(Phrase.list(hosts.sorted().map { name(of: $0, nodes) })) is in the CPG group \
             "\(group.visible)", which is not bridged: \(remedy) (\(page))
@@ -112,7 +121,8 @@ enum BridgeLogText {
             "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
         case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
         case .reconfiguration: "; change the votes on the other side, too"
-        case .sourceMismatch: "; put the sender's own node id into bytes 8 to 11 of the header, little-endian (\(page))"
+        case .sourceMismatch:
+            "; begin it with the header, whose bytes 8 to 11 have the sender's id, little-endian (\(page))"
         case .portMismatch: "; put the port of the group into byte 0 of the header (\(page))"
         case .malformed: "; begin each message with the 16-byte header, or give its port the mapping raw (\(page))"
         case .noSuchTarget: "; address a member, or 0 for all; on the ring, write its id little-endian (\(page))"

@@ -65,7 +65,7 @@ extension BridgeProcess {
             circumstances.hostProblems.append("the bridge has just started, and has not heard all members yet")
         }
         circumstances.hostProblems += machine.engine.misnamedGroups.sorted { $0.key < $1.key }.map {
-            BridgeLogText.describeMisnamed($0.key, on: $0.value, nodes: settings.nodes)
+            BridgeLogText.describeMisnamed($0.key, on: $0.value, nodes: settings.nodes, ports: settings.ports)
         }
         return circumstances
     }

@@ -18,7 +18,7 @@ package struct BridgeControl {
     private let adminSocket: String
 
     private static let timeout = Interval.seconds(10)
-    private static let silenceTimeout = Interval.seconds(4)
+    private static let briefTimeout = Interval.seconds(4)
     private static let pollMicroseconds: UInt32 = 100_000
 
     package init(adminSocket: String) {
@@ -43,7 +43,8 @@ package struct BridgeControl {
         }
         let roles = "active on \(pair.peer), and \(pair.host) has the standby bridge"
         if pair.role == .standby, pair.isPeerActive { return "the bridge is already \(roles)".visible }
-        guard pair.role == .active, pair.isReady else {
+        // After a restart, the bridges need a moment to hear each other.
+        guard pair.role == .active, try waitBriefly(from: pair, until: \.isReady) else {
             throw Failure("cannot hand over: \(pair.summary); check `ringbridge status`")
         }
         return try send(.handOver) {
@@ -64,7 +65,8 @@ package struct BridgeControl {
         guard name == pair.peer else {
             throw Failure("this is the standby bridge, which accepts only the name \(pair.peer), not \(name)")
         }
-        guard try awaitSilence(of: pair) else {
+        // A host that has just been powered off counts as heard for a moment.
+        guard try waitBriefly(from: pair, until: \.awaitsConfirmation) else {
             throw Failure(
                 """
                 \(name) is not waiting to be fenced: its bridge was heard a moment ago or has stopped cleanly, or the \
@@ -77,15 +79,14 @@ package struct BridgeControl {
         }
     }
 
-    /// A host that has just been powered off counts as heard for a moment.
-    private func awaitSilence(of pair: StandbyStatus) throws -> Bool {
-        let deadline = MonotonicClock.now() + Self.silenceTimeout
+    private func waitBriefly(from pair: StandbyStatus, until holds: (StandbyStatus) -> Bool) throws -> Bool {
+        let deadline = MonotonicClock.now() + Self.briefTimeout
         var latest = pair
-        while !latest.awaitsConfirmation, MonotonicClock.now() < deadline {
+        while !holds(latest), MonotonicClock.now() < deadline {
             usleep(Self.pollMicroseconds)
             latest = try ask().standby ?? latest
         }
-        return latest.awaitsConfirmation
+        return holds(latest)
     }
 
     private func send(_ command: ControlSocket.Command, result: (StatusDocument) throws -> String?) throws -> String {

@@ -2,6 +2,8 @@
 final class Roster {
     /// Whether a proxy has joined a group whose port only bridge.yaml tells.
     var hasUnknownGroup = false
+    /// The ports whose presumed group a proxy has joined. The unknown group can belong to any other.
+    var confirmedPorts: Set<UInt8> = []
     /// What is known of a side as a whole.
     struct Condition {
         var firstPacket: Mark?

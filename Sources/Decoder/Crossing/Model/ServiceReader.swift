@@ -100,7 +100,10 @@ struct ServiceReader {
             if process == Self.proxyProcess, roster.twin(of: member) != nil { roster.hasUnknownGroup = true }
             return nil
         }
-        if process == Self.proxyProcess { roster.prove(member, is: .proxy) }
+        if process == Self.proxyProcess {
+            roster.prove(member, is: .proxy)
+            roster.confirmedPorts.insert(port.number)
+        }
         roster.open(port.number, of: member, at: now)
         return port
     }

@@ -255,11 +255,13 @@ struct BridgeHistory {
 
     /// Adds the resumptions that belong to none of `outages`.
     private func addingResumptions(to outages: [Outage]) -> [Outage] {
+        var previous: Int64 = 0
         let seamless = watch.resumptions.all.compactMap { period -> Outage? in
+            defer { previous = period.last.time }
             let next = outages.from(period.first.time - PresenceWatch.rollCall, by: \.until).first
             if let next, next.begin.time - Self.linkDelay <= period.last.time { return nil }
             var outage = Outage(members: [], begin: period.first, recovery: period.last, until: period.last.time)
-            outage.kind = isHandover(outage, after: 0) ? .handedOver : .resumed
+            outage.kind = isHandover(outage, after: previous) ? .handedOver : .resumed
             return outage
         }
         return (outages + seamless).sorted { $0.begin.frame < $1.begin.frame }

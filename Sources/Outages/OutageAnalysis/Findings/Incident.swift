@@ -193,6 +193,10 @@ public struct Incident: Sendable {
 
     private func includes(_ other: Incident) -> Bool {
         guard links == other.links, settings == other.settings, resource == other.resource else { return false }
+        // A planned restart is no repetition of the bridge's failure, and a lossless handover none of one with losses.
+        if other.candidates.contains(.bridgeHandedOver) {
+            return finding.summary == other.finding.summary && finding.details.isEmpty == other.finding.details.isEmpty
+        }
         if candidates == other.candidates {
             return finding.subject == other.finding.subject || rank == 0 && resource == nil
         }
