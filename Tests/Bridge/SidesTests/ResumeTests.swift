@@ -100,6 +100,17 @@ import VirtualNetworking
         try halves.expectStreams()
     }
 
+    @Test func aUnicastForAProxyThatIsAboutToResumeLeavesNoGap() {
+        let halves = Halves()
+        let lab = halves.lab
+        lab.run(for: .seconds(2))
+        halves.restart {}
+        lab.sendFromLegacy(2, to: 4, numbers: 1...1)
+        lab.run(for: .seconds(3))
+        #expect(lab.received(by: 4, from: 2).map(\.number) == [1])
+        #expect(lab.bridge?.status(at: lab.now).counters.gaps == PerSide(both: 0))
+    }
+
     @Test func theLossOfAMessageThatNoKernelRepeatsIsAnnounced() throws {
         let halves = Halves()
         let lab = halves.lab

@@ -53,6 +53,8 @@ extension LegacySide {
             guard let target = UInt32(exactly: header.targetID), target != 0, natives[target] == nil,
                 !proxies.contains(where: { $0.id == target && $0.forwardsMessages })
             else { return }
+            // The member repeats it for a proxy that is about to resume. If that fails, every port gets a gap.
+            if pendingMembership?.stored.proxies[target] != nil, !header.flags.contains(.noAck) { return }
             reports.append(.missed(node: sender, target: target, port: header.targetPort))
         } else if isNewest, continuity[sender]?.enquiry != nil, let authority,
             case .hello(let hello)? = (try? CmanPacket(reading: datagram))?.body,

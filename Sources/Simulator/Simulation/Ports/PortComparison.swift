@@ -14,6 +14,9 @@ package final class PortComparison {
     /// How often the process asks whether it can restart.
     private static let restartPoll = Interval.milliseconds(50)
     private static let ringLoss = 0.005
+    /// It keeps the order of packets. Kernels miscount an acknowledgement that is overtaken, and then reorder or lose
+    /// their own messages, with or without a bridge (docs/protocol/cman-membership.md#b7).
+    private static let legacyLink = LinkProfile(jitter: .zero)
 
     package private(set) var differences: [String] = []
     package private(set) var observations = 0
@@ -54,9 +57,7 @@ package final class PortComparison {
             profile: .kernel,
             seed: seed
         )
-        // Kernels miscount an acknowledgement that is overtaken, and then reorder their own messages
-        // (docs/protocol/cman-membership.md#b7).
-        cluster.network.setProfile(LinkProfile(jitter: .zero))
+        cluster.network.setProfile(Self.legacyLink)
         for node in 0..<count {
             cluster.start(node)
             cluster.run(for: Self.forming / 2)
@@ -66,6 +67,13 @@ package final class PortComparison {
 
     private func observeBridged(losesPackets: Bool) -> [String: [String]] {
         _ = pair.play(Script(), until: pair.network.now + Self.forming, repairs: false)
+        let kernels = pair.nodes.legacyHosts.map(\.number)
+        for kernel in kernels {
+            for peer in kernels + pair.bridges.map(\.proxies.number) {
+                pair.network.setProfile(Self.legacyLink, from: kernel, to: peer)
+                pair.network.setProfile(Self.legacyLink, from: peer, to: kernel)
+            }
+        }
         for bridge in pair.bridges where losesPackets {
             for host in pair.nodes.totemHosts {
                 pair.network.setProfile(LinkProfile(loss: Self.ringLoss), from: host.number, to: bridge.proxies.number)
