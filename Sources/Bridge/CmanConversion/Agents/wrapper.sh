@@ -8,8 +8,15 @@
 readonly SUCCESS=0 FAILED=1 UNIMPLEMENTED=3 NOT_INSTALLED=5 NOT_CONFIGURED=6 NOT_RUNNING=7
 readonly PROGRAM_VARIABLES='APACHE_HTTPD LDAP_SLAPD MYSQL_MYSQLD NAMED_NAMED NMBD_COMMAND PSQL_CTL PSQL_POSTMASTER
     SAMBA_NMBD SAMBA_SMBD SMBD_COMMAND TOMCAT_TOMCAT'
+# These stock agents only run a server, and do so directly.
+readonly SERVER_TYPES=' apache mysql named openldap samba smb '
+# These leave helpers behind that other services may use.
+readonly SHARING_TYPES=' ASEHAagent SAPDatabase SAPInstance db2 netfs oracledb oradg orainstance oralistener vm '
+readonly STARTUP_SECONDS=60
 
 type=$OCF_RESKEY_rgmanager_type
+# In seconds, and early enough for Pacemaker to get a reason instead of a timeout.
+deadline=$((${OCF_RESKEY_CRM_meta_timeout:-60000} * 9 / 10000))
 directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
 markers=${HA_RSCTMP:-/run}/rgmanager-wrapper
 marker=$markers/$OCF_RESOURCE_INSTANCE
@@ -40,6 +47,14 @@ Its output goes to /var/log/rgmanager-wrapper.
     <parameter name="rgmanager_checks">
       <longdesc lang="en">Replaces intervals of the agent's status checks, as in "all=30 20=600".</longdesc>
       <shortdesc lang="en">Seconds between checks, by depth</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="rgmanager_leftovers">
+      <longdesc lang="en">
+Processes of the agent's start that outlive its stop get SIGTERM, and the stop fails unless they end.
+With "keep", they are left alone.
+      </longdesc>
+      <shortdesc lang="en">Processes that outlive the stop</shortdesc>
       <content type="string"/>
     </parameter>
     <parameter name="rgmanager_directory">
@@ -126,6 +141,26 @@ ccs_tool() {
     printf '%s\n' "$value"
 }
 
+# The same for RHEL 4 and 5.
+ccs_test() {
+    local value
+    case $1 in
+        connect) printf 'Connect successful.\n Connection descriptor = 1\n' ;;
+        disconnect) echo 'Disconnect successful.' ;;
+        get)
+            value=$(xmllint --xpath "string($3)" "$OCF_ROOT/services.xml") || return
+            [ -n "$value" ] || { echo 'ccs_get failed: No data available' >&2; return 1; }
+            printf 'Get successful.\n Value = <%s>\n' "$value"
+            ;;
+        *) return 1 ;;
+    esac
+}
+
+# The message is the last argument.
+clulog() {
+    printf '%s\n' "${!#}" >&2
+}
+
 # Sets the variables of build_env in rgmanager's restree.c.
 prepare() {
     local kind name value variable primary=OCF_RESKEY_name
@@ -148,7 +183,10 @@ prepare() {
     unset ${!OCF_RESKEY_CRM_*}
     export OCF_ROOT=$directory OCF_RA_VERSION_MAJOR=1 OCF_RA_VERSION_MINOR=0 OCF_CHECK_LEVEL=0
     export OCF_RESOURCE_TYPE=$type OCF_RESOURCE_INSTANCE=$type:${!primary}
-    [ ! -f "$directory/services.xml" ] || export -f ccs_tool
+    [ ! -f "$directory/services.xml" ] || export -f ccs_tool ccs_test
+    type -P clulog > /dev/null || export -f clulog
+    # Otherwise an init script hands over to its systemd unit, which gets none of these variables.
+    export SYSTEMCTL_SKIP_REDIRECT=1
     umask 022
 }
 
@@ -158,12 +196,86 @@ run() {
     OCF_RESKEY_RGMANAGER_meta_timeout=${!timeout:-0} "$agent" "$1" < /dev/null
 }
 
+# The number that marks this resource's processes, as their limit of file locks. Linux has ignored that limit since
+# 2.4.25 (getrlimit(2)), and a daemon keeps it, whereas it leaves its session and may overwrite its environment.
+# The environment has the mark too, because su resets all limits on Debian 12.
+process_mark() {
+    printf %s "$markers $OCF_RESOURCE_INSTANCE" | cksum | cut -d ' ' -f 1
+}
+
+# Prints the ids of the marked processes, without zombies.
+processes() {
+    local mark pid
+    mark=$(process_mark)
+    for pid in $(printf '%s\n' /proc/[0-9]*/{limits,environ} |
+        xargs grep -lsz -e "Max file locks  *$mark " -e "^RGMANAGER_MARK=$mark\$" | cut -d / -f 3 | sort -u); do
+        ! grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status || echo "$pid"
+    done
+}
+
 # The output goes to a file, because a daemon would keep a pipe open. A log that cannot be written must not fail a stop.
 call() {
     for log in "$log" "$markers/.${marker##*/}.log" /dev/null; do
         mkdir -p "${log%/*}" && (umask 077 && printf '%s %s\n' "$(date '+%F %T')" "$1" >> "$log") && break
     done 2> /dev/null
-    run "$1" >> "$log" 2>&1 9>&- || fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
+    (
+        if [ "$1" != stop ]; then
+            RGMANAGER_MARK=$(process_mark)
+            export RGMANAGER_MARK
+            ulimit -S -x "$RGMANAGER_MARK"
+        fi
+        run "$1"
+    ) >> "$log" 2>&1 9>&-
+}
+
+# Usage: fail_call ACTION
+fail_call() {
+    fail $FAILED "$1 of ${agent##*/} failed: $(tail -n 1 "$log")"
+}
+
+is_among() {
+    [[ $1 == *" $type "* ]]
+}
+
+is_running() {
+    run status > /dev/null 2>&1 9>&-
+}
+
+# Pacemaker monitors right after the start, whereas rgmanager gave a daemon until its first check.
+await_daemon() {
+    local end=$((SECONDS + STARTUP_SECONDS))
+    while [ -n "$(processes)" ] && ((SECONDS < end && SECONDS < deadline)); do
+        is_running && return
+        sleep 1
+    done
+    return 1
+}
+
+# An agent that misses its pid file reports a stop without having stopped anything.
+end_leftovers() {
+    local pids
+    [ "$OCF_RESKEY_rgmanager_leftovers" != keep ] && ! is_among "$SHARING_TYPES" || return 0
+    [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ] && [ -n "$(processes)" ] || return 0
+    sleep 1
+    # Only once, because a daemon may start programs in order to shut down.
+    processes | xargs -r kill 2> /dev/null
+    while pids=$(processes) && [ -n "$pids" ]; do
+        ((SECONDS < deadline)) ||
+            fail $FAILED "processes outlive the stop of ${agent##*/} and SIGTERM; end them: ${pids//$'\n'/ }"
+        sleep 1
+    done
+}
+
+# samba.sh expects the names of Samba 3's pid files, and quotes their directory, which Samba 4 takes literally.
+adapt_to_samba4() {
+    local daemon options actual=$markers/.${marker##*/}.pids expected=/var/run/cluster/samba/$OCF_RESOURCE_INSTANCE
+    mkdir -p "$actual" "$expected"
+    for daemon in smbd nmbd; do
+        ln -sf "$actual/$daemon.pid" "$expected/$daemon.pid"
+        ln -sf "$actual/$daemon.pid" "$expected/$daemon-smb.conf.pid"
+        options=OCF_RESKEY_${daemon}_options
+        export "$options=--option=piddirectory=$actual ${!options}"
+    done
 }
 
 # Waits for the services that share this resource, and counts those that have started it here.
@@ -186,17 +298,27 @@ start() {
     printf '%s\n' "$OCF_RESOURCE_INSTANCE" > "$marker" || fail $FAILED "cannot write $marker"
     # rgmanager's package had it, and the stock agents keep their pid files there.
     mkdir -p "${markers%/*}/cluster"
-    call start
+    [ "$type" != samba ] || adapt_to_samba4
+    if call start; then
+        await_daemon
+    else
+        # mysql.sh gives its server one second to appear.
+        { [ "$type" = mysql ] && await_daemon; } || fail_call start
+    fi
     rm -f "$checked".*
     date +%s > "$checked"
 }
 
 stop() {
+    local has_failed=
     [ -e "$marker" ] || return $SUCCESS
     prepare
     count_other_users
     # netfs.sh would unmount the share under the other services.
-    if [ "$type" != netfs ] || [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]; then call stop; fi
+    if [ "$type" != netfs ] || [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]; then call stop || has_failed=1; fi
+    # A server's agent also fails if there is nothing to stop, as after a start without the configuration file.
+    if [ -n "$has_failed" ] && { ! is_among "$SERVER_TYPES" || is_running; }; then fail_call stop; fi
+    end_leftovers
     rm -f "$marker"
 }
 
@@ -233,7 +355,7 @@ monitor() {
     cat "$output" >> "$log"
     [[ $description == *$'\n'"action recover "* ]] ||
         fail $FAILED "status of ${agent##*/} failed: $(tail -n 1 "$output")"
-    OCF_CHECK_LEVEL=0 call recover
+    OCF_CHECK_LEVEL=0 call recover || fail_call recover
 }
 
 status() {
@@ -256,6 +378,8 @@ find_programs() {
         for path in $paths; do [ ! -x "$path" ] || continue 2; done
         fail $NOT_INSTALLED "${agent##*/} needs ${paths//$'\n'/ or }: install it, or link it there"
     done
+    ! grep -q '"/usr/sbin/tomcat6 start' "$agent" || [ -x /usr/sbin/tomcat6 ] ||
+        fail $NOT_INSTALLED "${agent##*/} needs /usr/sbin/tomcat6: install Tomcat 6"
 }
 
 # The agent's own validation would need the service's storage, and some agents have none.
@@ -267,10 +391,14 @@ validate_all() {
         [ -e "$file" ] || fail $NOT_INSTALLED "${agent##*/} needs $file: install it, or copy it from an old node"
     done < <(sed -En 's,^(\.|source) +(/[A-Za-z0-9_./-]+) *$,\2,p' "$agent")
     find_programs
-    if grep -q 'ccs_tool\|ccs_get\|get_service_ip_keys' "$agent"; then
+    if grep -q 'ccs_tool\|ccs_test\|ccs_get\|get_service_ip_keys' "$agent"; then
         command -v xmllint > /dev/null || fail $NOT_INSTALLED "${agent##*/} reads cluster.conf: install xmllint"
         [ -f "$directory/services.xml" ] || fail $NOT_INSTALLED "${agent##*/} needs $directory/services.xml"
     fi
+    # Without that setting, smb.sh gives nmbd an option that it no longer has.
+    file=/etc/samba/smb.conf.$OCF_RESKEY_name
+    [ "$type" != smb ] || [ ! -f "$file" ] || grep -Eq '^\s*netbios\s+name\s*=\s*[[:alnum:]]' "$file" ||
+        fail $NOT_INSTALLED "${agent##*/} cannot start nmbd: add \"netbios name = $OCF_RESKEY_name\" to $file"
     [ "$type" != script ] || [ -x "${OCF_RESKEY_file%% *}" ] || fail $NOT_INSTALLED "$OCF_RESKEY_file cannot be run"
 }
 

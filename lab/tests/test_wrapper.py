@@ -1,0 +1,108 @@
+"""ocf:rgmanager:wrapper around agents that start real processes. WrapperTests.swift has the rest."""
+
+import fcntl
+import tempfile
+import unittest
+from pathlib import Path
+
+from lab.harness import REPOSITORY, Output, run
+
+WRAPPER = REPOSITORY / "Sources/Bridge/CmanConversion/Agents/wrapper.sh"
+AGENT = """#!/bin/bash
+cd "${{0%/*}}"
+case $1 in
+    meta-data) echo '<resource-agent name="{kind}">' ;;
+    start) {start} ;;
+    stop) {stop} ;;
+    status) {status} ;;
+esac
+"""
+# It holds a lock, has neither the agent's session nor its environment, and ends with the test's directory.
+DAEMON = """exec 3> "$OCF_RESKEY_name.lock"; flock 3
+setsid -f env -i /bin/sh -c 'while [ -e agent ]; do sleep 0.2 3>&-; done'"""
+XMLLINT = '#!/bin/sh\n[ "$2" != "string(/cluster/@name)" ] || echo lab\n'
+
+
+class WrapperTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.kind = "queue"
+
+    def install(self, name: str, text: str) -> None:
+        (self.directory / name).write_text(text)
+        (self.directory / name).chmod(0o755)
+
+    def agent(self, start: str = DAEMON, stop: str = "true", status: str = "true") -> None:
+        self.install("agent", AGENT.format(kind=self.kind, start=start, stop=stop, status=status))
+
+    def call(self, action: str, service: str = "a", **parameters: str) -> Output:
+        values = {"rgmanager_directory": self.directory, "rgmanager_type": self.kind, "name": "jobs", **parameters}
+        variables = [f"OCF_RESKEY_{name}={value}" for name, value in values.items()]
+        variables += [f"HA_RSCTMP={self.directory}", f"HA_LOGDIR={self.directory}/log"]
+        variables += [f"OCF_RESOURCE_INSTANCE={service}", f"PATH={self.directory}:/usr/bin:/bin"]
+        return run(["env", *variables, "bash", str(WRAPPER), action])
+
+    def codes(self, *actions: str) -> list[int]:
+        return [self.call(action).code for action in actions]
+
+    def daemon_runs(self, name: str = "jobs") -> bool:
+        with (self.directory / f"{name}.lock").open() as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                return True
+        return False
+
+    def test_a_stop_ends_the_daemon_that_its_agent_misses_and_no_other(self) -> None:
+        self.agent()
+        self.call("start", "b", name="other")
+        self.assertEqual(self.codes("start", "stop", "monitor"), [0, 0, 7])
+        self.assertEqual([self.daemon_runs(), self.daemon_runs("other")], [False, True])
+
+    def test_a_daemon_may_lose_its_limits_instead_of_its_environment(self) -> None:
+        self.agent(start=f"ulimit -S -x hard; {DAEMON.replace('env -i', '')}")
+        self.assertEqual(self.codes("start", "stop"), [0, 0])
+        self.assertFalse(self.daemon_runs())
+
+    def test_a_stop_fails_while_the_daemon_runs(self) -> None:
+        self.agent(start=f"trap '' TERM; {DAEMON}")
+        self.call("start")
+        stop = self.call("stop", CRM_meta_timeout="1000")
+        self.assertRegex(stop.errors, r"outlive the stop .*: \d+")
+        self.assertEqual([stop.code, self.call("monitor").code], [1, 0])
+
+    def test_a_daemon_stays_for_another_service_or_on_request(self) -> None:
+        self.agent(start=f"[ ! -e jobs.lock ] || exit 0; {DAEMON}")
+        self.call("start")
+        self.call("start", "b")
+        self.assertEqual([self.call("stop").code, self.call("stop", "b", rgmanager_leftovers="keep").code], [0, 0])
+        self.assertTrue(self.daemon_runs())
+
+    def test_a_start_waits_for_a_slow_server(self) -> None:
+        self.kind = "mysql"
+        self.agent(start=f"{DAEMON}; false", status="! mkdir asked")
+        self.assertEqual(self.codes("start", "monitor"), [0, 0])
+
+    def test_a_server_that_never_started_does_not_block_its_service(self) -> None:
+        self.kind = "mysql"
+        self.agent(start="false", stop="false", status="false")
+        self.assertEqual(self.codes("start", "stop", "monitor"), [1, 0, 7])
+        self.agent(start="true", stop="false")
+        self.assertEqual(self.codes("start", "stop"), [0, 1])
+
+    def test_an_init_script_is_kept_from_systemd(self) -> None:
+        check = '[ -n "$SYSTEMCTL_SKIP_REDIRECT" ]'
+        self.agent(check, check, check)
+        self.assertEqual(self.codes("start", "monitor", "status", "stop"), [0, 0, 0, 0])
+
+    def test_an_agent_has_the_tools_of_rhel5(self) -> None:
+        self.install("xmllint", XMLLINT)
+        self.install("services.xml", "")
+        calls = "ccs_test connect && ccs_test get 1 /cluster/@name && ! ccs_test get 1 /none && ccs_test disconnect 1"
+        self.agent(start=f"({calls}) > answers 2>&1; clulog -p 1 -s 3 'no spool'; false")
+        self.assertEqual(self.call("start").errors, "ocf-exit-reason:start of agent failed: no spool\n")
+        self.assertEqual(
+            (self.directory / "answers").read_text(),
+            "Connect successful.\n Connection descriptor = 1\nGet successful.\n Value = <lab>\n"
+            "ccs_get failed: No data available\nDisconnect successful.\n",
+        )
