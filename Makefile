@@ -169,6 +169,7 @@ test-upgrade: setup-interop build-tests
 .PHONY: test-conversion
 test-conversion: setup-interop build-tests
 	python3 -m lab.conversion --plan $(OPTIONS)
+	python3 -m lab.conversion.recovery $(if $(filter-out all,$(SAMPLE)),--sample)
 	python3 -m unittest lab.conversion.test_judge lab.conversion.test_plan lab.conversion.test_devices lab.conversion.test_ports
 
 test-patching: setup-interop build-tests

@@ -7,7 +7,14 @@ import sys
 from pathlib import Path
 
 DIRECTORY = Path(__file__).resolve().parent
-MODULES = ("bridged.captures", "bridged.comparison", "outages.bulk", "outages.judge.cuts", "playbook")
+MODULES = (
+    "bridged.captures",
+    "bridged.comparison",
+    "conversion.applications",
+    "outages.bulk",
+    "outages.judge.cuts",
+    "playbook",
+)
 """The programs that are a single file. Every package with a `__main__` is one too."""
 
 

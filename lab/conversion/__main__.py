@@ -9,13 +9,11 @@ from collections import Counter
 from pathlib import Path
 
 from lab.conversion.expected import Cluster
-from lab.conversion.files import CASES, ROOTS, check_commands, check_corosync_conf, convert
+from lab.conversion.files import CASES, REFUSED, ROOTS, check_commands, check_corosync_conf, convert
 from lab.conversion.judge import Judge
 from lab.conversion.nodes import plan
 from lab.conversion.simulation import Fault, require
 from lab.schedulers.tools import Pacemaker
-
-REFUSED = 2
 
 
 def _options() -> argparse.Namespace:

@@ -37,6 +37,16 @@ class Resource:
     def is_gfs2(self) -> bool:
         return self.tag == "clusterfs" or self.attributes.get("fstype") == "gfs2"
 
+    @property
+    def needs_link(self) -> bool:
+        return self.tag == "ip" and self.attributes.get("monitor_link") not in ("0", "no", "off", "false")
+
+    @property
+    def needs_quotaon(self) -> bool:
+        """XFS turns its quotas on by itself."""
+        has_option = re.search(r"\b(usrj?|grpj?|)quota", self.attributes.get("options", ""))
+        return self.tag == "fs" and self.attributes.get("fstype") != "xfs" and bool(has_option)
+
 
 @dataclass(frozen=True)
 class Service:
@@ -56,6 +66,12 @@ class Service:
     max_restarts: int
     depend: str | None
     soft: bool
+    order: list[Resource]
+    """Everything that rgmanager starts."""
+
+    def count_before(self, storage: Resource) -> int:
+        """How many of `resources` start before it."""
+        return sum(each in self.resources for each in self.order[: self.order.index(storage)])
 
 
 @dataclass(frozen=True)
@@ -137,6 +153,7 @@ class Cluster:
             resources=own or [Resource("Dummy", {}, "service", {})],
             storage=storage,
             dropped=dropped,
+            order=resources,
             ranks=ranks,
             fails_back=not atoi(domain.get("nofailback")),
             autostart=atoi(values.get("autostart", "1")) != 0,

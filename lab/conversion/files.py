@@ -14,6 +14,7 @@ from lab.schedulers.tools import Pacemaker
 
 CASES = Path(__file__).parent / "cases"
 ROOTS = [REPOSITORY / ".build" / "debian" / release for release in ("bookworm", "trixie")]
+REFUSED = 2
 MEANINGFUL_IDS = ("primitive", "group", "clone", "node", "resource_ref", "rsc_location")
 ORDERED = {"group": "primitive", "rsc_colocation": "resource_set", "resource_set": "resource_ref"}
 DEFAULTS = {("first-action", "start"), ("then-action", "start")}
@@ -28,9 +29,12 @@ def program() -> str:
     return os.environ.get("RINGBRIDGE") or str(BUILD / "ringbridge")
 
 
-def convert(path: Path, output: Path) -> subprocess.CompletedProcess[str]:
+def convert(path: Path, output: Path, *options: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [program(), "convert", str(path), "--output", str(output)], capture_output=True, text=True, check=False
+        [program(), "convert", str(path), "--output", str(output), *options],
+        capture_output=True,
+        text=True,
+        check=False,
     )
 
 

@@ -9,6 +9,7 @@ from lab.conversion.simulation import Simulation, pairs, require
 from lab.schedulers.tools import Pacemaker
 
 MOST_FAILURES = 6
+COMPANIONS = ("link", "quota")
 CONFIRMATION = Cut("fence_confirm", None, None, None, 0, stays_off=False)
 
 
@@ -70,9 +71,9 @@ class Judge:
         delays = dict(entry.rpartition(":")[::2] for entry in values.get("pcmk_delay_base", "").split(";"))
         return Cut(
             agent=device.attrib["type"],
-            address=values.get("ipaddr"),
-            password=values.get("passwd"),
-            plug=plugs.get(node, values.get("port")),
+            address=values.get("ip", values.get("ipaddr")),
+            password=values.get("password", values.get("passwd")),
+            plug=plugs.get(node, values.get("plug", values.get("port"))),
             delay=atoi(delays.get(node, delays.get(""))),
             stays_off=stays_off or (unfences and not is_alone),
         )
@@ -155,6 +156,14 @@ class Judge:
         started = [primitive for primitive in started if primitive.get("id") in simulation.members(service.name)]
         if all(resource.tag != "nfsserver" for resource in service.resources):
             started = [primitive for primitive in started if primitive.get("type") != "nfsserver"]
+        watched = [pairs(p, "instance_attributes")["ip"] for p in started if p.get("type") == "link"]
+        require(watched == [r.values["ip"] for r in service.resources if r.needs_link], f"{service.name} lacks a link")
+        counted = [pairs(p, "instance_attributes")["directory"] for p in started if p.get("type") == "quota"]
+        require(
+            counted == [r.values["directory"] for r in service.resources if r.needs_quotaon],
+            f"{service.name} loses its quotas",
+        )
+        started = [primitive for primitive in started if primitive.get("type") not in COMPANIONS]
         require(len(started) == len(service.resources), f"{service.name} starts {types}")
         for primitive, resource in zip(started, service.resources, strict=True):
             agent, values = resource.agent, resource.values
@@ -182,17 +191,19 @@ class Judge:
         ]
 
     def _check_storage(self, service: Service) -> None:
-        """The service starts after each layer of its storage, and leaves a node that may not have it."""
+        """The storage keeps its place in the start order, and the service leaves a node that may not have it."""
         for resource in service.storage:
             simulation = self._started_alone(service)
             node = simulation.node_of(service.name) or ""
             order = self._activated(simulation, node)
             layers = [next((p for p in order if _has(p, *layer)), None) for layer in _layers(resource)]
-            first = next(iter(simulation.members(service.name).values())).get("id")
+            members = [name for name, p in simulation.members(service.name).items() if p.get("type") not in COMPANIONS]
+            earlier = service.count_before(resource) if resource.tag == "drbd" else 0
             ids = [primitive.get("id") for primitive in order]
-            chain = [layer.get("id") if layer is not None else None for layer in layers] + [first]
-            require(chain == [each for each in ids if each in chain], f"{service.name} starts after {ids}")
-            ban = {"id": "judge-ban", "rsc": simulation.clone_of(chain[-2] or ""), "node": node, "score": "-INFINITY"}
+            chain = [layer.get("id") if layer is not None else None for layer in layers]
+            whole = [*members[:earlier], *chain, *members[earlier:]]
+            require(whole == [each for each in ids if each in whole], f"{service.name} starts after {ids}")
+            ban = {"id": "judge-ban", "rsc": simulation.clone_of(chain[-1] or ""), "node": node, "score": "-INFINITY"}
             ET.SubElement(simulation.cib.findall("configuration/constraints")[0], "rsc_location", ban)
             simulation.advance()
             require(simulation.node_of(service.name) != node, f"{service.name} stays on {node} without its storage")
@@ -211,6 +222,8 @@ class Judge:
         owner = standby[-1]
         while standby:
             returned = standby.pop()
+            # rgmanager has no standby, so this stands for a node that joins.
+            del simulation.transient(returned)[:]
             simulation.set_standby(standby)
             simulation.advance()
             if service.fails_back and service.ranks[returned] < service.ranks[owner]:

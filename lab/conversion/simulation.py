@@ -34,6 +34,12 @@ def _set_pair(element: ET.Element, tag: str, name: str, value: str) -> None:
     pair.set("value", value)
 
 
+def remove_hold(cib: ET.Element) -> None:
+    for values in cib.findall("configuration/rsc_defaults/meta_attributes"):
+        for pair in values.findall("nvpair[@name='target-role']"):
+            values.remove(pair)
+
+
 class Simulation:
     """Starts with all nodes online, and nothing running."""
 
@@ -51,6 +57,11 @@ class Simulation:
         self.actions: list[tuple[str, str, str]] = []
         """Resource, operation and node of each action of the last transition, in their order."""
         self.running: set[tuple[str, str]] = set()
+
+    @property
+    def expired(self) -> list[tuple[str, str]]:
+        """Resource and node of each failure that the last transition would have cleared."""
+        return re.findall(r"Cluster action: +clear_failcount for (\S+) on (\S+)", self.output)
 
     def group(self, service: str) -> ET.Element:
         groups = [g for g in self.cib.iter("group") if pairs(g, "meta_attributes").get("rgmanager-name") == service]
@@ -77,9 +88,20 @@ class Simulation:
 
     def remove_hold(self) -> None:
         self.start_storage()
-        for values in self.cib.findall("configuration/rsc_defaults/meta_attributes"):
-            for pair in values.findall("nvpair[@name='target-role']"):
-                values.remove(pair)
+        remove_hold(self.cib)
+
+    def transient(self, node: str) -> ET.Element:
+        """The attributes that a node loses when it leaves."""
+        element = self.cib.findall(f"status/node_state[@uname='{node}']")[0]
+        for tag in ("transient_attributes", "instance_attributes"):
+            child = element.find(tag)
+            element = ET.SubElement(element, tag, id=f"judge-status-{tag}-{node}") if child is None else child
+        return element
+
+    def set_transient(self, node: str, name: str, value: str) -> None:
+        values = self.transient(node)
+        values[:] = [pair for pair in values if pair.get("name") != name]
+        ET.SubElement(values, "nvpair", id=f"judge-{node}-{name.replace('#', '.')}", name=name, value=value)
 
     def set_standby(self, nodes: Collection[str]) -> None:
         for node in self.cib.findall("configuration/nodes/node"):
@@ -106,7 +128,11 @@ class Simulation:
         self.cib = ET.parse(self.pacemaker.work / "out.xml").getroot()
         self.output = result.stdout
         self.actions = re.findall(r"Resource action: +([^\s:]+)\S* +(\S+) on (\S+)", result.stdout)
+        markers = {each.get("id"): each for each in self.cib.iterfind(".//primitive[@type='attribute']")}
         for resource, operation, node in self.actions:
+            if resource in markers and operation in ("start", "stop"):
+                name = pairs(markers[resource], "instance_attributes")["name"]
+                self.set_transient(node, name, "1" if operation == "start" else "0")
             if operation in ("start", "migrate_from"):
                 self.running.add((resource, node))
             elif operation == "stop":

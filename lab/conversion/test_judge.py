@@ -17,6 +17,8 @@ SWAP_MEMBERS = (r'(?s)(<primitive id="shop-lvm.*?</primitive>)(.*?</primitive>)'
 WRONG_CIBS = [
     ("order", "<group ", '<group size="2" ', "crm_verify failed"),
     ("order", *SWAP_MEMBERS, "shop starts"),
+    ("order", 'type="link"', 'type="other"', "lacks a link"),
+    ("order", 'type="quota"', 'type="other"', "loses its quotas"),
     ("order", 'value="24"', 'value="32"', "lacks"),
     ("order", '<nvpair id="rsc_defaults-meta-target-role".*', "", "is not held"),
     ("order", '<nvpair id="batch-meta-target-role".*', "", "starts without autostart"),

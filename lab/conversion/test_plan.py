@@ -6,6 +6,7 @@ It needs root, so `make test-conversion` runs it.
 import subprocess
 import tempfile
 import unittest
+from collections.abc import Sequence
 from pathlib import Path
 
 from lab.conversion.expected import Cluster
@@ -45,11 +46,11 @@ def gfs2_node(configured: str, mounted: str | None, protocol: str | None = "lock
 
 
 class StorageTests(unittest.TestCase):
-    def plan(self, *nodes: dict[str, str]) -> tuple[int, str]:
+    def plan(self, *nodes: dict[str, str], options: Sequence[str] = ()) -> tuple[int, str]:
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         path = work / "cluster.conf"
         path.write_text(CLUSTER_CONF)
-        result = plan(Cluster(path), path, work / "nodes", nodes)
+        result = plan(Cluster(path), path, work / "nodes", nodes, options)
         return result.returncode, " ".join((result.stdout + result.stderr).split())
 
     def test_two_primaries_move(self) -> None:
@@ -73,6 +74,11 @@ class StorageTests(unittest.TestCase):
             status, text = self.plan(*[gfs2_node(*names)] * 2)
             self.assertEqual(status, 0, text)
             self.assertIn("The cluster gets the name pair-pcmk", text)
+
+    def test_gfs2_needs_a_release_that_has_it(self) -> None:
+        for release, expected in (("debian-13", 0), ("rhel-10", 1)):
+            status, text = self.plan(*[gfs2_node("/dev/sdb1", "/dev/sdb1")] * 2, options=[f"--release={release}"])
+            self.assertEqual(status, expected, text)
 
     def test_a_layout_is_refused_with_its_cause(self) -> None:
         sound = gfs2_node("/dev/sdb1", "/dev/sdb1")

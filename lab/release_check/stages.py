@@ -61,6 +61,10 @@ def _named_cases() -> Iterator[Stage]:
     yield from _slices("sweep", "test-sweep", HAZARDS, 6)
     compare = 'test-comparison OPTIONS="--runs 1 --output $OUTPUT"'
     yield from _slices("comparison", compare, (case.name for case in comparison.cases()), 6)
+    for seed in range(1, 6):
+        yield Stage(f"recovery-{seed}", f"{PREPARE}python3 -m lab.conversion.recovery --live {seed}")
+    applications = 'python3 -m lab.conversion.applications "$RINGBRIDGE_AGENTS"'
+    yield Stage("applications", PREPARE + applications, needs="RINGBRIDGE_AGENTS")
     yield Stage("playbook", PREPARE + "scripts/setup playbook && python3 -m lab.playbook")
     yield Stage(
         "schedulers", PREPARE + 'python3 -m lab.schedulers --count 100 "$RINGBRIDGE_CIBS"', needs="RINGBRIDGE_CIBS"

@@ -38,6 +38,8 @@ LISTEN_ADDRESSES = f"listen_addresses = '{DATABASE.address}'"
 RESOURCE_MANAGER = f"""<rm status_poll_interval="30">
 <failoverdomains><failoverdomain name="both" nofailback="1" ordered="1" restricted="1">
 <failoverdomainnode name="node1" priority="1"/><failoverdomainnode name="node2" priority="2"/>
+</failoverdomain><failoverdomain name="failback" ordered="1">
+<failoverdomainnode name="node1" priority="1"/><failoverdomainnode name="node2" priority="2"/>
 </failoverdomain></failoverdomains>
 <resources>
 <lvm name="dblv" vg_name="vg_db" lv_name="data"/>
@@ -48,12 +50,12 @@ RESOURCE_MANAGER = f"""<rm status_poll_interval="30">
 <lvm name="filesvg" vg_name="vg_files"/>
 <fs name="filesfs" device="/dev/vg_files/home" mountpoint="/srv/files" fstype="ext4" force_unmount="1"/>
 <apache name="www" server_root="/etc/httpd" config_file="conf/httpd.conf" shutdown_wait="20"/>
-<ip address="{WEB.address}/24" monitor_link="off" sleeptime="1"/>
+<ip address="{WEB.address}/24" sleeptime="1"/>
 </resources>
 <service name="db" domain="both" recovery="relocate">
 <lvm ref="dblv"/><fs ref="dbfs"/><ip ref="{DATABASE.address}/24"/><postgres-8 ref="pg"/>
 </service>
-<service name="web" domain="both" recovery="relocate">
+<service name="web" domain="failback" recovery="relocate">
 <lvm ref="filesvg"/><fs ref="filesfs"/><ip ref="{WEB.address}/24"/><apache ref="www"/>
 </service>
 </rm>"""

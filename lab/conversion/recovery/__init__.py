@@ -1,0 +1,1 @@
+"""Compares the recovery of converted services with that under the real rgmanager."""
