@@ -3,6 +3,14 @@
 enum FenceAgents {
     static let ipmi: Set = ["fence_ipmilan", "fence_idrac", "fence_ilo3", "fence_ilo4", "fence_imm"]
     static let virtual: Set = ["fence_xvm", "fence_virt"]
+    /// The prefixes of agents for management controllers, which serve one host and ignore `nodename`.
+    static let controllers = ["ipmilan", "ilo", "drac", "idrac", "imm", "rsa", "rsb", "redfish", "amt"]
+    /// By deprecated parameter, the one that `obsoletes` it in the metadata.
+    static let successors = [
+        "cmd_prompt": "command_prompt", "debug": "debug_file", "hidden_page": "page", "ipaddr": "ip",
+        "login": "username", "passwd": "password", "passwd_script": "password_script", "port": "plug",
+        "ribcl": "ribcl_version", "secure": "ssh", "sudo": "use_sudo",
+    ]
 
     private static let general = """
         action debug debug_file delay disable_timeout login_timeout plug plug_separator port power_timeout power_wait \

@@ -34,7 +34,9 @@ package struct FenceParameters: Sendable {
     package private(set) var values: [String: String]
     package private(set) var notes: [Note] = []
     /// The name of `plug` in the file, which a site's own agent needs.
-    private var plugName = "port"
+    package private(set) var plugName = "port"
+    /// Those that begin with `pcmk_`, which are not for the agent.
+    package let pacemakerOptions: [String: String]
 
     package init(_ call: ClusterConfFencing.Call, of device: ClusterConfFencing.Device) {
         agent = device.agent?.split(separator: "/").last.map(String.init) ?? ""
@@ -44,6 +46,8 @@ package struct FenceParameters: Sendable {
         {
             notes.append(.overridden(key))
         }
+        pacemakerOptions = values.filter { $0.key.hasPrefix("pcmk_") }
+        for key in pacemakerOptions.keys { values[key] = nil }
         // Current agents ignore `option`, and would reboot where the file says on or off.
         action = take(["action", "option"])?.value
         readTarget()
@@ -58,6 +62,18 @@ package struct FenceParameters: Sendable {
 
     /// Whether its parameters were checked. Those of any other agent are passed on as they are.
     package var isKnown: Bool { FenceAgents.parameters[agent] != nil }
+
+    /// Whether the parameters select the host. Otherwise the agent may go by the node's name.
+    package var namesTarget: Bool {
+        plug != nil || nodeName != nil || Self.plugNames.contains { values[$0] != nil }
+            || FenceAgents.controllers.contains { agent.hasPrefix("fence_\($0)") }
+    }
+
+    /// The name that today's agent prefers for `parameter`.
+    package func currentName(of parameter: String) -> String {
+        guard let name = FenceAgents.successors[parameter] else { return parameter }
+        return FenceAgents.parameters[agent]?.contains(name) == true ? name : parameter
+    }
 
     /// Whether a node must register with the device before it can use its disks.
     package var usesReservations: Bool { agent == "fence_scsi" || agent == "fence_mpath" }
@@ -87,7 +103,9 @@ package struct FenceParameters: Sendable {
     private mutating func readTarget() {
         // Beside a domain, this was the port of the host's daemon.
         if FenceAgents.virtual.contains(agent), values["domain"] != nil { rename("port", to: "ipport") }
-        if let found = take(agent == "fence_mpath" ? ["key"] : Self.plugNames) {
+        // To a site's own agent, these names are no synonyms.
+        let isAmbiguous = !isKnown && Self.plugNames.count(where: values.keys.contains) > 1
+        if !isAmbiguous, let found = take(agent == "fence_mpath" ? ["key"] : Self.plugNames) {
             plug = found.value
             plugName = found.key
         }

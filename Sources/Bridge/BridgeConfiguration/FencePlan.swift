@@ -18,8 +18,6 @@ package struct FencePlan: Sendable {
 
     /// These agents need a cluster node's own daemons or storage registrations.
     package static let nodeAgents: Set = ["fence_manual", "fence_scsi", "fence_mpath", "fence_pcmk"]
-    /// The prefixes of agents for management controllers, which serve one host and ignore `nodename`.
-    private static let controllerAgents = ["ipmilan", "ilo", "drac", "idrac", "imm", "rsa", "rsb", "redfish", "amt"]
     /// The actions that cut a node off. An agent's default is one of them.
     private static let fencingActions: Set = ["off", "reboot", "disable"]
     /// This much fits into any pipe, so writing it never blocks.
@@ -125,8 +123,7 @@ package struct FencePlan: Sendable {
         target["agent"] = agent
         target["port"] = translated.plug
         target["nodename"] = translated.nodeName
-        let isController = controllerAgents.contains { agent.contains("fence_\($0)") }
-        return isController || translated.plug != nil || translated.nodeName != nil ? target : nil
+        return translated.namesTarget ? target : nil
     }
 
     private static func usersOfTargets(_ fencing: ClusterConfFencing) -> [Target: Set<String>] {

@@ -15,11 +15,17 @@ package struct ClusterConversion: Sendable {
         var hasPasswords: Bool { self == .cib || self == .commands || self == .agents }
     }
 
+    /// The meta attribute of a clone that has no storage itself, but must start and stop with GFS2 and lvmlockd.
+    package static let storageMark = "rgmanager-storage"
+
+    /// Only corosync.conf if Pacemaker already manages the cluster.
     package let files: [File: String]
     /// In the order of cluster.conf.
     package let services: [ConvertedService]
     /// What was converted, changed and left out, and what remains to do. It contains no password.
     package let report: String
+    /// The first section of the report.
+    package let differences: [Finding]
     /// The tasks of the report that `ringbridge upgrade` neither does nor checks.
     package let uncheckedTasks: [String]
 
@@ -44,6 +50,14 @@ package struct ClusterConversion: Sendable {
         let disk = QuorumDisk(in: root, log: log)
         let ring = RingTranslation(conf: conf, root: root, disk: disk, device: request.quorumDevice, log: log)
         var cib = PacemakerConfiguration(nodes: ring.nodes(bridge: bridge))
+        if conf.isFencedByPacemaker, conf.services.all.isEmpty {
+            files = [.corosyncConf: try PacemakerOnCman.corosyncConf(from: ring, nodes: cib.nodes, request: request)]
+            services = []
+            report = log.report(withManualSteps: true)
+            differences = log.differences
+            uncheckedTasks = log.uncheckedTasks
+            return
+        }
         let bridgeObstacle = BridgeFileWriter.obstacle(in: source, file: file)
         let isBridged = bridgeObstacle == nil && !bridge.newAddresses.isEmpty
         if isBridged {
@@ -58,13 +72,13 @@ package struct ClusterConversion: Sendable {
             services: sources,
             nodes: names,
             storage: storage,
-            wrapping: request.wrappedTypes,
+            request: request,
             log: log
         )
         services = ServiceTranslation.add(
             sources,
             as: groups,
-            sharingLocks: request.storage.isInUse,
+            request: request,
             to: &cib,
             log: log
         )
@@ -87,10 +101,12 @@ package struct ClusterConversion: Sendable {
             services: services,
             bridgeObstacle: bridgeObstacle,
             canBridgeFence: BridgeFileWriter.canFence(conf),
+            hasInstaller: agents != nil,
             isDriven: request.isDriven,
             log: log
         ).write()
-        report = log.report
+        report = log.report(withManualSteps: !request.isDriven)
+        differences = log.differences
         uncheckedTasks = log.uncheckedTasks
         var files = [
             File.corosyncConf: corosyncConf, .cib: CIBWriter.text(of: cib), .commands: PcsWriter.text(of: cib),

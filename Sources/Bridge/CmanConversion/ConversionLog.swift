@@ -3,15 +3,29 @@ import Reporting
 
 /// Collects what the administrator must know about a conversion.
 final class ConversionLog {
-    /// The sections of the report, in their order.
-    enum Topic: String, CaseIterable {
-        case converted = "Converted"
-        case changed = "Changed behaviour"
-        case omitted = "Not carried over"
-        case task = "To do"
+    /// The kinds of notes, in the order of the report.
+    enum Topic: CaseIterable {
+        /// A service can be down where it was not.
+        case downtime
+        /// Any other difference in how services are placed, checked or recovered.
+        case behaviour
+        case task, changed, omitted, converted
+        /// A task that `ringbridge upgrade` performs.
+        case manualStep
+
+        fileprivate var heading: String {
+            switch self {
+            case .downtime, .behaviour: "Behaves differently, the most costly first"
+            case .task: "To do"
+            case .changed: "Other changes"
+            case .omitted: "Not carried over"
+            case .converted: "Converted"
+            case .manualStep: "To do only without `ringbridge upgrade`"
+            }
+        }
     }
 
-    /// How much of a task `ringbridge upgrade` does itself, or has a gate check.
+    /// How much of a task a gate of `ringbridge upgrade` checks.
     enum Coverage: Hashable {
         case none, all
         case allBut(String)
@@ -65,11 +79,23 @@ final class ConversionLog {
     }
 
     /// The notes, escaped for a terminal.
-    var report: String {
-        Topic.allCases.map { topic in
-            let entries = notes.filter { $0.topic == topic }.map { "  \(place(of: $0))\($0.text.visible)\n" }
-            return entries.isEmpty ? "" : "\(topic.rawValue):\n\(entries.joined())"
-        }.joined()
+    func report(withManualSteps: Bool) -> String {
+        var text = ""
+        var heading = ""
+        for note in notes(on: Topic.allCases) where withManualSteps || note.topic != .manualStep {
+            if note.topic.heading != heading { text += "\(note.topic.heading):\n" }
+            heading = note.topic.heading
+            text += "  \(place(of: note))\(note.text.visible)\n"
+        }
+        return text
+    }
+
+    /// The first section of the report.
+    var differences: [Finding] {
+        notes(on: [.downtime, .behaviour]).map { note in
+            let text = place(of: note, in: " of cluster.conf") + note.text
+            return Finding(note.topic == .downtime ? .warning : .notice, about: "behaviour", text)
+        }
     }
 
     /// The tasks, or their parts, that are left to the administrator also in `ringbridge upgrade`.
@@ -83,6 +109,8 @@ final class ConversionLog {
             }
         }
     }
+
+    private func notes(on topics: [Topic]) -> [Note] { topics.flatMap { topic in notes.filter { $0.topic == topic } } }
 
     private func place(of note: Note, in file: String = "") -> String {
         let numbers = lines[note, default: []].sorted().map { "\($0)" }

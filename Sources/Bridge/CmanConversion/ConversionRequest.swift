@@ -12,6 +12,9 @@ package struct ConversionRequest: Sendable, Equatable {
     /// The new name of a cluster with GFS2.
     package var clusterName: String?
     package var storage = HostStorage()
+    package var target = ConversionTarget()
+    /// By the name of a `<mysql>`, the parameters of the native agent that its running server has shown.
+    package var mysqlServers: [String: [String: String]] = [:]
     /// Whether `ringbridge upgrade` puts the result to use, so that the report omits the steps for a move by hand.
     package var isDriven = false
 

@@ -6,6 +6,7 @@ struct ConversionSummary {
     let services: [ConvertedService]
     let bridgeObstacle: String?
     let canBridgeFence: Bool
+    let hasInstaller: Bool
     let isDriven: Bool
     let log: ConversionLog
 
@@ -15,23 +16,13 @@ struct ConversionSummary {
         if cib.isBridged, !canBridgeFence {
             log.note(.task, nil, "the bridge has no usable fence device, so its fencing is manual; consider a hook")
         }
-        guard !isDriven else { return }
-        log.note(.task, nil, "`ringbridge upgrade plan` with --converted takes care of the steps below", covering: .all)
-        log.note(
-            .task,
-            nil,
-            "run `corosync-keygen` once, and copy /etc/corosync/authkey to each upgraded node",
-            covering: .all
-        )
+        step("run `corosync-keygen` once, and copy /etc/corosync/authkey to each upgraded node")
         describeBridge()
         describeHandover()
-        log.note(
-            .task,
-            nil,
-            "load the result as \(Documentation.path("docs/upgrade/convert-cluster-conf.md")) describes",
-            covering: .all
-        )
+        step("load the result as \(Documentation.path("docs/upgrade/convert-cluster-conf.md")) describes")
     }
+
+    private func step(_ text: String) { log.note(.manualStep, nil, text) }
 
     private func describeResult() {
         let levels = Dictionary(grouping: cib.fencingLevels, by: \.node)
@@ -53,18 +44,17 @@ struct ConversionSummary {
     private func describeAgents() {
         let installer = ClusterConversion.File.agents.rawValue
         var agents = Set(cib.fenceDevices.map(\.agent.type))
-        let confirms = agents.remove(FencingTranslation.confirmingAgent) != nil
-        let wraps = cib.groups.contains { $0.members.contains { $0.agent == WrapperTranslation.agent } }
-        if wraps {
-            log.note(
-                .task,
-                nil,
+        agents.remove(FencingTranslation.confirmingAgent)
+        if cib.uses(CompanionAgent.quota.agent) {
+            log.note(.task, nil, "install the package quota on each upgraded node", covering: .all)
+        }
+        if cib.uses(WrapperTranslation.agent) {
+            step(
                 "copy \(AgentInstaller.oldAgents) from an old node to each upgraded one, "
-                    + "before the last old system is gone",
-                covering: .all
+                    + "before the last old system is gone"
             )
         }
-        if wraps || confirms { log.note(.task, nil, "run `sh \(installer)` on each upgraded node", covering: .all) }
+        if hasInstaller { step("run `sh \(installer)` on each upgraded node") }
         guard !agents.isEmpty else { return }
         log.note(
             .task,
@@ -76,47 +66,26 @@ struct ConversionSummary {
 
     private func describeBridge() {
         if cib.isBridged, let first = cib.nodes.first(where: { !cib.legacyNodes.contains($0) })?.name {
-            log.note(
-                .task,
-                nil,
-                "upgrade \(first) first, and load cib.xml there: it excludes all other nodes",
-                covering: .all
-            )
-            log.note(
-                .task,
-                nil,
+            step("upgrade \(first) first, and load cib.xml there: it excludes all other nodes")
+            step(
                 "copy the key to the bridge's host, set the interfaces and manageAddresses in bridge.yaml, "
-                    + "and run `ringbridge check --config bridge.yaml --cib cib.xml --first \(first)`",
-                covering: .all
+                    + "and run `ringbridge check --config bridge.yaml --cib cib.xml --first \(first)`"
             )
         } else {
             let reason = bridgeObstacle ?? "for kernel cman, pass --new-address for each node to get one"
-            log.note(.task, nil, "there is no bridge.yaml: \(reason)", covering: .all)
-            log.note(
-                .task,
-                nil,
-                "stop cman on all nodes before you load cib.xml: Pacemaker fences the nodes that it cannot see",
-                covering: .all
-            )
+            if !isDriven { log.note(.converted, nil, "there is no bridge.yaml: \(reason)") }
+            step("stop cman on all nodes before you load cib.xml: Pacemaker fences the nodes that it cannot see")
         }
     }
 
     private func describeHandover() {
         guard !services.isEmpty else { return }
         for set in ConvertedService.handoverSets(of: services) where set.count > 1 {
-            log.note(
-                .task,
-                nil,
-                "hand over \(Phrase.list(set.map(\.name))) together: they share storage, a program or a dependency",
-                covering: .all
-            )
+            step("hand over \(Phrase.list(set.map(\.name))) together: they share storage, a program or a dependency")
         }
-        log.note(
-            .task,
-            nil,
+        step(
             "all services are held; once a service is stopped and removed from cluster.conf on every node, "
-                + "start it, and any clone of its storage, with `pcs resource meta ID target-role=Started`",
-            covering: .all
+                + "start it, and any clone of its storage, with `pcs resource meta ID target-role=Started`"
         )
     }
 }

@@ -100,6 +100,7 @@ struct AnalyzeCommand: ParsableCommand {
         // The input is untrusted. A live capture drops its own capabilities once it is open.
         let needed: Privileges = input.interfaces.isEmpty ? .files : [.files, .frames, .network]
         if let warning = needed.keep() { StandardError.report("ringbridge: \(warning)") }
+        if self.input.files.count == 1, logs.isEmpty { try MisplacedFile.refuseClusterConf(at: self.input.files[0]) }
         let isOfBridge = [".yaml", ".yml"].contains { self.configuration?.hasSuffix($0) == true }
         let bridge = try self.configuration.flatMap { isOfBridge ? try BridgeSettings(contentsOf: $0) : nil }
         let configuration = isOfBridge ? nil : self.configuration

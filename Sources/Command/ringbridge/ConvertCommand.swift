@@ -5,6 +5,7 @@ import Glibc
 import PacemakerPreflight
 import Preflight
 import Reporting
+import UpgradeWorkstation
 
 /// `ringbridge convert`: writes the configuration of upgraded nodes.
 struct ConvertCommand: ParsableCommand {
@@ -19,12 +20,13 @@ struct ConvertCommand: ParsableCommand {
             \(Documentation.path("docs/reference/preflight.md")).
 
             For the cluster.conf of RHEL 4 to 6, it writes corosync.conf, cib.xml and the equivalent pcs commands \
-            into the --output directory. The services stay stopped until you hand them over. See \
+            into the --output directory. The services stay stopped until you hand them over. For Pacemaker on \
+            cman, it writes only corosync.conf, and checks the cluster's own CIB. See \
             \(Documentation.path("docs/upgrade/convert-cluster-conf.md")).
 
             Examples:
               ringbridge convert /etc/corosync/corosync.conf --output corosync3.conf
-              ringbridge convert /etc/cluster/cluster.conf --output new/
+              ringbridge convert /etc/cluster/cluster.conf --release rhel-9 --output new/
             """
     )
 
@@ -67,6 +69,14 @@ struct ConvertCommand: ParsableCommand {
     )
     var oldCopy: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "For a cluster.conf: ID-VERSION_ID of the new /etc/os-release, such as rhel-9.",
+            valueName: "release"
+        )
+    )
+    var release: String?
+
     @OptionGroup var pacemaker: PacemakerOptions
 
     @OptionGroup var bridge: BridgeRequestOptions
@@ -76,6 +86,7 @@ struct ConvertCommand: ParsableCommand {
     @OptionGroup var site: SiteOptions
 
     func run() throws {
+        try MisplacedFile.refuseReport(at: old)
         // Read only once, because the input may be a pipe.
         let text = try ConfigurationFile.text(of: old)
         if ClusterConversion.applies(to: text) {
@@ -86,8 +97,8 @@ struct ConvertCommand: ParsableCommand {
     }
 
     private func convertClusterConf(_ text: String) throws {
-        guard !udpu, members == nil, pacemaker.cib == nil else {
-            throw ValidationError("--udpu, --members, --old-copy and --cib apply only to a corosync.conf")
+        guard !udpu, members == nil else {
+            throw ValidationError("--udpu, --members and --old-copy apply only to a corosync.conf")
         }
         let resolved = realpath(old, nil)
         defer { free(resolved) }
@@ -95,6 +106,7 @@ struct ConvertCommand: ParsableCommand {
         let conversion: ClusterConversion
         do {
             var request = try self.conversion.read()
+            request.target = ConversionTarget(release: release)
             try site.add(to: &request)
             conversion = try ClusterConversion(
                 text: text,
@@ -111,18 +123,47 @@ struct ConvertCommand: ParsableCommand {
         guard let output else {
             throw ValidationError("a cluster.conf becomes several files; name a directory with --output")
         }
+        let findings = try checkTarget(of: conversion)
+        let obstacles = findings.filter { $0.severity == .critical }
+        // The cluster's own CIB can still be corrected, and corosync.conf does not depend on it.
+        guard obstacles.isEmpty || conversion.files[.cib] == nil else {
+            for obstacle in obstacles { StandardError.report("ringbridge: \(obstacle.sentence)") }
+            throw ExitCode(2)
+        }
         try conversion.write(to: output, replaces: force, madeFrom: old)
         let names = conversion.files.keys.map(\.rawValue).sorted()
-        StandardError.write("\(conversion.report)Wrote \(Phrase.list(names)) to \(output.visible)\n")
+        let lines = findings.sorted { $0.severity < $1.severity }.flatMap {
+            [$0.sentence] + $0.details.map { "  \($0)" }
+        }
+        let target = "The new systems:\n" + lines.map { "  \($0.visible)\n" }.joined()
+        StandardError.write("\(conversion.report)\(target)Wrote \(Phrase.list(names)) to \(output.visible)\n")
+        guard obstacles.isEmpty else {
+            StandardError.report("ringbridge: the CIB does not work on the new systems as it is")
+            throw ExitCode(1)
+        }
+    }
+
+    private func checkTarget(of conversion: ClusterConversion) throws -> [Finding] {
+        guard let text = conversion.files[.cib] else {
+            let remedy = "pass the output of `cibadmin --query` with --cib"
+            guard let cib = try pacemaker.read() else { return [.warn(nil, "not checked: the CIB", remedy: remedy)] }
+            return CmanTargetChecks(cib, isConverted: false).findings(for: release)
+        }
+        guard pacemaker.cib == nil else {
+            throw ValidationError("--cib applies only to a corosync.conf, and to a cluster.conf with fence_pcmk")
+        }
+        guard let release else { return [.note(nil, "not checked", remedy: "name them with --release")] }
+        let cib = try PacemakerCIB(text: text, file: ClusterConversion.File.cib.rawValue)
+        return CmanTargetChecks(cib, isConverted: true).findings(for: release)
     }
 
     private func convertCorosyncConf(_ text: String) throws {
         guard bridge.isEmpty else {
             throw ValidationError("--new-address, --old-address and --first apply only to a cluster.conf")
         }
-        guard self.conversion.isEmpty, site.isEmpty else {
+        guard self.conversion.isEmpty, site.isEmpty, release == nil else {
             throw ValidationError(
-                "--wrap, --fencing, --fstab, --shared-vg, --dual-primary, --cluster-name and --qdevice "
+                "--release, --wrap, --fencing, --fstab, --shared-vg, --dual-primary, --cluster-name and --qdevice "
                     + "apply only to a cluster.conf"
             )
         }
@@ -139,6 +180,9 @@ struct ConvertCommand: ParsableCommand {
     }
 
     func validate() throws {
+        if let release, let error = ReleaseName.error(in: release) {
+            throw ValidationError("--release \(release): \(error)".visible)
+        }
         guard !force || output != nil || oldCopy != nil else {
             throw ValidationError("--force needs --output or --old-copy")
         }

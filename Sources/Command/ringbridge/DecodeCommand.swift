@@ -61,6 +61,7 @@ struct DecodeCommand: ParsableCommand {
 
     func run() throws {
         if listsInterfaces { return try listInterfaces() }
+        for path in self.input.files { try MisplacedFile.refuse(at: path) }
         let bridge = try configuration.map { try BridgeSettings(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
         var input = try input.open()

@@ -5,6 +5,7 @@ enum UpgradeFiles {
     /// Throws unless the files of one kind are named. `forRelay` are the values of options that do not apply to a
     /// bridge.
     static func validate(old: String?, new: String?, config: String?, forRelay: [String?]) throws {
+        for path in [old, new, config].compactMap(\.self) { try MisplacedFile.refuse(at: path) }
         let hasRelayOptions = ([old, new] + forRelay).contains(where: { $0 != nil })
         let isBridge = config != nil && !hasRelayOptions
         let isRelay = config == nil && old != nil && new != nil

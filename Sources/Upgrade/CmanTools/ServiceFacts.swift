@@ -12,6 +12,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var device: String
         package var uuid: String?
         package var label: String?
+        package var type: String?
 
         package var isShare: Bool { !device.hasPrefix("/dev/") }
 
@@ -142,7 +143,13 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         func value(_ name: String) -> String? {
             listing.firstRange(of: " \(name)=\"").map { String(listing[$0.upperBound...].prefix { $0 != "\"" }) }
         }
-        return FileSystem(mount: normal(mount), device: String(device), uuid: value("UUID"), label: value("LABEL"))
+        return FileSystem(
+            mount: normal(mount),
+            device: String(device),
+            uuid: value("UUID"),
+            label: value("LABEL"),
+            type: value("TYPE")
+        )
     }
 
     /// `UID USER PATH`.

@@ -65,7 +65,9 @@ struct NodeSystem {
             return failures.commands.append(MissingProgram.cause(words[0]))
         }
         let fault = status.flatMap { $0 == 0 ? nil : "exits with \($0)" } ?? "gives no answer"
-        failures.commands.append("`\(Shell.line(words))` \(fault)")
+        let hidesDisks = words[0] == "lvm" && !paths("/etc/lvm/devices/system.devices").isEmpty
+        let hint = hidesDisks ? " (LVM sees only the disks that `vgimportdevices GROUP` has added)" : ""
+        failures.commands.append("`\(Shell.line(words))` \(fault)\(hint)")
     }
 
     /// The failures that `answer` has noted since the last call; nil if there are none.

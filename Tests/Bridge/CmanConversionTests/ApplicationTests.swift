@@ -43,7 +43,7 @@ import Testing
         #expect(cib.values(of: "parent_mountpoint") == ["/f"] && cib.values(of: "file") == ["/opt/run it"])
         let installer = try #require(conversion.files[.agents])
         #expect(installer.contains("/usr/lib/ocf/resource.d/rgmanager/wrapper") && !installer.contains(Sample.password))
-        #expect(try Sample().converted().files[.agents] == nil)
+        #expect(try Sample.service("").converted().files[.agents] == nil)
     }
 
     @Test(arguments: [

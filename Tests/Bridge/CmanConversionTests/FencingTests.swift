@@ -1,12 +1,14 @@
 import CmanConversion
 import Configuration
+import Reporting
 import Testing
 
 @Suite struct FencingTests {
     private func sample(_ device: String, call: String = "port='1'") -> Sample {
         Sample(
             node: "<fence><method name='1'><device name='d' \(call)/></method></fence>",
-            devices: "<fencedevice name='d' \(device)/>"
+            devices: "<fencedevice name='d' \(device)/>",
+            manager: "<service name='www'/>"
         )
     }
 
@@ -21,7 +23,16 @@ import Testing
         arguments: [
             ("agent='fence_rhevm' ssl='on'", "port='1'", "ssl_insecure", ["1"]),
             ("agent='fence_rhevm' ssl='on' ssl_secure='1'", "port='1'", "ssl_insecure", []),
-            ("agent='fence_ilo' hostname='ilo'", "", "ipaddr", ["ilo"]),
+            ("agent='fence_ilo' hostname='ilo'", "", "ip", ["ilo"]),
+            ("agent='fence_apc' passwd='old' password='new'", "", "password", ["new"]),
+            ("agent='fence_xvm' ipaddr='host'", "", "ipaddr", ["host"]),
+            ("agent='fence_own' ipaddr='host'", "", "ipaddr", ["host"]),
+            ("agent='fence_own'", "nodename='g'", "nodename", ["g"]),
+            ("agent='fence_own'", "domain='g'", "pcmk_host_argument", ["domain"]),
+            ("agent='fence_own'", "domain='g' port='22'", "domain", ["g"]),
+            ("agent='fence_own'", "domain='g' port='22'", "port", ["22"]),
+            ("agent='fence_apc' pcmk_host_map='n1:a;n2=b n3:c'", "", "pcmk_host_map", ["n1:a;n2:b;n3:c"]),
+            ("agent='fence_apc' power_wait='90' pcmk_reboot_timeout='9'", "", "pcmk_reboot_timeout", ["9"]),
             ("agent='fence_apc' power_wait='90'", "port='1'", "pcmk_reboot_timeout", ["291s"]),
             ("agent='fence_apc'", "port='1'", "pcmk_reboot_timeout", []),
             ("agent='fence_kdump'", "", "pcmk_off_timeout", ["120s"]),
@@ -65,10 +76,36 @@ import Testing
 
     @Test func suppliedDevicesReplaceTheOldOnes() throws {
         var old = sample("agent='fence_gnbd'")
-        old.request.fencing = try ClusterConf(text: sample("agent='fence_apc' colour='red'").text, file: "new.conf")
+        old.request.fencing = try ClusterConf(
+            text: sample("agent='fence_apc' colour='red'", call: "").text,
+            file: "new.conf"
+        )
         let conversion = try old.converted()
         #expect(try CIBElements(conversion).attributes("type", of: "primitive").contains("fence_apc"))
-        #expect(conversion.report.contains("new.conf, line 9: colour of d") && conversion.files[.agents] == nil)
+        #expect(conversion.report.contains("new.conf, line 9: colour of d"))
+        #expect(conversion.files[.agents] == nil)
+    }
+
+    @Test func mistakesInSuppliedDevicesAreRefused() throws {
+        let mistakes = [
+            (Sample(devices: ""), "no such <fencedevice>"), (Sample(), "the same outlet for n2 as for n1"),
+            (sample("agent='fence_ipmilan' ip='bmc'", call: ""), "the same outlet"),
+            (sample("agent='fence_apc' pcmk_host_map='n1:1;n2:2'", call: ""), "lacks n3"),
+            (sample("agent='fence_apc' pcmk_host_map='n1:1;n2:2;n3:2'", call: ""), "the same outlet for n3"),
+        ]
+        for (supplied, problem) in mistakes {
+            var old = Sample()
+            old.request.fencing = try ClusterConf(text: supplied.text, file: "new.conf")
+            #expect(old.refusal().contains(problem))
+        }
+    }
+
+    @Test func pacemakerOnCmanGetsOnlyItsRing() throws {
+        var cluster = sample("agent='fence_pcmk'")
+        cluster.manager = ""
+        let conversion = try cluster.converted()
+        #expect(Array(conversion.files.keys) == [.corosyncConf])
+        #expect(conversion.report.contains("`ringbridge upgrade` does not move it"))
     }
 
     @Test func fencingTakesOverFromTheQuorumDiskOfTwoNodes() throws {
@@ -82,7 +119,7 @@ import Testing
         let cib = try CIBElements(conversion)
         #expect(cib.values(of: "pcmk_delay_base") == ["5s"] && cib.values(of: "host_list") == ["gw"])
         #expect(cib.attributes("devices", of: "fencing-level").allSatisfy { $0.hasPrefix("fence-heuristic,fence-pdu") })
-        #expect(conversion.uncheckedTasks.contains { $0.hasPrefix("line 4 of cluster.conf: nothing runs this") })
+        #expect(conversion.differences.contains { $0.summary.hasPrefix("line 4 of cluster.conf: nothing runs this") })
 
         let device = try twoNodes(disk, qdevice: "arbiter")
         let arbitrated = device.files[.corosyncConf, default: ""]

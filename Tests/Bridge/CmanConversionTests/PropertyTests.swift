@@ -50,7 +50,7 @@ import Testing
                 manager: names.map { "<service name='\(escaped($0))'/>" }.joined()
             ).converted()
             let cib = try CIBElements(conversion)
-            #expect(cib.values(of: "passwd") == [password])
+            #expect(cib.values(of: "password") == [password])
             #expect(cib.values(of: "rgmanager-name") == names.map { "service:\($0)" })
             #expect(!conversion.report.contains(Sample.password))
             #expect(!conversion.report.unicodeScalars.contains("\u{9B}"))

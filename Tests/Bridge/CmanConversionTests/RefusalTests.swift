@@ -11,7 +11,7 @@ import Testing
         (Sample(node: "<fence><method><device name='pdu' action='on'/></method></fence>"), "5: pdu turns n1 on"),
         (Sample(node: Sample().node + "<unfence><device name='pdu' port='9'/></unfence>"), "5: pdu unfences n1"),
         (Sample(devices: "<fencedevice name='pdu' agent='x' passwd='a&#10;action=status'/>"), "5: passwd of pdu has"),
-        (Sample(devices: "<fencedevice name='pdu' agent='fence_pcmk'/>"), "9: fence_pcmk means"),
+        (Sample(devices: "<fencedevice name='pdu' agent='fence_pcmk'/>"), "9: fence_pcmk leaves"),
         (Sample(manager: "<events><event name='e'/></events>"), "10: an event script"),
         (Sample(manager: "<pvevm vmid='100'/>"), "10: <pvevm> belongs to Proxmox VE"),
         (Sample(manager: address), "10: <ip> is in no service"),

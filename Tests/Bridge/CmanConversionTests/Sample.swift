@@ -59,6 +59,11 @@ final class CIBElements: XMLElementHandler {
         all.filter { $0.attributes["name"] == name }.compactMap { $0.attributes["value"] }
     }
 
+    /// The meta attribute `name` of the resource `id` itself.
+    func meta(_ name: String, of id: String) -> String? {
+        all.first { $0.attributes["id"] == "\(id)-meta-\(name)" }?.attributes["value"]
+    }
+
     /// The attribute `key` of all elements called `name`.
     func attributes(_ key: String, of name: String) -> [String] {
         all.filter { $0.name == name }.compactMap { $0.attributes[key] }

@@ -200,4 +200,19 @@ import Testing
         #expect(result.status == status, "\(result)")
         #expect(result.output.split(separator: " ").joined(separator: " ").contains(line), "\(result)")
     }
+
+    @Test(arguments: [
+        ("convert sos.tar.xz", "unpack it"), ("decode sos.tar.xz", "`ringbridge analyze`"),
+        ("check --old cluster.conf", "`ringbridge convert cluster.conf"),
+        ("analyze cluster.conf", "`ringbridge convert cluster.conf"),
+        ("convert cluster.conf --release rhel-7 --output new", "RHEL 7 has corosync 2"),
+    ])
+    func aWrongFileOrReleaseGetsAdvice(command: String, advice: String) throws {
+        try folder.write("sos.tar.xz", "\0")
+        let nodes = "<clusternodes><clusternode name='n' nodeid='1'/></clusternodes>"
+        try folder.write("cluster.conf", "<cluster name='a' config_version='1'>\(nodes)</cluster>")
+        let result = try run(command.components(separatedBy: " "))
+        #expect(result.status == 2 && result.errors.contains(advice), "\(result)")
+        #expect(!FileManager.default.fileExists(atPath: "\(folder.path)/new"))
+    }
 }

@@ -49,6 +49,7 @@ struct AgentTarget: FuzzTarget {
         _ = DeviceReport(text)
         _ = Waiver(parsing: text)
         _ = MySQLServers.format(in: text)
+        _ = MySQLServers.parameters(in: ShellAnswer(listing: text))
         _ = PostgresSettings(text)
         _ = ApacheDirectives(text)
         _ = AgentMessages.exitReason(in: text)

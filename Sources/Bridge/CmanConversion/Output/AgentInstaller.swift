@@ -1,4 +1,5 @@
 import Configuration
+import Glibc
 import Reporting
 
 /// Writes a shell script that installs files on an upgraded node. It needs neither Ringbridge nor tar.
@@ -18,7 +19,7 @@ package enum AgentInstaller {
     /// Where rgmanager has its agents, and where the wrapper looks for their copies.
     package static let oldAgents = "/usr/share/cluster"
     package static let wrapper = File(
-        "/usr/lib/ocf/resource.d/rgmanager/wrapper",
+        "\(provider)/wrapper",
         mode: 0o755,
         bytes: Array(EmbeddedFiles.wrapper_sh.utf8)
     )
@@ -27,6 +28,7 @@ package enum AgentInstaller {
         mode: 0o755,
         bytes: Array(EmbeddedFiles.confirm_sh.utf8)
     )
+    private static let provider = "/usr/lib/ocf/resource.d/rgmanager"
     private static let delimiter = "END-OF-FILE"
     private static let header = """
         #!/bin/sh
@@ -50,8 +52,11 @@ package enum AgentInstaller {
     /// Nil if `cib` needs no agent of ours. `root` is the outermost element of cluster.conf.
     static func text(for cib: PacemakerConfiguration, root: SourceElement) -> String? {
         var files: [File] = []
-        if cib.groups.contains(where: { $0.members.contains { $0.agent == WrapperTranslation.agent } }) {
+        if cib.uses(WrapperTranslation.agent) {
             files += [wrapper, File("\(oldAgents)/services.xml", mode: 0o600, bytes: Array(services(of: root).utf8))]
+        }
+        for companion in CompanionAgent.allCases where cib.uses(companion.agent) {
+            files.append(File("\(provider)/\(companion.rawValue)", mode: 0o755, bytes: Array(companion.script.utf8)))
         }
         if cib.fenceDevices.contains(where: { $0.agent.type == FencingTranslation.confirmingAgent }) {
             files.append(confirmation)
@@ -60,6 +65,12 @@ package enum AgentInstaller {
     }
 
     package static func text(installing files: [File]) -> String { header + files.map(command).joined() }
+
+    /// Whether the script `text` has the path of `file`, but with another content or mode.
+    package static func script(_ text: String, hasOtherVersionOf file: File) -> Bool {
+        func has(_ part: String) -> Bool { text.withCString { strstr($0, part) != nil } }
+        return !has(command(file)) && [" <<", "\n"].contains { has(" \(Shell.quoted(file.path))\($0)") }
+    }
 
     /// A format for printf in which all but plain ASCII is in octal, because the bytes may have any encoding.
     package static func format(printing bytes: [UInt8]) -> String {

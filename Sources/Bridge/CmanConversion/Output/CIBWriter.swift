@@ -43,6 +43,7 @@ final class CIBWriter {
             for device in configuration.fenceDevices { write(device) }
             for clone in configuration.clones { write(clone) }
             for group in configuration.groups { collective("group", id: group.id, group.meta, group.members) }
+            for primitive in configuration.primitives { write(primitive) }
         }
         element("constraints") {
             for constraint in configuration.constraints { write(constraint) }
@@ -128,21 +129,29 @@ final class CIBWriter {
                 id: id,
                 ["rsc": resource, "with-rsc": primary, "with-rsc-role": "Promoted", "score": "INFINITY"]
             )
-        case .banWhere(let attribute, let minimum, let resource):
-            element("rsc_location", id: id, ["rsc": resource]) {
-                element("rule", id: identifiers.make("\(id)-rule"), ["boolean-op": "and", "score": Self.never]) {
-                    for test in [["operation": "defined"], ["operation": "lt", "value": "\(minimum)"]] {
-                        element(
-                            "expression",
-                            id: identifiers.make("\(id)-test"),
-                            test.merging(["attribute": attribute]) { $1 }
-                        )
-                    }
-                }
-            }
+        case .promoteAfterStart(let first, let then):
+            element(
+                "rsc_order",
+                id: id,
+                ["first": first, "first-action": "start", "then": then, "then-action": "promote"]
+            )
+        case .score(let score, let resource, let tests):
+            element("rsc_location", id: id, ["rsc": resource]) { rule(of: id, score: score, tests) }
         case .separate(let resources): antiColocation(id: id, sets: [resources], isSequential: true)
         case .keepAway(let resources, let primaries):
             antiColocation(id: id, sets: [resources, primaries], isSequential: false)
+        }
+    }
+
+    private func rule(of constraint: String, score: String, _ tests: [PacemakerConfiguration.Expression]) {
+        var attributes = ["score": score]
+        if tests.count > 1 { attributes["boolean-op"] = "and" }
+        element("rule", id: identifiers.make("\(constraint)-rule"), attributes) {
+            for test in tests {
+                var expression = ["attribute": test.attribute, "operation": test.comparison.rawValue]
+                expression["value"] = test.value
+                element("expression", id: identifiers.make("\(constraint)-test"), expression)
+            }
         }
     }
 

@@ -22,7 +22,7 @@ struct PacemakerConfiguration {
         }
 
         enum FailureResponse: String {
-            case block, fence, stop
+            case block, fence, stop, ignore
         }
 
         var name: Name
@@ -47,6 +47,8 @@ struct PacemakerConfiguration {
         var parameters: Attributes = [:]
         var meta: Attributes = [:]
         var operations: [Operation]
+        /// For the member of a service, `ResourceTree.origin` of what it was made from.
+        var origin: Int?
     }
 
     struct Group {
@@ -63,6 +65,26 @@ struct PacemakerConfiguration {
         var meta: Attributes
     }
 
+    /// A test of a node attribute.
+    struct Expression {
+        enum Comparison: String {
+            case isDefined = "defined"
+            case isUndefined = "not_defined"
+            case equals = "eq"
+            case isBelow = "lt"
+        }
+
+        var attribute: String
+        var comparison: Comparison
+        var value: String?
+
+        init(_ attribute: String, _ comparison: Comparison, _ value: String? = nil) {
+            self.attribute = attribute
+            self.comparison = comparison
+            self.value = value
+        }
+    }
+
     enum Rule {
         case prefer(resource: String, node: String, score: Int)
         /// A ban also turns off probes on the node.
@@ -72,8 +94,9 @@ struct PacemakerConfiguration {
         case colocate(resource: String, with: String)
         case startAfterPromotion(of: String, then: String)
         case colocateWithPromoted(resource: String, with: String)
-        /// By a node attribute. A node that does not have it is not banned.
-        case banWhere(String, isBelow: Int, resource: String)
+        case promoteAfterStart(of: String, then: String)
+        /// On the nodes that pass all tests.
+        case score(String, resource: String, where: [Expression])
         /// No two of the resources share a node.
         case separate([String])
         /// None of `resources` shares a node with any of `from`, which are placed first.
@@ -103,10 +126,16 @@ struct PacemakerConfiguration {
     var fencingLevels: [FencingLevel] = []
     var clones: [Clone] = []
     var groups: [Group] = []
+    /// Those outside any group or clone.
+    var primitives: [Primitive] = []
     var constraints: [Constraint] = []
 
     var hasPromotable: Bool { clones.contains { $0.meta["promotable"] != nil } }
     var isBridged: Bool { !legacyNodes.isEmpty }
+
+    func uses(_ agent: Agent) -> Bool {
+        (groups.map(\.members) + clones.map(\.members)).joined().contains { $0.agent == agent }
+    }
 
     mutating func add(_ rule: Rule, named name: String) {
         constraints.append(Constraint(id: identifiers.make(name), rule: rule))

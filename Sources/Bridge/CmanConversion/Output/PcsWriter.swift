@@ -30,6 +30,7 @@ enum PcsWriter {
         ]
         sections += configuration.clones.map { ("Clone \($0.id)", commands($0)) }
         sections += configuration.groups.map { ("Group \($0.id)", commands($0)) }
+        sections.append(("Where each service has run, for its failback", configuration.primitives.map(create)))
         sections.append(("Constraints", configuration.constraints.map(command)))
         sections.append(("Legacy nodes, for which pcs has no command", configuration.legacyNodes.map(markAsLegacy)))
         return header + sections.filter { !$1.isEmpty }.map { "\n# \($0)\n\($1.joined())" }.joined()
@@ -90,12 +91,11 @@ enum PcsWriter {
             return pcs(["constraint", "order", "promote", first, "then", "start", then, id])
         case .colocateWithPromoted(let resource, let primary):
             return pcs(["constraint", "colocation", "add", resource, "with", "Promoted", primary, id])
-        case .banWhere(let attribute, let minimum, let resource):
-            let rule = [
-                "rule", "constraint-\(id)", "score=-INFINITY", "defined", attribute, "and", attribute, "lt",
-                "\(minimum)",
-            ]
-            return pcs(["constraint", "location", resource] + rule)
+        case .promoteAfterStart(let first, let then):
+            return pcs(["constraint", "order", "start", first, "then", "promote", then, id])
+        case .score(let score, let resource, let tests):
+            let rule = Array(tests.map(words).joined(separator: ["and"]))
+            return pcs(["constraint", "location", resource, "rule", "constraint-\(id)", "score=\(score)"] + rule)
         case .separate(let resources): return antiColocation(id, sets: [resources], isSequential: true)
         case .keepAway(let resources, let primaries):
             return antiColocation(id, sets: [resources, primaries], isSequential: false)
@@ -113,6 +113,11 @@ enum PcsWriter {
 
     private static func words(_ values: PacemakerConfiguration.Attributes) -> [String] {
         values.sortedByKey.map { "\($0.key)=\($0.value)" }
+    }
+
+    private static func words(of test: PacemakerConfiguration.Expression) -> [String] {
+        guard let value = test.value else { return [test.comparison.rawValue, test.attribute] }
+        return [test.attribute, test.comparison.rawValue, value]
     }
 
     private static func pcs(_ words: [String]) -> String { pcs(lines: [words]) }

@@ -65,11 +65,20 @@ final class ConfElement {
         case .settled: break
         case .unread:
             guard !attributes.isEmpty || !children.isEmpty else { return }
+            reportCosts(to: log)
             log.note(.omitted, line, "<\(name)>\(children.isEmpty ? "" : " and its content")")
         case .read:
+            reportCosts(to: log)
             let unread = attributes.keys.filter { !readAttributes.contains($0) }.sorted()
             if !unread.isEmpty { log.note(.omitted, line, "\(Phrase.list(unread)) of <\(name)>") }
             for child in children { child.reportUnread(to: log) }
+        }
+    }
+
+    private func reportCosts(to log: ConversionLog) {
+        for (key, value) in attributes.filter({ !readAttributes.contains($0.key) }).sortedByKey {
+            guard let cost = LostSetting.cost(of: key, value, in: name) else { continue }
+            log.note(.downtime, line, "without \(key) of <\(name)>, \(cost)")
         }
     }
 }

@@ -82,7 +82,7 @@ struct ConvertibleServices {
         }
         let isDisabled = manager.takeNumericFlag("disabled", log: log) == true
         if isDisabled {
-            log.note(.changed, manager.line, "rgmanager is disabled, so all services count as autostart=\"0\"")
+            log.note(.behaviour, manager.line, "rgmanager is disabled, so all services count as autostart=\"0\"")
         }
         let restarts = RgmanagerValue.number(element.take("max_restarts"))
         if element.take("exclusive") != "yes" { element.takeNumericFlag("exclusive", log: log) }

@@ -34,7 +34,7 @@ struct FailoverDomain {
             )
         }
         if !failsBack, !isRestricted, priorities.count < nodes.count {
-            log.note(.changed, element.line, "with nofailback, a service now also stays on a node outside its domain")
+            log.note(.behaviour, element.line, "with nofailback, a service now also stays on a node outside its domain")
         }
     }
 }

@@ -17,6 +17,9 @@ struct ResourceTree {
     /// This resource and its descendants, in start order.
     var flattened: [ResourceTree] { [self] + children.flatMap(\.flattened) }
 
+    /// Tells it from every other use of a resource in the file.
+    var origin: Int { use.source.index }
+
     /// Nil if the resource is refused.
     init?(_ resource: RgmanagerResource, in elements: ConfElements, log: ConversionLog) {
         use = elements[resource.use]

@@ -15,7 +15,7 @@ struct AgentTranslation {
 
     /// The options of mysqld that the native agent sets itself, and its parameters for them.
     private static let mysqlParameters = [
-        "--datadir": "datadir", "--socket": "socket", "--user": "user", "--pid-file": "pid",
+        "--datadir": "datadir", "--socket": "socket", "--user": "user", "--pid-file": "pid", "--log-error": "log",
     ]
     /// mount's notations that Filesystem writes as options.
     private static let deviceOptions = ["LABEL=": "-L ", "UUID=": "-U "]
@@ -37,12 +37,6 @@ struct AgentTranslation {
             )
         }
         element.accept("family")
-        if !["0", "no", "off", "false"].contains(element.take("monitor_link")) {
-            note(
-                .changed,
-                "IPaddr2 has no monitor_link; add ocf:heartbeat:ethmonitor to fail over when a link goes down"
-            )
-        }
         return Result(
             .heartbeat("IPaddr2"),
             ["ip": address, "cidr_netmask": prefix, "nic": element.take("prefer_interface")]
@@ -107,7 +101,7 @@ struct AgentTranslation {
         element.accept("file")
         note(
             .task,
-            "check that `status` of the script \(name) returns 3 when it is stopped, "
+            "check that `status` of the script returns 3 when it is stopped, "
                 + "and that it needs no OCF_RESKEY variable; otherwise convert with --wrap script",
             covering: .allBut("that the script needs no OCF_RESKEY variable, and finds the programs that it starts")
         )
@@ -156,22 +150,27 @@ struct AgentTranslation {
     }
 
     /// rgmanager binds the server to `serviceAddress` by default.
-    func mysql(serviceAddress: String?) -> Result {
+    func mysql(serviceAddress: String?, measured: [String: String]?) -> Result {
         let address = element.take("listen_address") ?? serviceAddress
-        note(
-            .task,
-            "the mysql agent overrides my.cnf; set its parameters socket, pid and user to the server's values",
-            covering: .allBut("the parameters socket and pid of the mysql agent")
-        )
+        if measured == nil {
+            note(
+                .task,
+                "the mysql agent overrides my.cnf; set its parameters socket, pid and user to the server's values",
+                covering: .allBut("the parameters socket and pid of the mysql agent")
+            )
+        }
         var result = Result(
             .heartbeat("mysql"),
             [
                 "config": element.take("config_file") ?? "/etc/my.cnf",
+                // The agent creates the file, but not the directory of Debian's default.
+                "log": "/var/log/mysqld.log",
                 "additional_parameters": Self.joined([
                     address.map { "--bind-address=\($0)" }, element.take("mysqld_options"),
                 ]),
             ]
         )
+        result.parameters.merge(measured ?? [:]) { $1 }
         result.parameters.merge(Self.mysqlSettings(of: element)) { $1 }
         return result
     }

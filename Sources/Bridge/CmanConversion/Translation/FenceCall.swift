@@ -15,11 +15,21 @@ struct FenceCall {
     private static let agentsWithoutReboot: Set = [
         "fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_kdump", "fence_mpath", "fence_sanbox2", "fence_scsi",
     ]
+    /// Chained power switches number their plugs separately, and so do the systems of a management console.
+    private static let selectorNames: Set = [
+        "ip", "ipaddr", "ipport", "switch", "managed", "suborg", "target", "nodename", "multicast_address",
+        "vmware_datacenter",
+    ]
 
     let device: String
     let agent: String
     let place: ConfigurationPlace
-    let plug: String?
+    private(set) var plug: String?
+    /// The parameter in which the agent expects `plug`.
+    let plugName: String
+    let isKnown: Bool
+    private let namesTarget: Bool
+    private let mayGoByName: Bool
     /// Whether a node must register with the device before it can use its disks.
     let usesReservations: Bool
     private(set) var action: Action
@@ -33,7 +43,16 @@ struct FenceCall {
         plug = translated.plug
         usesReservations = translated.usesReservations
         action = Self.agentsWithoutReboot.contains(agent) ? .off : .reboot
-        parameters = translated.values
+        isKnown = translated.isKnown
+        plugName = isKnown ? translated.currentName(of: "port") : translated.plugName
+        // A known agent gets its nodename from Pacemaker. Any other may go by that name alone, with a TCP port.
+        mayGoByName = !isKnown && call.attributes.isEmpty && translated.plug != nil
+        namesTarget = translated.namesTarget && (!isKnown || translated.nodeName == nil)
+        parameters = [:]
+        for (key, value) in translated.values {
+            let name = translated.currentName(of: key)
+            parameters[name] = translated.values[name] ?? value
+        }
         for (key, value) in translated.input(for: "").sortedByKey where value.contains(where: \.isNewline) {
             log.refuse(
                 at: place,
@@ -48,17 +67,65 @@ struct FenceCall {
         if let seconds = translated.timeLimit {
             for action in ["off", "on", "reboot"] { parameters["pcmk_\(action)_timeout"] = "\(seconds)s" }
         }
+        if !isKnown, namesTarget, translated.pacemakerOptions["pcmk_host_map"] == nil {
+            parameters["pcmk_host_argument"] = plug == nil ? "none" : plugName
+        }
+        parameters.merge(translated.pacemakerOptions) { $1 }
+        readHosts(node: node, log: log)
+    }
+
+    /// What the call switches, whichever device of the file it uses; nil if that may depend on the node's name.
+    var target: [String: String]? {
+        guard plug != nil || namesTarget, !mayGoByName else { return nil }
+        var target = selectors
+        target["agent"] = agent
+        target[plugName] = plug ?? target[plugName]
+        return target
+    }
+
+    /// The parameters besides `plug` that select an outlet. For a site's own agent, any may.
+    var selectors: [String: String] {
+        parameters.filter { isKnown ? Self.selectorNames.contains($0.key) : !$0.key.hasPrefix("pcmk_") }
+    }
+
+    /// The map is written again from the plugs, because a device of the file can become several primitives.
+    private mutating func readHosts(node: String, log: ConversionLog) {
+        func refuse(_ option: String) {
+            log.refuse(at: place, "\(option) of \(device) lacks \(node), which uses that device", remedy: "add it")
+        }
+        if let list = parameters["pcmk_host_list"], !list.split(whereSeparator: " ,;".contains).contains(node[...]) {
+            refuse("pcmk_host_list")
+        }
+        guard let map = parameters.removeValue(forKey: "pcmk_host_map") else { return }
+        let entries = map.split(whereSeparator: "; \t".contains).map { $0.split(maxSplits: 1) { ":=".contains($0) } }
+        guard entries.allSatisfy({ $0.count == 2 }), !map.contains("\\") else {
+            let remedy = "write NODE:PLUG;NODE:PLUG, or give each <device> a port instead"
+            return log.refuse(at: place, "pcmk_host_map of \(device) cannot be read", remedy: remedy)
+        }
+        guard let mapped = entries.last(where: { $0[0] == node }).map({ String($0[1]) }) else {
+            return refuse("pcmk_host_map")
+        }
+        if let plug, plug != mapped {
+            log.refuse(
+                at: place,
+                "pcmk_host_map of \(device) gives \(node) another plug",
+                remedy: "remove one of the two"
+            )
+        }
+        plug = mapped
     }
 
     private func report(_ translated: FenceParameters, definedAt definition: ConfigurationPlace, log: ConversionLog) {
         if agent == "fence_pcmk" {
             log.refuse(
                 at: definition,
-                "fence_pcmk means that Pacemaker already manages this cluster",
-                remedy: "keep its CIB (`cibadmin --query`), and create corosync.conf with `pcs cluster setup`"
+                "fence_pcmk leaves the fencing to Pacemaker, but rgmanager has services too",
+                remedy: "pass the real devices with --fencing, or remove the services if Pacemaker runs them"
             )
         } else if !translated.isKnown {
-            let text = "\(agent) is unknown, so its parameters are passed on unchecked"
+            let text =
+                "\(agent) is unknown, so its parameters are passed on unchecked; "
+                + "make sure that it answers action=monitor and action=metadata, and switches nothing for them"
             log.note(.task, at: definition, text, covering: .all)
         }
         for note in translated.notes {
@@ -91,8 +158,8 @@ struct FenceCall {
 
     /// Pacemaker passes the name of the node itself.
     private mutating func readNodeName(_ name: String?, node: String, log: ConversionLog) {
-        guard let name, name != node else { return }
-        if agent == "fence_kdump" {
+        guard let name, name != node || !isKnown else { return }
+        if agent == "fence_kdump" || !isKnown {
             parameters["nodename"] = name
         } else {
             log.note(.changed, at: place, "\(agent) now gets the name of the <clusternode> as nodename")

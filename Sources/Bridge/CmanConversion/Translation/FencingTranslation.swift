@@ -24,15 +24,12 @@ struct FencingTranslation {
     private struct Outlet: Hashable {
         var device: String
         var plug: String?
-        /// Chained power switches number their plugs separately.
-        var unit: String?
-        var address: String?
+        var selectors: [String: String]
 
         init(_ call: FenceCall) {
             device = call.device
             plug = call.plug
-            unit = call.parameters["switch"]
-            address = call.parameters["ipaddr"]
+            selectors = call.selectors
         }
     }
 
@@ -49,6 +46,8 @@ struct FencingTranslation {
     private let fencing: ClusterConfFencing
     private let definitions: [String: ClusterConfFencing.Device]
     private let circumstances: Circumstances
+    /// Whether the devices are those of `--fencing`, which no cluster has used yet.
+    private let isUntried: Bool
     private let log: ConversionLog
     private var cib: PacemakerConfiguration
     private var usedDefinitions: Set<ClusterConfFencing.Device> = []
@@ -75,6 +74,7 @@ struct FencingTranslation {
             fencing: conf.fencing,
             definitions: definitions,
             circumstances: circumstances,
+            isUntried: conf.place != original.place,
             log: log,
             cib: cib
         )
@@ -83,7 +83,7 @@ struct FencingTranslation {
     }
 
     /// Marks the elements that `ClusterConfFencing` has read.
-    private static func accept(_ root: ConfElement) {
+    static func accept(_ root: ConfElement) {
         let methods = root.elements("clusternodes", "clusternode", "fence", "method")
         for method in methods { method.accept("name") }
         let devices = [
@@ -98,6 +98,7 @@ struct FencingTranslation {
     private mutating func translate(_ nodes: [ClusterConf.Node]) {
         cib.properties["stonith-enabled"] = "true"
         var levels = nodes.map { self.levels(of: $0) }
+        checkTargets(of: zip(nodes, levels).flatMap { node, own in own.joined().map { (node.name, $0) } })
         if let disk = circumstances.lostTieBreaker,
             !levels.joined().joined().contains(where: { $0.parameters["pcmk_delay_base"] != nil })
         {
@@ -115,12 +116,28 @@ struct FencingTranslation {
             let plugs = targets[device, default: [:]].sortedByKey
             if device.isMapped {
                 cib.fenceDevices[index].parameters["pcmk_host_map"] = plugs.map { "\($0):\($1)" }.joined(separator: ";")
-            } else {
+            } else if device.parameters["pcmk_host_list"] == nil {
                 cib.fenceDevices[index].parameters["pcmk_host_list"] = plugs.map(\.key).joined(separator: " ")
             }
         }
         for device in fencing.devices where !usedDefinitions.contains(device) {
             log.note(.omitted, at: device.place, "<fencedevice>, which no node uses")
+        }
+    }
+
+    private func checkTargets(of calls: [(node: String, call: FenceCall)]) {
+        var users: [[String: String]: String] = [:]
+        for (node, call) in calls {
+            guard let target = call.target, let other = users.updateValue(node, forKey: target), other != node else {
+                continue
+            }
+            let problem =
+                "\(call.device) switches the same outlet for \(node) as for \(other), so it fences a wrong node"
+            if isUntried {
+                log.refuse(at: call.place, problem, remedy: "give each node its own port or address")
+            } else {
+                log.note(.downtime, at: call.place, "\(problem); correct that with --fencing")
+            }
         }
     }
 
@@ -163,7 +180,7 @@ struct FencingTranslation {
 
     private mutating func addConfirmation(of node: ClusterConf.Node) {
         log.note(
-            .task,
+            .downtime,
             node.place.line,
             "without a usable fence device, a lost node's services wait until you switch it off and run "
                 + "`pcs stonith confirm`; for automatic recovery, supply devices with --fencing"
@@ -201,6 +218,10 @@ struct FencingTranslation {
         var isUsable = true
         for call in calls {
             guard let defect = defect(of: call) else { continue }
+            if isUntried, definitions[call.device]?.agent?.hasSuffix("fence_manual") != true {
+                let remedy = "name a <fencedevice> of this file that has a current agent"
+                log.refuse(at: call.place, "\(call.device) cannot fence \(node), because \(defect)", remedy: remedy)
+            }
             log.note(.omitted, at: call.place, "the method with \(call.device), because \(defect)")
             isUsable = false
         }
@@ -287,17 +308,18 @@ struct FencingTranslation {
                 // Older versions of Pacemaker would reconnect the node in the second half of a reboot.
                 if cuts.count > 1 || hasCompany, !unfences { device.parameters["pcmk_on_action"] = "off" }
             }
-            return add(device, node: node, plug: call.plug)
+            return add(device, node: node, plug: call.plug, in: call.plugName)
         }
     }
 
     /// Returns the id of the primitive that fences `node` at `plug`.
-    private mutating func add(_ settings: Device, node: String, plug: String?) -> String {
+    private mutating func add(_ settings: Device, node: String, plug: String?, in parameter: String = "plug") -> String
+    {
         var device = settings
         device.isMapped = plug.map(Identifiers.isPlain) ?? false
         if let plug, !device.isMapped {
             // The escapes of a host map differ between versions of Pacemaker.
-            device.parameters["port"] = plug
+            device.parameters[parameter] = plug
             device.parameters["pcmk_host_argument"] = "none"
         }
         let target = device.isMapped ? plug ?? "" : ""

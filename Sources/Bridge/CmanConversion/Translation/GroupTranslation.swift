@@ -13,24 +13,25 @@ struct GroupTranslation {
 
     private let log: ConversionLog
     private let storage: StorageTranslation
+    private let mysqlServers: [String: [String: String]]
     private var wrapper: WrapperTranslation
     private var nfs: NFSTranslation
     private var sharing: SharedResourceCheck
     /// By the index of a definition, which may have thousands of references and of actions.
     private var operations: [Int: [PacemakerConfiguration.Operation]] = [:]
 
-    /// `wrapping` are the types for which the administrator wants the wrapper.
     init(
         services: [RgmanagerService],
         nodes: [String],
         storage: StorageTranslation,
-        wrapping: Set<String>,
+        request: ConversionRequest,
         log: ConversionLog
     ) {
         self.storage = storage
-        wrapper = WrapperTranslation(services: services, nodes: nodes, requested: wrapping, log: log)
+        mysqlServers = request.mysqlServers
+        wrapper = WrapperTranslation(services: services, nodes: nodes, request: request, log: log)
         self.log = log
-        nfs = NFSTranslation(resources: services.flatMap(\.resources), log: log)
+        nfs = NFSTranslation(resources: services.flatMap(\.resources), target: request.target, log: log)
         sharing = SharedResourceCheck(nodes: nodes, log: log)
     }
 
@@ -65,13 +66,6 @@ struct GroupTranslation {
         _ identifiers: inout Identifiers
     ) -> [Primitive] {
         let values = inherited.passed(through: resource)
-        if let mode = resource.use.take("__independent_subtree"), mode != "0" {
-            log.note(
-                .changed,
-                resource.use.line,
-                "__independent_subtree has no equivalent: a failure here counts for the whole service"
-            )
-        }
         var result: [Primitive] = []
         if let translated = translate(resource, below: parent, values, context) {
             let name = resource.type == .ip ? translated.parameters["ip", default: ""] : resource.name
@@ -79,10 +73,14 @@ struct GroupTranslation {
                 id: identifiers.make("\(context.group)-\(resource.use.name)-\(name)"),
                 agent: translated.agent,
                 parameters: translated.parameters,
-                operations: operations(of: resource, isWrapped: translated.agent == WrapperTranslation.agent)
+                operations: operations(of: resource, isWrapped: translated.agent == WrapperTranslation.agent),
+                origin: resource.origin
             )
             sharing.check(primitive, madeFrom: resource, in: context.service)
             result.append(primitive)
+            if let companion = CompanionAgent(of: resource) {
+                result.append(companion.primitive(after: primitive, identifiers: &identifiers))
+            }
         }
         for child in resource.children {
             result += primitives(of: child, below: resource, values, context, &identifiers)
@@ -117,7 +115,7 @@ struct GroupTranslation {
         case .lvm: agent.volumeGroup(isClustered: storage.isClustered(group: resource.source["vg_name"]))
         case .script: resource.source.initScript.map(agent.initScript)
         case .apache: agent.apache()
-        case .mysql: agent.mysql(serviceAddress: context.firstAddress)
+        case .mysql: agent.mysql(serviceAddress: context.firstAddress, measured: mysqlServers[resource.name])
         case .postgres: agent.postgres()
         case .vm: agent.virtualMachine()
         case .nfsserver: nfs.server(resource.definition, values)

@@ -28,12 +28,14 @@ struct NFSTranslation {
     private static let fsidOption = "fsid="
 
     private let log: ConversionLog
+    private let needsIDs: Bool
     private let configuredIDs: Set<String>
     private var assignedIDs: [String: String] = [:]
     private var lastAssignedID = 0
 
     /// `resources` are those of all services.
-    init(resources: [ResourceTree], log: ConversionLog) {
+    init(resources: [ResourceTree], target: ConversionTarget, log: ConversionLog) {
+        needsIDs = !target.hasOptionalFSID
         self.log = log
         let elements = resources.map(\.definition)
         configuredIDs = Set(
@@ -64,12 +66,16 @@ struct NFSTranslation {
     }
 
     /// Older versions of the exportfs agent require an fsid.
-    private mutating func assignID(to directory: String, line: Int) -> String {
+    private mutating func assignID(to directory: String, line: Int) -> String? {
+        guard needsIDs else { return nil }
         if let id = assignedIDs[directory] { return id }
         repeat { lastAssignedID += 1 } while configuredIDs.contains("\(lastAssignedID)")
         let id = "\(lastAssignedID)"
         assignedIDs[directory] = id
-        log.note(.changed, line, "the export of \(directory) had no fsid and gets \(id); its clients must remount it")
+        let text =
+            "the export of \(directory) had no fsid and gets \(id), so its clients must remount it; "
+            + "a --release whose exportfs needs none, such as rhel-9 or debian-13, avoids that"
+        log.note(.downtime, line, text)
         return id
     }
 

@@ -40,7 +40,7 @@ enum OperationTranslation {
                 operation.timeout = isEnforced ? timeout : max(timeout, operation.timeout)
             } else if isEnforced {
                 log.note(
-                    .changed,
+                    .behaviour,
                     resource.use.line,
                     "__enforce_timeouts keeps only the timeouts that an <action> sets"
                 )
@@ -102,7 +102,7 @@ enum OperationTranslation {
         let seconds = action.takeSeconds("interval", log: log)
         if seconds == nil, action.peek("interval") != nil {
             log.note(
-                .changed,
+                .behaviour,
                 action.line,
                 "the resource is monitored, although this <action> turns a status check off"
             )

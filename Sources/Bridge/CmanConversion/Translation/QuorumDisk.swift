@@ -99,10 +99,10 @@ struct QuorumDisk {
         let inDevice = Set(hasDevice ? deviceHeuristics.map(\.line) : [])
         for heuristic in heuristics where heuristic.pingTarget == nil || connectivity == nil {
             if inDevice.contains(heuristic.line) {
-                log.note(.changed, heuristic.line, "the quorum device runs this heuristic, but only to break a tie")
+                log.note(.behaviour, heuristic.line, "the quorum device runs this heuristic, but only to break a tie")
             } else {
                 log.note(
-                    .task,
+                    .downtime,
                     heuristic.line,
                     "nothing runs this heuristic any more: add a resource that monitors the same"
                 )
@@ -118,7 +118,7 @@ struct QuorumDisk {
         let weakest = pings.map(\.score).sorted().prefix(connectivity.needed).reduce(0, +)
         let others = heuristics.filter { $0.pingTarget == nil }.map(\.score).reduce(0, +)
         for ping in pings {
-            log.note(.changed, ping.line, effect)
+            log.note(.behaviour, ping.line, effect)
             guard weakest + others < minimumScore else { continue }
             log.note(.task, ping.line, "the scores are lost, so add a clone of ping for each host that must answer")
         }
@@ -139,11 +139,12 @@ struct QuorumDisk {
         )
         let id = cib.identifiers.make("\(primitive.id)-clone")
         cib.clones.append(.init(id: id, members: [primitive], meta: ["target-role": "Started"]))
+        // A node that has not reported yet is not banned.
+        let tests: [PacemakerConfiguration.Expression] = [
+            .init(Self.attribute, .isDefined), .init(Self.attribute, .isBelow, "\(connectivity.needed)"),
+        ]
         for group in cib.groups.map(\.id) {
-            cib.add(
-                .banWhere(Self.attribute, isBelow: connectivity.needed, resource: group),
-                named: "\(group)-needs-ping"
-            )
+            cib.add(.score("-INFINITY", resource: group, where: tests), named: "\(group)-needs-ping")
         }
     }
 }

@@ -179,14 +179,14 @@ struct RingTranslation {
                 hasLostTieBreaker
                 ? "two_node replaces the quorum disk, and fencing decides which node survives a split"
                 : "a majority of the nodes' votes replaces the quorum disk, so \(costOfMajority)"
-            log.note(.changed, disk.line, "\(successor); a quorum device (--qdevice) is the closer match")
+            log.note(.downtime, disk.line, "\(successor); a quorum device (--qdevice) is the closer match")
             guard hasLostTieBreaker else { return [provider] }
         }
         if conf.twoNode || hasLostTieBreaker {
             log.note(
-                .changed,
+                .downtime,
                 line,
-                "two_node now includes wait_for_all: after a cold start, a node waits for the other"
+                "two_node now includes wait_for_all: after a cold start, no service runs until both nodes are up"
             )
             return [provider, "two_node: 1", "wait_for_all: 1"]
         }
@@ -215,7 +215,7 @@ struct RingTranslation {
             let remedy = "convert a copy of the file with votes=\"1\" for each, or omit --qdevice"
             log.refuse(root.line, "a quorum device needs one vote for each node", remedy: remedy)
         }
-        log.note(.changed, disk?.line, "the quorum device on \(host) decides which side of a split survives")
+        log.note(.behaviour, disk?.line, "the quorum device on \(host) decides which side of a split survives")
         log.note(
             .task,
             nil,

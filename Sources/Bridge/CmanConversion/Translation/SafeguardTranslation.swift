@@ -20,7 +20,7 @@ package enum SafeguardTranslation {
             let task =
                 "\(quorumPolicy) is freeze, so that services outlast a loss of the bridge; "
                 + "after the last node, run `crm_attribute --name \(quorumPolicy) --delete`"
-            log.note(.task, nil, task, covering: .all)
+            log.note(.manualStep, nil, task)
         }
         let hasDelay = cib.fenceDevices.contains { $0.parameters.keys.contains(where: delays.contains) }
         guard cib.nodes.count == 2, !hasDelay, !hasQuorumDevice else { return }

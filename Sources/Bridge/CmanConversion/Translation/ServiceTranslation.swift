@@ -2,27 +2,26 @@ import Configuration
 
 /// Turns services into groups, and their policies into constraints and meta attributes.
 struct ServiceTranslation {
-    /// The distance between the scores of two priorities. It outweighs the stickiness of the largest group.
-    private static let scoreStep = 2 * ConversionLimits.resourcesPerService
-
     private let services: [RgmanagerService]
+    private let target: ConversionTarget
     private let log: ConversionLog
     private var cib: PacemakerConfiguration
 
-    /// With `sharingLocks`, any service may use storage that the nodes set up at boot.
     static func add(
         _ services: [RgmanagerService],
         as groups: GroupTranslation,
-        sharingLocks: Bool,
+        request: ConversionRequest,
         to cib: inout PacemakerConfiguration,
         log: ConversionLog
     ) -> [ConvertedService] {
+        // Any service may use storage that the nodes set up at boot.
+        let sharingLocks = request.storage.isInUse
         // rgmanager never moves a service to balance the load.
         if !services.isEmpty || sharingLocks {
             cib.resourceDefaults = ["target-role": "Stopped", "resource-stickiness": "1"]
         }
         guard !services.isEmpty else { return [] }
-        var translation = ServiceTranslation(services: services, log: log, cib: cib)
+        var translation = ServiceTranslation(services: services, target: request.target, log: log, cib: cib)
         translation.translate(groups)
         cib = translation.cib
         let needs = UndeclaredNeeds(among: services.flatMap(\.resources).map(\.source))
@@ -44,7 +43,6 @@ struct ServiceTranslation {
 
     /// Each group gets the index of its service.
     private mutating func translate(_ translation: GroupTranslation) {
-        noteGeneralChanges()
         // Groups have the first choice of ids.
         let ids = services.map { cib.identifiers.make($0.tree.name) }
         var groups = translation
@@ -55,101 +53,29 @@ struct ServiceTranslation {
             cib.groups.append(PacemakerConfiguration.Group(id: id, members: members, meta: meta))
         }
         addNFSServer()
-        for index in services.indices {
-            addPlacement(index)
-            addRecovery(index)
+        let nodes = cib.nodes.map(\.name)
+        var essentialParts: [String: String] = [:]
+        for (index, service) in services.enumerated() {
+            PlacementTranslation(of: service, log: log)?.add(to: &cib, group: index)
+            let recovery = RecoveryTranslation(of: service, nodes: nodes, target: target, log: log)
+            recovery.apply(to: &cib.groups[index])
+            essentialParts[service.qualifiedName] = recovery.essentialPart(of: cib.groups[index])
         }
-        addDependencies()
+        addDependencies(on: essentialParts)
         addExclusion()
+        noteGeneralChanges()
     }
 
     private func noteGeneralChanges() {
-        log.note(
-            .changed,
-            nil,
+        let timeouts =
             "a start or stop now fails after \(OperationTranslation.timeout) s, and a native agent's monitor after "
-                + "\(OperationTranslation.monitorTimeout) s; it makes only the basic check"
-        )
-        log.note(
-            .changed,
-            nil,
-            "a restart affects the failed resource and those that start after it, not the whole service"
-        )
-        log.note(.changed, nil, "after a failed start, a service avoids that node until you run `pcs resource cleanup`")
+            + "\(OperationTranslation.monitorTimeout) s; it makes only the basic check"
+        log.note(.behaviour, nil, timeouts)
+        log.note(.behaviour, nil, "a restart affects the failed resource and those after it, not the whole service")
     }
 
-    private mutating func addPlacement(_ index: Int) {
-        guard let domain = services[index].domain else { return }
-        let id = cib.groups[index].id
-        let ranking = Set(domain.priorities.values).sorted(by: >)
-        let hasPreference = ranking.count > 1 || !domain.isRestricted && domain.priorities.count < cib.nodes.count
-        for node in cib.nodes.map(\.name) {
-            if !services[index].mayRun(on: node) {
-                cib.add(.ban(resource: id, node: node), named: "\(id)-avoids-\(node)")
-            } else if hasPreference, let priority = domain.priorities[node], let rank = ranking.firstIndex(of: priority)
-            {
-                cib.add(
-                    .prefer(resource: id, node: node, score: (rank + 1) * Self.scoreStep),
-                    named: "\(id)-prefers-\(node)"
-                )
-            }
-        }
-        if !domain.failsBack {
-            cib.groups[index].meta["resource-stickiness"] = "\((ranking.count + 1) * Self.scoreStep)"
-        }
-    }
-
-    private mutating func addRecovery(_ index: Int) {
-        let service = services[index]
-        switch service.recovery {
-        case .restart, .restartThenDisable:
-            if service.recovery == .restartThenDisable {
-                log.note(
-                    .changed,
-                    service.line,
-                    "restart-disable has no equivalent: the service moves where rgmanager disabled it"
-                )
-            }
-            if let restarts = service.maximumRestarts {
-                log.note(.changed, service.line, "max_restarts now counts for each resource separately")
-                return moveGroup(index, atFailure: restarts + 1, expiry: service.restartExpiry)
-            }
-        case .relocate: moveGroup(index, atFailure: 1, expiry: nil)
-        case .disable:
-            for member in cib.groups[index].members.indices {
-                guard
-                    let monitor = cib.groups[index].members[member].operations.firstIndex(where: { $0.name == .monitor }
-                    )
-                else { continue }
-                cib.groups[index].members[member].operations[monitor].onFail = .stop
-            }
-            if cib.groups[index].members.count > 1 {
-                log.note(
-                    .changed,
-                    service.line,
-                    "recovery=\"disable\" may leave the resources before the failed one running"
-                )
-            }
-        }
-        if service.maximumRestarts != nil || service.restartExpiry != nil {
-            log.note(.omitted, service.line, "the limit on restarts, which had no effect on this service")
-        }
-    }
-
-    private mutating func moveGroup(_ index: Int, atFailure threshold: Int, expiry: Int?) {
-        cib.groups[index].meta["migration-threshold"] = "\(threshold)"
-        cib.groups[index].meta["failure-timeout"] = expiry.map { "\($0)s" }
-        let end =
-            expiry == nil ? "you run `pcs resource cleanup`" : "restart_expire_time has passed, and may then fail back"
-        log.note(
-            .changed,
-            services[index].line,
-            "a service that a failure moves off a node cannot return to it until \(end)"
-        )
-    }
-
-    private mutating func addDependencies() {
-        let ids = Dictionary(zip(services.map(\.qualifiedName), cib.groups.map(\.id))) { first, _ in first }
+    /// `ids` are by the name of their service.
+    private mutating func addDependencies(on ids: [String: String]) {
         for (service, group) in zip(services, cib.groups) {
             guard let dependency = service.dependency, let first = ids[dependency.service] else { continue }
             cib.add(
@@ -169,7 +95,7 @@ struct ServiceTranslation {
         }
         for service in services where service.isExclusive && services.count > 1 {
             log.note(
-                .changed,
+                .downtime,
                 service.line,
                 "an exclusive service no longer waits for an empty node: other services move or stop to make room"
             )
@@ -193,7 +119,8 @@ struct ServiceTranslation {
         let server = PacemakerConfiguration.Primitive(
             id: cib.identifiers.make(users.count == 1 ? "\(cib.groups[user].id)-nfsserver" : "nfsserver"),
             agent: NFSTranslation.serverAgent,
-            operations: OperationTranslation.defaults(for: .nfsserver)
+            operations: OperationTranslation.defaults(for: .nfsserver),
+            origin: cib.groups[user].members[firstExport].origin
         )
         for index in users {
             log.note(
@@ -206,7 +133,8 @@ struct ServiceTranslation {
         guard users.count > 1 else { return cib.groups[user].members.insert(server, at: firstExport) }
         // The server owns no shared data, so it is not held.
         let clone = cib.identifiers.make("\(server.id)-clone")
-        cib.clones.append(PacemakerConfiguration.Clone(id: clone, members: [server], meta: ["target-role": "Started"]))
+        let meta = ["target-role": "Started", "failure-timeout": "\(RecoveryTranslation.shortestExpiry)s"]
+        cib.clones.append(PacemakerConfiguration.Clone(id: clone, members: [server], meta: meta))
         for id in users.map({ cib.groups[$0].id }) {
             cib.add(.order(first: clone, then: id, isSymmetrical: true), named: "\(id)-after-\(clone)")
             cib.add(.colocate(resource: id, with: clone), named: "\(id)-with-\(clone)")

@@ -30,11 +30,10 @@ struct StorageNotes {
     func unknownGroup(of resource: ResourceTree) {
         guard !host.isMeasured else { return }
         log.note(
-            .task,
+            .manualStep,
             resource.definition.line,
             "if `vgs` on an old node shows the attribute c for this volume group, convert again with --shared-vg: "
-                + "a current LVM cannot read a group that clvmd manages",
-            covering: .all
+                + "a current LVM cannot read a group that clvmd manages"
         )
     }
 
@@ -78,7 +77,7 @@ struct StorageNotes {
             "while no node has it mounted, run `tunegfs2 -o locktable=\(names.new):NAME DEVICE` for each GFS2, "
             + "with the NAME that `tunegfs2 -l` shows, and check that /sys/fs/gfs2 is still empty on every old node; "
             + "a rollback needs \(names.old):NAME again"
-        log.note(.task, nil, task, covering: .all)
+        log.note(.manualStep, nil, task)
     }
 
     func unknownLockProtocol() {
@@ -86,7 +85,7 @@ struct StorageNotes {
         let text =
             "check that `tunegfs2 -l` shows \(UnlockedGFS2.sharedProtocol) for each GFS2: "
             + "with lock_nolock, its clone would destroy it"
-        log.note(.task, nil, text, covering: .all)
+        log.note(.manualStep, nil, text)
     }
 
     func replica(on nodes: [String], line: Int?) {
@@ -105,7 +104,7 @@ struct StorageNotes {
     func locking(groups: [String], isOnDRBD: Bool) {
         log.note(.changed, nil, "no-quorum-policy is freeze, because GFS2 and lvmlockd cannot stop without quorum")
         let stop = "a clone of the storage kills its remaining users when it stops, and a failed stop fences the node"
-        log.note(.changed, nil, stop)
+        log.note(.downtime, nil, stop)
         let packages = Phrase.list(["the DLM", "gfs2-utils"] + (groups.isEmpty ? [] : ["lvmlockd"]))
         log.note(
             .task,
@@ -117,11 +116,10 @@ struct StorageNotes {
             log.note(.task, nil, "if the nodes start DRBD below GFS2 or clvmd, convert again with --dual-primary")
         }
         log.note(
-            .task,
+            .manualStep,
             nil,
             "the two sides share no locks: unmount GFS2 on every old node, and remove it from their /etc/fstab, "
-                + "before you start any clone of the storage",
-            covering: .all
+                + "before you start any clone of the storage"
         )
         for group in groups {
             let unlocked = ["--config", "global{locking_type=0}", group]
@@ -130,7 +128,7 @@ struct StorageNotes {
             let text =
                 "then stop clvmd on every old node, run `\(old.joined(separator: "; "))` on one of them\(role), and "
                 + "`\(Shell.line(["vgchange", "--lock-type", "dlm", group]))` on an upgraded node\(role)"
-            log.note(.task, nil, text, covering: .all)
+            log.note(.manualStep, nil, text)
         }
     }
 }

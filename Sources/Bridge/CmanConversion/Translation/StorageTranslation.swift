@@ -11,6 +11,8 @@ struct StorageTranslation {
         /// DRBD's init script, which promotes resources whose names are not known.
         case replicaScript
         case replica(resource: String)
+        /// `StorageOrder.commonScripts`.
+        case preparation
         case volume(LogicalVolume)
         case mount(directory: String)
 
@@ -18,7 +20,7 @@ struct StorageTranslation {
         var holdsData: Bool {
             switch self {
             case .volume, .mount: true
-            case .locking, .replicaScript, .replica: false
+            case .locking, .replicaScript, .replica, .preparation: false
             }
         }
     }
@@ -45,6 +47,7 @@ struct StorageTranslation {
     private let hasGFS2: Bool
     private let renaming: ClusterRenaming
     private let undeclared: UndeclaredNeeds
+    private let order: StorageOrder
     private var layers: [Layer] = []
     private var demands: [Layer: Demand] = [:]
     private var mounts: [String: AgentTranslation.Result] = [:]
@@ -74,6 +77,7 @@ struct StorageTranslation {
             log.refuse(nil, "only a cluster with GFS2 gets a new name", remedy: "omit --cluster-name")
         }
         undeclared = UndeclaredNeeds(among: resources.map(\.source))
+        order = StorageOrder(services: services, nodes: nodes)
         let devices =
             resources.filter { $0.role == .mount }.compactMap { $0.source["device"] } + host.activeMounts.map(\.device)
         let mounted = devices.compactMap(LogicalVolume.init(device:))
@@ -99,6 +103,7 @@ struct StorageTranslation {
         switch resource.role {
         case .replicaScript: needsLocks || hasReplicas
         case nil where resource.source.isHypervisorScript: undeclared.hasHypervisor
+        case nil where order.commonUses.contains(resource.origin): true
         case nil:
             resource.type == .lvm && isClustered(group: resource.source["vg_name"])
                 && Self.volume(of: resource).map(mountedVolumes.contains) == true
@@ -131,6 +136,8 @@ struct StorageTranslation {
         }
         addUndeclaredNeeds()
         nestMounts()
+        addPreparation()
+        services.forEach(checkOrder)
         write(to: &cib)
     }
 
@@ -222,7 +229,7 @@ struct StorageTranslation {
         let directory = HostStorage.normal(translation.required("mountpoint"))
         if element.take("fstype") == nil {
             let text = "<clusterfs> has no fstype, and counts as GFS2; check that with `blkid`"
-            log.note(.task, element.line, text, covering: .all)
+            log.note(.manualStep, element.line, text)
         }
         // Only exports use the first. The clone stays mounted when a service stops.
         element.accept("fsid", "force_unmount")
@@ -319,12 +326,50 @@ struct StorageTranslation {
         }
     }
 
+    private mutating func addPreparation() {
+        guard !order.commonScripts.isEmpty else { return }
+        let data = layers.filter(\.holdsData)
+        let below = [.locking] + data.flatMap { demands[$0]?.foundations ?? [] }
+        demand(.preparation, on: nodes, above: below.filter { !$0.holdsData })
+        for layer in data { demand(layer, on: [], above: [.preparation]) }
+    }
+
+    /// Only the promotion of a single primary can wait for a member of the group.
+    private func checkOrder(in service: RgmanagerService) {
+        let last = service.resources.lastIndex {
+            $0.role != nil && replaces($0) && ($0.role != .replica || hasTwoPrimaries($0.source["resource"] ?? ""))
+        }
+        guard let last else { return }
+        for member in service.resources[..<last] where member.type != .service && !replaces(member) {
+            StorageOrder.reportReversal(of: member, before: service.resources[last], log: log)
+        }
+    }
+
+    private func hasTwoPrimaries(_ resource: String) -> Bool {
+        host.isDualPrimary(resource) || demands[.replica(resource: resource)]?.users.count ?? 0 > 1
+    }
+
+    /// How many members of `group` start before the promotion of `layer`.
+    private func membersBefore(_ layer: Layer, in group: PacemakerConfiguration.Group, of service: RgmanagerService)
+        -> Int
+    {
+        // With a clone above it, for which the whole group waits, that would be a cycle.
+        guard case .replica(let name) = layer, !hasTwoPrimaries(name),
+            !demands.values.contains(where: { $0.foundations.contains(layer) })
+        else { return 0 }
+        let earlier = Set(
+            service.resources.prefix { $0.role != .replica || $0.source["resource"] != name }.map(\.origin)
+        )
+        return group.members.prefix { $0.origin.map(earlier.contains) == true }.count
+    }
+
     // MARK: The clones
 
     private func write(to cib: inout PacemakerConfiguration) {
         var ids: [Layer: String] = [:]
         for layer in layers {
-            let clone = clone(of: layer, identifiers: &cib.identifiers)
+            var clone = clone(of: layer, identifiers: &cib.identifiers)
+            clone.meta["failure-timeout"] = "\(RecoveryTranslation.shortestExpiry)s"
             ids[layer] = clone.id
             cib.clones.append(clone)
             log.note(.converted, nil, "clone \(clone.id) of \(clone.members.map(\.id).joined(separator: ", "))")
@@ -352,8 +397,20 @@ struct StorageTranslation {
             }
         }
         for (index, service) in services.enumerated() {
-            let group = cib.groups[index].id
-            for layer in needs[index] { link(group, to: layer, on: nodes.filter(service.mayRun)) }
+            let group = cib.groups[index]
+            for layer in needs[index] {
+                let count = membersBefore(layer, in: group, of: service)
+                guard count > 0, let clone = ids[layer] else {
+                    link(group.id, to: layer, on: nodes.filter(service.mayRun))
+                    continue
+                }
+                let previous = group.members[count - 1].id
+                cib.add(.promoteAfterStart(of: previous, then: clone), named: "\(clone)-after-\(previous)")
+                if let next = group.members.dropFirst(count).first {
+                    cib.add(.startAfterPromotion(of: clone, then: next.id), named: "\(group.id)-after-\(clone)")
+                }
+                cib.add(.colocateWithPromoted(resource: group.id, with: clone), named: "\(group.id)-with-\(clone)")
+            }
         }
     }
 
@@ -371,13 +428,17 @@ struct StorageTranslation {
         case .replicaScript:
             name = "drbd"
             agents = [("script", .init(.init(standard: "service", type: "drbd")))]
+        case .preparation:
+            name = "storage-scripts"
+            meta[ClusterConversion.storageMark] = "true"
+            agents = order.commonScripts.map { ($0, .init(.init(standard: "service", type: $0))) }
         case .volume(let volume):
             name = ["lvm", volume.group, volume.name].compactMap(\.self).joined(separator: "-")
             agents = [("activation", AgentTranslation.lockedVolume(volume, isShared: true))]
         case .mount(let directory):
             name = "gfs2" + directory.replacing("/", with: "-")
             agents = mounts[directory].map { [("mount", $0)] } ?? []
-        case .replica(let resource): return replica(resource, demands[layer] ?? Demand(), identifiers: &identifiers)
+        case .replica(let resource): return replica(resource, identifiers: &identifiers)
         }
         let group = identifiers.make(name)
         // Until a node that cannot stop has been fenced, its locks block all others.
@@ -395,10 +456,10 @@ struct StorageTranslation {
     }
 
     /// As a secondary, it replicates from the old side before the handover.
-    private func replica(_ resource: String, _ demand: Demand, identifiers: inout Identifiers)
+    private func replica(_ resource: String, identifiers: inout Identifiers)
         -> PacemakerConfiguration.Clone
     {
-        let primaries = host.isDualPrimary(resource) ? 2 : min(demand.users.count, 2)
+        let primaries = hasTwoPrimaries(resource) ? 2 : 1
         var parameters = ["drbd_resource": resource]
         // By default, the agent lets a copy be promoted while it still resynchronises from the other primary.
         if primaries > 1 { parameters["adjust_master_score"] = "0 0 1000 10000" }
@@ -414,11 +475,10 @@ struct StorageTranslation {
         ]
         let id = identifiers.make("\(primitive.id)-clone")
         log.note(
-            .task,
+            .manualStep,
             nil,
             "\(id) runs only as a secondary; once both copies are UpToDate and no old node is primary, "
-                + "run `pcs resource meta \(id) target-role=Started`",
-            covering: .all
+                + "run `pcs resource meta \(id) target-role=Started`"
         )
         return .init(id: id, members: [primitive], meta: meta)
     }

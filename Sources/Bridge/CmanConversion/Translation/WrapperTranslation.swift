@@ -30,24 +30,26 @@ struct WrapperTranslation {
         "tomcat-5": "ocf:heartbeat:tomcat",
         "tomcat-6": "ocf:heartbeat:tomcat",
     ]
+    /// Their agents call the start scripts of exactly these versions.
+    private static let obsolete: Set = ["tomcat-5", "tomcat-6"]
 
-    private let requested: Set<String>
+    private let request: ConversionRequest
     private let log: ConversionLog
     /// What two services can run on one node. Pacemaker's probe for the one would stop that of the other.
     private var shared: Set<Subject> = []
     /// By the index of a definition, which may have thousands of references and of actions.
     private var actions: [Int: [String: String]] = [:]
 
-    init(services: [RgmanagerService], nodes: [String], requested: Set<String>, log: ConversionLog) {
-        self.requested = requested
+    init(services: [RgmanagerService], nodes: [String], request: ConversionRequest, log: ConversionLog) {
+        self.request = request
         self.log = log
-        for type in requested.subtracting(services.flatMap(\.resources).map(\.use.name)).sorted() {
+        for type in request.wrappedTypes.subtracting(services.flatMap(\.resources).map(\.use.name)).sorted() {
             log.note(.task, nil, "--wrap \(type) has no effect, because no service has that type: check its spelling")
         }
         var taken: [Subject: Set<Int>] = [:]
         for service in services {
             let permitted = nodes.indices.filter { service.mayRun(on: nodes[$0]) }
-            for subject in Set(service.resources.compactMap(Self.subject)) where !shared.contains(subject) {
+            for subject in Set(service.resources.compactMap(subject(of:))) where !shared.contains(subject) {
                 if !taken[subject, default: []].isDisjoint(with: permitted) { shared.insert(subject) }
                 taken[subject, default: []].formUnion(permitted)
             }
@@ -61,6 +63,14 @@ struct WrapperTranslation {
         guard let reason = reason(for: resource) else { return nil }
         let element = resource.definition
         log.note(.converted, element.line, "<\(element.name)> keeps its agent, under \(Self.agent.name): \(reason)")
+        if Self.obsolete.contains(element.name), !request.wrappedTypes.contains(element.name) {
+            log.refuse(
+                element.line,
+                "the agent of <\(element.name)> cannot start the Tomcat of any current system",
+                remedy: "make it a <script> with the file /etc/init.d/UNIT, for the new Tomcat's systemd unit; "
+                    + "or install the old Tomcat on the new systems, and pass --wrap \(element.name)"
+            )
+        }
         var parameters = Self.parameters(of: resource.source, below: parent?.source, in: service.tree.name)
         let own = actions[element.source.index] ?? OperationTranslation.wrapperParameters(of: element, log: log)
         actions[element.source.index] = own
@@ -69,10 +79,10 @@ struct WrapperTranslation {
             let text =
                 "the monitor runs every \(OperationTranslation.monitorInterval(of: nil)) s; "
                 + "shorten that if the agent's metadata asks for more frequent checks"
-            log.note(.changed, element.line, text)
+            log.note(.behaviour, element.line, text)
         }
         if resource.type == .vm {
-            log.note(.changed, element.line, "a virtual machine under the wrapper is restarted instead of migrated")
+            log.note(.downtime, element.line, "a virtual machine under the wrapper is restarted instead of migrated")
         }
         element.acceptAllAttributes()
         return AgentTranslation.Result(Self.agent, parameters)
@@ -99,19 +109,22 @@ struct WrapperTranslation {
             return Self.successors[element.name].map { "you can replace it later with \($0)" } ?? "it is your own"
         }
         guard !Self.unwrappable.contains(type.rawValue) else { return nil }
-        if requested.contains(type.rawValue) { return "you asked for that" }
-        if Self.subject(of: resource).map(shared.contains) == true { return "two services can run it on one node" }
+        if request.wrappedTypes.contains(type.rawValue) { return "you asked for that" }
+        if subject(of: resource).map(shared.contains) == true { return "two services can run it on one node" }
         switch type {
         case .script where resource.source.initScript == nil: return "it is no init script"
+        case .script where !request.target.runsInitScripts: return "the new Pacemaker runs no init scripts"
+        case .mysql where request.mysqlServers[resource.name] != nil: return nil
         case .mysql where AgentTranslation.mysqlSettings(of: element)["datadir"] == nil:
-            return "ocf:heartbeat:mysql would override the data directory of my.cnf"
+            return "ocf:heartbeat:mysql needs the data directory, from --datadir in mysqld_options, "
+                + "or from `upgrade plan` while the server runs"
         case .vm where element.peek("use_virsh") == "0": return "it is managed with xm"
         default: return nil
         }
     }
 
     /// Nil if rgmanager already forbids sharing.
-    private static func subject(of resource: ResourceTree) -> Subject? {
+    private func subject(of resource: ResourceTree) -> Subject? {
         let source = resource.source
         guard let type = resource.type else { return nil }
         return switch type {
@@ -119,8 +132,8 @@ struct WrapperTranslation {
         case .netfs: Subject(type: type, name: source["mountpoint"])
         case .apache: Subject(type: type, name: AgentTranslation.apacheFile(of: resource.definition))
         case .postgres: Subject(type: type, name: PostgresOptions(source["postmaster_options"]).directory)
-        // The native agent has one pid file for all.
-        case .mysql: Subject(type: type, name: nil)
+        // By default, the native agent has one pid file for all.
+        case .mysql: Subject(type: type, name: request.mysqlServers[resource.name]?["pid"])
         default: nil
         }
     }

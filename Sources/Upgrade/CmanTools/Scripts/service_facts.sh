@@ -96,6 +96,26 @@ list_settings() {
     unknown "grep cannot read $1"
 }
 
+# Usage: describe_mysql_server PIDFILE. Prints its data directory, which is its working directory, and its socket, user
+# and group.
+describe_mysql_server() {
+    local pid='' flags inode path socket='' listening=00010000
+    read -r pid < "$1"
+    are_numbers "$pid" || unknown "$1 names no process"
+    capture_value readlink "/proc/$pid/cwd"
+    [ -d "$line/mysql" ] || unknown "process $pid is not in a data directory"
+    printf '%s\n' "$line"
+    # A connection may close meanwhile.
+    attempt ls -l "/proc/$pid/fd"
+    while read -r _ _ _ flags _ _ inode path; do
+        [ "$flags" = $listening ] && contains "socket:[$inode]" && socket=$path
+    done < /proc/net/unix
+    [ -n "$socket" ] || unknown "process $pid listens on no socket"
+    capture_value stat -c '%U %G' "/proc/$pid"
+    printf '%s\n' "$socket" "${line% *}" "${line#* }"
+    answer yes
+}
+
 shows_server() { [ "$2" = Ver ]; }
 
 list_mysql_servers() {

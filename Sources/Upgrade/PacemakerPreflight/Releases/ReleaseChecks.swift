@@ -28,7 +28,7 @@ extension PacemakerUpgrade {
 }
 
 extension SystemRelease {
-    fileprivate func remedy(for resource: Resource) -> String? {
+    func remedy(for resource: Resource) -> String? {
         var features: [Feature] = [.agent(resource.agent), .standard(resource.standard)]
         if let type = resource.fileSystem { features.append(.fileSystem(type)) }
         if resource.agent.hasPrefix("stonith:external/") { features.append(.clusterGlue) }

@@ -3,9 +3,10 @@ extension SystemRelease {
     /// Ascending within each family. A row holds from its version until the next row.
     static let table: [SystemRelease] = [
         .init(.rhel, [7], corosync: 2, pacemaker: "1.1", glibc: [2, 17], postgreSQL: "9.2"),
-        .init(.rhel, [8], corosync: 3, pacemaker: "2", glibc: [2, 28], postgreSQL: "10", dropped: rhel8),
-        .init(.rhel, [9], corosync: 3, pacemaker: "2.1", glibc: [2, 34], postgreSQL: "13", dropped: rhel8),
-        .init(.rhel, [10], corosync: 3, pacemaker: "3", glibc: [2, 39], postgreSQL: "16", dropped: rhel10),
+        rhel([8], pacemaker: "2", glibc: [2, 28], postgreSQL: "10", dropped: rhel8, []),
+        rhel([9], pacemaker: "2.1", glibc: [2, 34], postgreSQL: "13", dropped: rhel8, since9),
+        rhel([9, 4], pacemaker: "2.1", glibc: [2, 34], postgreSQL: "13", dropped: rhel8, since9 + [.optionalFSID]),
+        rhel([10], pacemaker: "3", glibc: [2, 39], postgreSQL: "16", dropped: rhel10, since9 + [.optionalFSID]),
         .init(.sles, [12], corosync: 2, pacemaker: "1.1", glibc: [2, 22]),
         .init(.sles, [15], corosync: 2, pacemaker: "1.1", glibc: [2, 26]),
         .init(.sles, [15, 1], corosync: 2, pacemaker: "2.0", glibc: [2, 26]),
@@ -17,12 +18,30 @@ extension SystemRelease {
         .init(.debian, [10], "buster", corosync: 3, pacemaker: "2.0", glibc: [2, 28], postgreSQL: "11"),
         .init(.debian, [11], "bullseye", corosync: 3, pacemaker: "2.0", glibc: [2, 31], postgreSQL: "13"),
         .init(.debian, [12], "bookworm", corosync: 3, pacemaker: "2.1", glibc: [2, 36], postgreSQL: "15"),
-        .init(.debian, [13], "trixie", corosync: 3, pacemaker: "3", glibc: [2, 41], postgreSQL: "17"),
+        .init(
+            .debian,
+            [13],
+            "trixie",
+            corosync: 3,
+            pacemaker: "3",
+            glibc: [2, 41],
+            postgreSQL: "17",
+            traits: [.optionalFSID]
+        ),
         .init(.ubuntu, [16, 4], "xenial", corosync: 2, pacemaker: "1.1", glibc: [2, 23], postgreSQL: "9.5"),
         .init(.ubuntu, [18, 4], "bionic", corosync: 2, pacemaker: "1.1", glibc: [2, 27], postgreSQL: "10"),
         .init(.ubuntu, [20, 4], "focal", corosync: 3, pacemaker: "2.0", glibc: [2, 31], postgreSQL: "12"),
         .init(.ubuntu, [22, 4], "jammy", corosync: 3, pacemaker: "2.1", glibc: [2, 35], postgreSQL: "14"),
-        .init(.ubuntu, [24, 4], "noble", corosync: 3, pacemaker: "2.1", glibc: [2, 39], postgreSQL: "16"),
+        .init(
+            .ubuntu,
+            [24, 4],
+            "noble",
+            corosync: 3,
+            pacemaker: "2.1",
+            glibc: [2, 39],
+            postgreSQL: "16",
+            traits: [.optionalFSID]
+        ),
     ]
 
     /// The agents come from SUSE's release notes, and from `crm cluster health sles16` of crmsh 4.6.
@@ -42,17 +61,47 @@ extension SystemRelease {
             .standard("service"): "use a systemd unit",
             .clusterGlue: "use a fence_* agent",
             .fileSystem("ocfs2"): "use GFS2",
-        ]
+        ],
+        traits: [.optionalFSID, .enforcesSELinux]
     )
 
     private static let rhel8: [Feature: String] = [
         .agent("ocf:heartbeat:LVM"): "use LVM-activate, which restarts its group",
         .agent("ocf:heartbeat:clvm"): "use lvmlockd and LVM-activate, which needs downtime",
+        .agent("stonith:fence_drac"): "use fence_drac5 or fence_idrac",
+        .agent("stonith:fence_vmware"): "use fence_vmware_rest or fence_vmware_soap",
+        .agent("stonith:fence_alom"): "use another fence device",
+        .agent("stonith:fence_hds_cb"): "use another fence device",
+        .agent("stonith:fence_ldom"): "use another fence device",
+        .agent("stonith:fence_sanbox2"): "use another fence device",
     ]
+
+    private static let since9: [Trait] = [.devicesFile, .lacksInitScripts]
 
     private static let rhel10 = rhel8.merging([
         .agent("ocf:pacemaker:controld"): "the Resilient Storage Add-On is discontinued",
         .agent("ocf:heartbeat:lvmlockd"): "the Resilient Storage Add-On is discontinued",
         .fileSystem("gfs2"): "the Resilient Storage Add-On is discontinued",
+        .oldXFS: "its kernel cannot mount XFS of version 4, so copy the data to ext4 first",
     ]) { first, _ in first }
+
+    private static func rhel(
+        _ version: [Int],
+        pacemaker: String,
+        glibc: [Int],
+        postgreSQL: String,
+        dropped: [Feature: String],
+        _ traits: [Trait]
+    ) -> SystemRelease {
+        SystemRelease(
+            .rhel,
+            version,
+            corosync: 3,
+            pacemaker: pacemaker,
+            glibc: glibc,
+            postgreSQL: postgreSQL,
+            dropped: dropped,
+            traits: Set(traits + [.enforcesSELinux, .lacksDRBD])
+        )
+    }
 }

@@ -25,6 +25,13 @@ package struct SystemRelease: Sendable, Equatable {
         case fileSystem(String)
         /// Its fence agents are `stonith:external/*`.
         case clusterGlue
+        /// The only format of XFS that the kernels of cman's time can mount.
+        case oldXFS
+    }
+
+    /// What sets a default installation apart, for a cluster that comes from cman.
+    enum Trait {
+        case optionalFSID, enforcesSELinux, devicesFile, lacksInitScripts, lacksDRBD
     }
 
     /// glibc 2.28 changed the sort order of most locales.
@@ -42,6 +49,7 @@ package struct SystemRelease: Sendable, Equatable {
     let postgreSQL: String?
     /// The features that the release lacks, each with its remedy.
     let dropped: [Feature: String]
+    let traits: Set<Trait>
 
     init(
         _ family: Family,
@@ -51,7 +59,8 @@ package struct SystemRelease: Sendable, Equatable {
         pacemaker: String,
         glibc: [Int],
         postgreSQL: String? = nil,
-        dropped: [Feature: String] = [:]
+        dropped: [Feature: String] = [:],
+        traits: Set<Trait> = []
     ) {
         self.family = family
         self.version = version
@@ -61,6 +70,7 @@ package struct SystemRelease: Sendable, Equatable {
         self.glibc = glibc
         self.postgreSQL = postgreSQL
         self.dropped = dropped
+        self.traits = traits
     }
 
     /// The row for `ID-VERSION_ID`. Without a minor version, that of the latest one.
@@ -77,6 +87,11 @@ package struct SystemRelease: Sendable, Equatable {
     }
 
     package var name: String { "\(family.rawValue) \(version[0])\(family == .ubuntu ? ".04" : "")" }
+
+    package var runsInitScripts: Bool { dropped[.standard("service")] == nil }
+    package var hasOptionalFSID: Bool { traits.contains(.optionalFSID) }
+    /// Version 2.1 has added non-critical resources, and the role Promoted.
+    package var precedesPacemaker21: Bool { ["1.1", "2.0"].contains(pacemaker) }
 
     var hasNewCollation: Bool { !glibc.precedes(Self.firstWithNewCollation) }
 

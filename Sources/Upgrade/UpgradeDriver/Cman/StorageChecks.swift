@@ -95,7 +95,9 @@ struct StorageChecks {
                 "lets LVM use the disk below DRBD's \(replica.resource)": StorageProbe.exposesDisk(replica.resource)
             ]
             return ask(probe, on: [node.name]) { condition, holds in
-                let text = "\(condition), which bypasses the replication: reject it in `global_filter` of lvm.conf"
+                let text =
+                    "\(condition), which bypasses the replication: reject it in `global_filter` of lvm.conf, "
+                    + "or run `lvmdevices --deldev` if LVM has a devices file"
                 return holds ? [Obstacle(.wrongSystem, text).final] : []
             }
         }

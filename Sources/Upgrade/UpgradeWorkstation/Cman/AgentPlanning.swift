@@ -10,7 +10,7 @@ extension CmanPlanner {
     func planAgents(installer: String?, for resources: [ConfiguredResource]) throws {
         var scripts: [(name: String, text: String)] = []
         if resources.contains(where: { $0["rgmanager_type"] != nil }) {
-            scripts.append(("install-old-agents.sh", AgentInstaller.text(installing: oldAgents())))
+            scripts.append((AgentCorrections.originals, AgentInstaller.text(installing: oldAgents())))
         }
         if let installer { scripts.append((ClusterConversion.File.agents.rawValue, installer)) }
         guard !scripts.isEmpty else { return }

@@ -64,6 +64,7 @@ final class CmanPlanner {
     var surveys: [String: StorageSurvey] = [:]
     var hostStorage = HostStorage()
     var lockTables: [LockTable] = []
+    var mysqlServers: [String: [String: String]] = [:]
 
     var request: Planner.Request { planner.request }
     var plan: UpgradePlan { planner.plan }
@@ -99,9 +100,8 @@ final class CmanPlanner {
     /// Each part relies on those before it.
     func run() throws {
         let parts: [() throws -> Void] = [
-            chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime, convert, measureServices,
-            checkCluster,
-            checkCmanClients,
+            refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
+            measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }
@@ -124,6 +124,15 @@ final class CmanPlanner {
         let cause = first.report.clustatFailure.map { " (\($0))" } ?? ""
         let summary = "`clustat -x` on \(request.ssh) shows no settled state of \(Phrase.shortList(unsettled))\(cause)"
         planner.fail("services", summary, remedy: "check that rgmanager runs and has quorum, and plan again")
+    }
+
+    private func refusePacemaker() {
+        guard conf.isFencedByPacemaker else { return }
+        let summary = "the cluster runs Pacemaker on cman (fence_pcmk), and `upgrade` moves only rgmanager's services"
+        let remedy =
+            "move it by hand, with `ringbridge convert cluster.conf --cib cib.xml`; "
+            + "see \(Documentation.path("docs/upgrade/convert-cluster-conf.md"))"
+        planner.fail("method", summary, remedy: remedy)
     }
 
     private var canBridge: Bool { first.generation == .kernel && conf.nodes.count > 2 }

@@ -14,6 +14,8 @@ import WireFormat
 extension CmanPlanner {
     private static let keyBytes = 256
     static let storageAgents: Set = ["Filesystem", "LVM-activate", "LVM"]
+    /// They read none of a service's files.
+    static let auxiliaryAgents = Set(["IPaddr2"] + CompanionAgent.allCases.map(\.rawValue))
 
     func convert() throws {
         let files = try request.cman.converted == nil ? ownConversion() : editedConversion()
@@ -35,6 +37,8 @@ extension CmanPlanner {
     private var conversionRequest: ConversionRequest {
         var conversion = request.cman.conversion
         conversion.storage = hostStorage
+        conversion.target = ConversionTarget(release: plan.system?.release)
+        conversion.mysqlServers = mysqlServers
         conversion.isDriven = true
         return conversion
     }
@@ -53,10 +57,10 @@ extension CmanPlanner {
             )
             return [:]
         }
-        let tasks =
-            (try? ClusterConversion(text: document.text, file: NodePaths.clusterConf, request: conversionRequest))?
-            .uncheckedTasks
-        cman.uncheckedTasks = tasks ?? ["the tasks in the report of your own conversion"]
+        let own = try? ClusterConversion(text: document.text, file: NodePaths.clusterConf, request: conversionRequest)
+        cman.uncheckedTasks = own?.uncheckedTasks ?? ["the tasks in the report of your own conversion"]
+        let remedy = "read the first section of the report of `ringbridge convert`"
+        planner.note("behaviour", "not checked: how your own CIB differs from rgmanager", remedy: remedy)
         var needed: [ClusterConversion.File] = [.corosyncConf, .cib] + (plan.method == .bridge ? [.bridge] : [])
         if access(path(of: .agents), F_OK) == 0 { needed.append(.agents) }
         return try Dictionary(uniqueKeysWithValues: needed.map { ($0, try ConfigurationFile.text(of: path(of: $0))) })
@@ -91,6 +95,7 @@ extension CmanPlanner {
                 remedy: "`apply` installs the files and the key, and starts the services"
             )
             cman.uncheckedTasks = conversion.uncheckedTasks
+            planner.findings.insert(contentsOf: conversion.differences, at: 0)
             return conversion.files
         } catch let error as ConfigurationError {
             let remedy = "run `ringbridge convert` on an edited copy, and pass the completed result with --converted"
@@ -228,7 +233,9 @@ extension CmanPlanner {
         for member in groups[0].elements("primitive") {
             let name = member["id"] ?? ""
             service.resources.append(name)
-            if followsStorage, member["type"] != "IPaddr2" { service.needingStorage.append(name) }
+            if followsStorage, !Self.auxiliaryAgents.contains(member["type"] ?? "") {
+                service.needingStorage.append(name)
+            }
             let isShare = member.value(of: "rgmanager_type", in: "instance_attributes") == "netfs"
             if Self.storageAgents.contains(member["type"] ?? "") || isShare { followsStorage = true }
             guard !member.elements("operations", "op").contains(where: { $0["name"] == "monitor" }) else { continue }

@@ -10,7 +10,9 @@ import WireFormat
 /// Measures each running service while rgmanager still has its storage mounted.
 extension CmanPlanner {
     /// For how many seconds a start may run. After a clean stop, these agents need a few; any other may need minutes.
-    private static let promptAgents: Set = ["IPaddr2", "LVM-activate", "Filesystem", "apache", "pgsql", "exportfs"]
+    private static let promptAgents: Set = [
+        "IPaddr2", "LVM-activate", "Filesystem", "apache", "pgsql", "exportfs", CompanionAgent.link.rawValue,
+    ]
     private static let promptStart = 25.0
     private static let slowStart = 300.0
     /// Filesystem runs fsck on any other type.
@@ -46,7 +48,8 @@ extension CmanPlanner {
         // In a nested service, an application can precede a later file system.
         let lastStorage = members.lastIndex { storageAgents.contains($0.type) } ?? -1
         let users = members.enumerated().filter { index, member in
-            !storageAgents.contains(member.type) && (index > lastStorage || member.type != "IPaddr2")
+            !storageAgents.contains(member.type) && CompanionAgent(rawValue: member.type) == nil
+                && (index > lastStorage || member.type != "IPaddr2")
         }
         service.firstUser = users.first?.element.id
     }
@@ -59,6 +62,30 @@ extension CmanPlanner {
         let checksFileSystem =
             member.mount != nil && (member["run_fsck"] == "force" || !journallingTypes.contains(member["fstype"] ?? ""))
         return promptAgents.contains(member.type) && !checksFileSystem ? promptStart : slowStart
+    }
+
+    /// The native agent overrides my.cnf, so it needs the values of the running server.
+    func measureMySQL() {
+        guard request.cman.converted == nil, !request.cman.conversion.wrappedTypes.contains("mysql") else { return }
+        let servers = document.services.flatMap { service in
+            service.resources.filter { $0.type == .mysql }.map { (name: $0.name ?? "", node: owner(of: service.name)) }
+        }
+        for (index, (name, node)) in servers.enumerated() where mysqlServers[name] == nil {
+            let answer = node.flatMap {
+                try? planner.site.shellAgent(on: $0).shell.ask([MySQLServers.query(about: name)])[0]
+            }
+            guard var parameters = answer.flatMap(MySQLServers.parameters) else {
+                let cause = node == nil ? "it does not run" : answer?.verdict.cause ?? "its paths are not plain"
+                let remedy = "for the native agent, put --datadir, --socket and --user into its mysqld_options"
+                planner.note("conversion", "not measured: <mysql> \(name) (\(cause))", remedy: remedy)
+                continue
+            }
+            if servers.count > 1 {
+                parameters["pid"] = "/var/run/mysqld-\(index + 1)/mysqld.pid"
+                parameters["log"] = "/var/log/mysqld-\(index + 1).log"
+            }
+            mysqlServers[name] = parameters
+        }
     }
 
     func measureServices() {

@@ -129,7 +129,10 @@ extension CmanPlanner {
         storage.hasLocks = true
         storage.lockTables = lockTables
         storage.volumeGroups = hostStorage.clusteredGroups.sorted()
-        let locked = clones.filter { ConfiguredResource.all(in: $0, on: "").contains(where: \.needsLocks) }
+        let locked = clones.filter {
+            ConfiguredResource.all(in: $0, on: "").contains(where: \.needsLocks)
+                || $0.value(of: ClusterConversion.storageMark, in: "meta_attributes") != nil
+        }
         storage.clones = locked.compactMap { clone($0, in: configuration) }
         let mounted = Set(locked.flatMap { ConfiguredResource.all(in: $0, on: "") }.compactMap(\.mount))
         for directory in Set(hostStorage.mounts.map(\.directory) + configuredMounts).subtracting(mounted).sorted() {

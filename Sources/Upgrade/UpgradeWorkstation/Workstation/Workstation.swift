@@ -27,6 +27,7 @@ package final class Workstation: UpgradeSite {
     private var shells: [String: SSHSession] = [:]
     private let portWatcher = PortWatcher()
     private var cman: CmanPlan?
+    private var order: [String] = []
     private var answerLifetime = UpgradePlan.usualAnswerLifetime
     private var clusterConf: PlannedClusterConf?
 
@@ -56,6 +57,7 @@ package final class Workstation: UpgradeSite {
     func learn(_ plan: UpgradePlan) {
         for node in plan.nodes { nodes[node.name] = node }
         cman = plan.cman
+        order = plan.order
         answerLifetime = plan.answerLifetime
         // `PlanDirectory.plan` has verified the file.
         clusterConf = plan.cman.flatMap {
@@ -77,6 +79,35 @@ package final class Workstation: UpgradeSite {
     package func sleep(_ seconds: Double) { usleep(UInt32(seconds * 1e6)) }
 
     package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
+        guard case .change(.cman(.installAgents(let files))) = request else { return send(request, to: names) }
+        return Dictionary(uniqueKeysWithValues: Set(names).map { ($0, installAgents(files, on: $0)) })
+    }
+
+    /// What the administrator has corrected on an upgraded node goes to the others, and to the new one.
+    private func installAgents(_ planned: [UpgradePlan.File], on name: String) -> AgentReply {
+        func install(_ files: [UpgradePlan.File], on node: String) -> AgentReply {
+            send(.change(.cman(.installAgents(files))), to: [node])[node] ?? .failure(Obstacle(.stepFailed, "no reply"))
+        }
+        let upgraded = Array(order.prefix { $0 != name })
+        do {
+            let script = try AgentCorrections.installer(
+                after: planned,
+                from: upgraded,
+                site: self,
+                directory: directory
+            )
+            guard let script else { return install(planned, on: name) }
+            for node in upgraded {
+                if case .failure(let obstacle) = install([script], on: node) { throw obstacle }
+            }
+            return install(planned + [script], on: name)
+        } catch {
+            let cause = (error as? Obstacle)?.sentence ?? "\(error)"
+            return .failure(Obstacle(.stepFailed, "the agents of \(Phrase.list(upgraded)) cannot be copied: \(cause)"))
+        }
+    }
+
+    private func send(_ request: AgentRequest, to names: [String]) -> [String: AgentReply] {
         let names = Array(Set(names))
         // A lost node must not delay the retreat. In a move from cman, an old sshd may be too slow for this.
         let isUrgent = if case .query = request { silenceListener != nil && cman == nil } else { false }

@@ -1,0 +1,38 @@
+import CmanConversion
+import CmanTools
+import DaemonQueries
+import PacemakerPreflight
+import Reporting
+import UpgradeAgent
+import UpgradeDriver
+
+extension ConversionTarget {
+    /// `name` is the value of `--release`.
+    package init(release name: String?) {
+        self.init()
+        guard let release = name.flatMap(SystemRelease.init(named:)) else { return }
+        runsInitScripts = release.runsInitScripts
+        hasOptionalFSID = release.hasOptionalFSID
+        hasNonCriticalResources = !release.precedesPacemaker21
+    }
+}
+
+extension CmanPlanner {
+    /// Whether the new systems can run the planned CIB, on the storage that was measured.
+    func checkTarget() throws {
+        guard let file = cman.cib else { return }
+        let text = String(decoding: try planner.directory.content(of: file), as: UTF8.self)
+        var checks = CmanTargetChecks(try PacemakerCIB(text: text, file: file.name), isConverted: true)
+        let fileSystems = cman.services.flatMap { $0.facts?.fileSystems ?? [] }
+        let xfs = Set(fileSystems.filter { $0.type == "xfs" }.map(\.mount))
+        let resources = ConfiguredResource.all(in: try CIBElement(text), on: "")
+        checks.xfsMounts = Set(resources.filter { $0.mount.map(xfs.contains) == true }.map(\.id))
+        checks.hasVolumes = fileSystems.contains { LogicalVolume(device: $0.device) != nil }
+        for var finding in checks.findings(for: plan.system?.release) {
+            if finding.subject == CmanTargetChecks.agentsSubject, request.accepted.contains(.agents) {
+                finding.severity = .warning
+            }
+            planner.findings.append(finding)
+        }
+    }
+}
