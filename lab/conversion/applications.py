@@ -18,8 +18,7 @@ from lab.migration.configuration import cluster_conf
 
 ROOT = ROOTS[0].with_name("applications")
 PACKAGES = (
-    "apache2 samba smbclient bind9 bind9-host bind9-dnsutils slapd ldap-utils tomcat10 postgresql libxml2-utils curl "
-    "gawk psmisc"
+    "apache2 samba smbclient bind9 bind9-host bind9-dnsutils slapd ldap-utils postgresql libxml2-utils curl gawk psmisc"
 )
 SERVERS = Path(__file__).parent / "guest/servers"
 ADDRESS = "10.83.0.100"

@@ -32,6 +32,8 @@ class Resource:
     tag: str
     attributes: dict[str, str]
     """What rgmanager's own agent gets."""
+    is_independent: bool = False
+    """Whether it is in a subtree whose failure does not fail the service."""
 
     @property
     def is_gfs2(self) -> bool:
@@ -174,7 +176,10 @@ class Cluster:
             dropped.add("libvirtd")
         return dropped
 
-    def _resources(self, use: ET.Element, inherited: dict[str, str]) -> Iterator[Resource]:
+    def _resources(
+        self, use: ET.Element, inherited: dict[str, str], is_independent: bool = False
+    ) -> Iterator[Resource]:
+        is_independent |= use.get("__independent_subtree") in ("1", "yes", "2", "non-critical")
         values = self._attributes(use)
         names = {"mountpoint": "directory", "path": "directory", "fsid": "fsid"}
         export = inherited | {new: values[old] for old, new in names.items() if old in values}
@@ -201,12 +206,12 @@ class Cluster:
             native = "pgsql", {"pgport": match[1]}
         if use.tag not in ("service", "nfsexport", "action"):
             passed = {key: value for key, value in values.items() if key != "self_fence" and not key.startswith("__")}
-            yield Resource(*native, use.tag, passed)
+            yield Resource(*native, use.tag, passed, is_independent)
         if use.tag == "nfsserver":
             export.pop("fsid", None)
         order = CHILD_ORDER.get(use.tag, [])
         for child in sorted(use, key=lambda child: order.index(child.tag) if child.tag in order else len(order)):
-            yield from self._resources(child, export)
+            yield from self._resources(child, export, is_independent)
 
 
 def _cut(plug: str | None, first: dict[str, str], last: dict[str, str]) -> Cut:

@@ -197,7 +197,7 @@ class Judge:
             node = simulation.node_of(service.name) or ""
             order = self._activated(simulation, node)
             layers = [next((p for p in order if _has(p, *layer)), None) for layer in _layers(resource)]
-            members = [name for name, p in simulation.members(service.name).items() if p.get("type") not in COMPANIONS]
+            members = _counterparts(simulation, service)
             earlier = service.count_before(resource) if resource.tag == "drbd" else 0
             ids = [primitive.get("id") for primitive in order]
             chain = [layer.get("id") if layer is not None else None for layer in layers]
@@ -235,13 +235,18 @@ class Judge:
     def _check_recovery(self, service: Service) -> None:
         simulation = self._started_alone(service)
         first = simulation.node_of(service.name)
+        # From the end, because the group may have gained an NFS server. The records cover subtrees.
+        members = zip(reversed(_counterparts(simulation, service)), reversed(service.resources), strict=False)
+        victim = next((name for name, resource in members if not resource.is_independent), None)
+        if not victim:
+            return
         restarts = 0 if service.recovery in ("relocate", "disable") else service.max_restarts or None
         for failure in range(min(2 if restarts is None else restarts + 1, MOST_FAILURES)):
-            simulation.fail(service.name)
+            simulation.fail(service.name, victim)
             node = simulation.node_of(service.name)
-            if failure != restarts:
+            if failure != restarts or (len(service.ranks) == 1 and service.recovery != "disable"):
                 is_right = node == first and any(operation == "start" for _, operation, _ in simulation.actions)
-            elif service.recovery == "disable" or len(service.ranks) == 1:
+            elif service.recovery == "disable":
                 is_right = node is None
             else:
                 is_right = node not in (first, None)
@@ -263,6 +268,10 @@ class Judge:
             bool(simulation.node_of(service.name)) == service.soft,
             f"{service.name} misreacts when {service.depend} stops",
         )
+
+
+def _counterparts(simulation: Simulation, service: Service) -> list[str]:
+    return [name for name, member in simulation.members(service.name).items() if member.get("type") not in COMPANIONS]
 
 
 def _layers(resource: Resource) -> list[tuple[str, dict[str, str]]]:

@@ -114,9 +114,9 @@ class Simulation:
         require(len(set(nodes)) <= 1, f"{service} runs on several nodes")
         return nodes[0] if len(nodes) == len(members) else None
 
-    def fail(self, service: str) -> None:
-        """Fails the monitor of its last resource."""
-        name, member = list(self.members(service).items())[-1]
+    def fail(self, service: str, name: str) -> None:
+        """Fails the monitor of one of its resources."""
+        member = self.members(service)[name]
         monitors = member.findall("operations/op[@name='monitor']")
         require(monitors, f"{name} has no monitor")
         interval = int(monitors[0].attrib["interval"].removesuffix("s")) * 1000

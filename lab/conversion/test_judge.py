@@ -13,6 +13,7 @@ from lab.conversion.simulation import Fault
 from lab.schedulers.tools import Pacemaker
 
 SWAP_MEMBERS = (r'(?s)(<primitive id="shop-lvm.*?</primitive>)(.*?</primitive>)', r"\2\1")
+PROMOTE_AT_ONCE = (r'(?s)"Unpromoted"(.*)<rsc_order[^>]*then-action="promote"[^>]*>', r'"Started"\1')
 # Case, pattern, replacement, and the judge's complaint.
 WRONG_CIBS = [
     ("order", "<group ", '<group size="2" ', "crm_verify failed"),
@@ -22,7 +23,7 @@ WRONG_CIBS = [
     ("order", 'value="24"', 'value="32"', "lacks"),
     ("order", '<nvpair id="rsc_defaults-meta-target-role".*', "", "is not held"),
     ("order", '<nvpair id="batch-meta-target-role".*', "", "starts without autostart"),
-    ("domains", 'score="2000"', 'score="500"', "db chooses node1"),
+    ("domains", 'score="2000"', 'score="500"', "db is not on node2"),
     ("domains", '<rsc_location id="db-avoids.*', "", "db is probed"),
     ("domains", '<nvpair id="mail-meta-resource-stickiness".*', "", "mail is not on"),
     ("domains", 'threshold" value="3"', 'threshold" value="2"', "after failure 2"),
@@ -34,7 +35,7 @@ WRONG_CIBS = [
     ("fencing", 'value="Started"', 'value="Stopped"', "is disabled"),
     ("nfs", 'name="provides"', 'name="offers"', "is not unfenced"),
     ("applications", 'name="pcmk_on_action"', 'name="other"', "node3 is fenced differently"),
-    ("storage", 'value="Unpromoted"', 'value="Started"', "DRBD is not held"),
+    ("storage", *PROMOTE_AT_ONCE, "DRBD is not held"),
     ("storage", '<rsc_colocation id="web-with.*', "", "without its storage"),
     ("storage", 'value="shared"', 'value="exclusive"', "web starts after"),
     ("storage", 'operation="lt"', 'operation="gt"', "is cut off"),

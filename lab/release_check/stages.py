@@ -61,7 +61,7 @@ def _named_cases() -> Iterator[Stage]:
     yield from _slices("sweep", "test-sweep", HAZARDS, 6)
     compare = 'test-comparison OPTIONS="--runs 1 --output $OUTPUT"'
     yield from _slices("comparison", compare, (case.name for case in comparison.cases()), 6)
-    for seed in range(1, 6):
+    for seed in (1, 2, 3, 4, 951):
         yield Stage(f"recovery-{seed}", f"{PREPARE}python3 -m lab.conversion.recovery --live {seed}")
     applications = 'python3 -m lab.conversion.applications "$RINGBRIDGE_AGENTS"'
     yield Stage("applications", PREPARE + applications, needs="RINGBRIDGE_AGENTS")
