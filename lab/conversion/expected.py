@@ -32,10 +32,22 @@ class Resource:
     tag: str
     attributes: dict[str, str]
     """What rgmanager's own agent gets."""
+    is_independent: bool = False
+    """Whether it is in a subtree whose failure does not fail the service."""
 
     @property
     def is_gfs2(self) -> bool:
         return self.tag == "clusterfs" or self.attributes.get("fstype") == "gfs2"
+
+    @property
+    def needs_link(self) -> bool:
+        return self.tag == "ip" and self.attributes.get("monitor_link") not in ("0", "no", "off", "false")
+
+    @property
+    def needs_quotaon(self) -> bool:
+        """XFS turns its quotas on by itself."""
+        has_option = re.search(r"\b(usrj?|grpj?|)quota", self.attributes.get("options", ""))
+        return self.tag == "fs" and self.attributes.get("fstype") != "xfs" and bool(has_option)
 
 
 @dataclass(frozen=True)
@@ -56,6 +68,12 @@ class Service:
     max_restarts: int
     depend: str | None
     soft: bool
+    order: list[Resource]
+    """Everything that rgmanager starts."""
+
+    def count_before(self, storage: Resource) -> int:
+        """How many of `resources` start before it."""
+        return sum(each in self.resources for each in self.order[: self.order.index(storage)])
 
 
 @dataclass(frozen=True)
@@ -137,6 +155,7 @@ class Cluster:
             resources=own or [Resource("Dummy", {}, "service", {})],
             storage=storage,
             dropped=dropped,
+            order=resources,
             ranks=ranks,
             fails_back=not atoi(domain.get("nofailback")),
             autostart=atoi(values.get("autostart", "1")) != 0,
@@ -157,7 +176,10 @@ class Cluster:
             dropped.add("libvirtd")
         return dropped
 
-    def _resources(self, use: ET.Element, inherited: dict[str, str]) -> Iterator[Resource]:
+    def _resources(
+        self, use: ET.Element, inherited: dict[str, str], is_independent: bool = False
+    ) -> Iterator[Resource]:
+        is_independent |= use.get("__independent_subtree") in ("1", "yes", "2", "non-critical")
         values = self._attributes(use)
         names = {"mountpoint": "directory", "path": "directory", "fsid": "fsid"}
         export = inherited | {new: values[old] for old, new in names.items() if old in values}
@@ -184,12 +206,12 @@ class Cluster:
             native = "pgsql", {"pgport": match[1]}
         if use.tag not in ("service", "nfsexport", "action"):
             passed = {key: value for key, value in values.items() if key != "self_fence" and not key.startswith("__")}
-            yield Resource(*native, use.tag, passed)
+            yield Resource(*native, use.tag, passed, is_independent)
         if use.tag == "nfsserver":
             export.pop("fsid", None)
         order = CHILD_ORDER.get(use.tag, [])
         for child in sorted(use, key=lambda child: order.index(child.tag) if child.tag in order else len(order)):
-            yield from self._resources(child, export)
+            yield from self._resources(child, export, is_independent)
 
 
 def _cut(plug: str | None, first: dict[str, str], last: dict[str, str]) -> Cut:
