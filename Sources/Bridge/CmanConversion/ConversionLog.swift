@@ -5,6 +5,8 @@ import Reporting
 final class ConversionLog {
     /// The kinds of notes, in the order of the report.
     enum Topic: CaseIterable {
+        /// It can cost data.
+        case danger
         /// A service can be down where it was not.
         case downtime
         /// Any other difference in how services are placed, checked or recovered.
@@ -15,7 +17,7 @@ final class ConversionLog {
 
         fileprivate var heading: String {
             switch self {
-            case .downtime, .behaviour: "Behaves differently, the most costly first"
+            case .danger, .downtime, .behaviour: "Behaves differently, the most costly first"
             case .task: "To do"
             case .changed: "Other changes"
             case .omitted: "Not carried over"
@@ -92,9 +94,9 @@ final class ConversionLog {
 
     /// The first section of the report.
     var differences: [Finding] {
-        notes(on: [.downtime, .behaviour]).map { note in
+        notes(on: [.danger, .downtime, .behaviour]).map { note in
             let text = place(of: note, in: " of cluster.conf") + note.text
-            return Finding(note.topic == .downtime ? .warning : .notice, about: "behaviour", text)
+            return Finding(note.topic == .behaviour ? .notice : .warning, about: "behaviour", text)
         }
     }
 

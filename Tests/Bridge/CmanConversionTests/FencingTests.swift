@@ -92,12 +92,28 @@ import Testing
             (sample("agent='fence_ipmilan' ip='bmc'", call: ""), "the same outlet"),
             (sample("agent='fence_apc' pcmk_host_map='n1:1;n2:2'", call: ""), "lacks n3"),
             (sample("agent='fence_apc' pcmk_host_map='n1:1;n2:2;n3:2'", call: ""), "the same outlet for n3"),
+            (sample("agent='fence_apc' pcmk_host_map='n1:1;n2:2;n3:02'", call: ""), "the same outlet for n3"),
         ]
         for (supplied, problem) in mistakes {
             var old = Sample()
             old.request.fencing = try ClusterConf(text: supplied.text, file: "new.conf")
             #expect(old.refusal().contains(problem))
         }
+    }
+
+    @Test func aSuppliedSwitchNeedsAPortForEachNode() throws {
+        let text = sample("agent='fence_apc'", call: "prot='1'").text
+        var old = Sample()
+        old.request.fencing = try ClusterConf(
+            text: text.replacing("prot=", with: "port=", maxReplacements: 1),
+            file: "f"
+        )
+        #expect(old.refusal().contains("but none for n2"))
+    }
+
+    @Test func aFenceOfTheWrongNodeHeadsTheReport() throws {
+        let conversion = try Sample.service("<ip address='192.0.2.1'/>").converted()
+        #expect(conversion.differences.first?.summary.contains("fences a wrong node") == true)
     }
 
     @Test func pacemakerOnCmanGetsOnlyItsRing() throws {

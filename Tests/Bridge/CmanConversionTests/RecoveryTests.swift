@@ -68,6 +68,13 @@ import Testing
         #expect(cib.orders == ["a-script-main < b"])
     }
 
+    @Test func aNonCriticalApplicationDoesNotOutliveItsStorage() throws {
+        let storage = "<fs name='f' device='/dev/sdb' mountpoint='/f' fstype='ext4' __independent_subtree='2'>"
+        let cib = try CIBElements(Sample.service("\(storage)\(script("minor"))</fs>\(script("main"))").converted())
+        let ignored = cib.all.map(\.attributes).filter { $0["on-fail"] == "ignore" }
+        #expect(ignored.map { $0["id"] } == ["a-script-minor-monitor"])
+    }
+
     @Test func aPromotionWaitsForWhatStartedBeforeIt() throws {
         let resources = script("s", around: "<drbd name='d' resource='r'>\(script("t"))</drbd>")
         let cib = try CIBElements(Sample.service(resources).converted())

@@ -79,7 +79,8 @@ struct FenceCall {
         guard plug != nil || namesTarget, !mayGoByName else { return nil }
         var target = selectors
         target["agent"] = agent
-        target[plugName] = plug ?? target[plugName]
+        // A switch may take 01 for outlet 1.
+        target[plugName] = plug.map { Int($0).map(String.init) ?? $0 } ?? target[plugName]
         return target
     }
 

@@ -127,7 +127,12 @@ struct FencingTranslation {
 
     private func checkTargets(of calls: [(node: String, call: FenceCall)]) {
         var users: [[String: String]: String] = [:]
+        let switches = Set(calls.filter { $0.call.plug != nil }.map(\.call.device))
         for (node, call) in calls {
+            if isUntried, call.isKnown, call.plug == nil, switches.contains(call.device) {
+                let problem = "\(call.device) has a port for other nodes, but none for \(node)"
+                log.refuse(at: call.place, problem, remedy: "add it, or check the attribute's spelling")
+            }
             guard let target = call.target, let other = users.updateValue(node, forKey: target), other != node else {
                 continue
             }
@@ -136,7 +141,7 @@ struct FencingTranslation {
             if isUntried {
                 log.refuse(at: call.place, problem, remedy: "give each node its own port or address")
             } else {
-                log.note(.downtime, at: call.place, "\(problem); correct that with --fencing")
+                log.note(.danger, at: call.place, "\(problem); correct that with --fencing")
             }
         }
     }

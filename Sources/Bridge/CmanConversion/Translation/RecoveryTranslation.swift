@@ -111,15 +111,17 @@ struct RecoveryTranslation {
         func note(_ topic: ConversionLog.Topic, _ text: String) { log.note(topic, subtree.line, text) }
         let isLast = contains(group.members.last)
         var member = group.members[index]
+        // They must not go on without it: an application would write into the bare mount point.
+        let hasUsers = group.members[index...].contains { contains($0) && $0.origin != member.origin }
         var failures: Int?
         if !subtree.isCritical, isLast, !contains(group.members.first), target.hasNonCriticalResources {
             member.meta["critical"] = "false"
             failures = (subtree.limit?.restarts ?? 0) + 1
             note(.behaviour, "a non-critical resource that has stopped starts again if its failure expires")
-        } else if !subtree.isCritical, subtree.limit == nil {
+        } else if !subtree.isCritical, subtree.limit == nil, !hasUsers {
             // A group cannot stop a member without all later ones.
             member.respondToMonitor(with: .ignore)
-            note(.behaviour, "a failure of this non-critical subtree is now only reported, and stops none of it")
+            note(.behaviour, "a failure of the last resource of this non-critical subtree is now only reported")
         } else {
             if subtree.isCritical, let limit = subtree.limit, let threshold {
                 failures = (limit.restarts + 1) * threshold

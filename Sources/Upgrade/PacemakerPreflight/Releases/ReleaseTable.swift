@@ -3,7 +3,9 @@ extension SystemRelease {
     /// Ascending within each family. A row holds from its version until the next row.
     static let table: [SystemRelease] = [
         .init(.rhel, [7], corosync: 2, pacemaker: "1.1", glibc: [2, 17], postgreSQL: "9.2"),
-        rhel([8], pacemaker: "2", glibc: [2, 28], postgreSQL: "10", dropped: rhel8, []),
+        rhel([8], pacemaker: "2.0", glibc: [2, 28], postgreSQL: "10", dropped: rhel8, []),
+        // It has 2.1, but this row also stands for `rhel-8`, which may mean any minor release.
+        rhel([8, 5], pacemaker: "2", glibc: [2, 28], postgreSQL: "10", dropped: rhel8, []),
         rhel([9], pacemaker: "2.1", glibc: [2, 34], postgreSQL: "13", dropped: rhel8, since9),
         rhel([9, 4], pacemaker: "2.1", glibc: [2, 34], postgreSQL: "13", dropped: rhel8, since9 + [.optionalFSID]),
         rhel([10], pacemaker: "3", glibc: [2, 39], postgreSQL: "16", dropped: rhel10, since9 + [.optionalFSID]),
