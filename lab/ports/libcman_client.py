@@ -15,23 +15,26 @@ def _report(event: str, **details: object) -> None:
     print(json.dumps({"event": event, **details}), flush=True)
 
 
-@CFUNCTYPE(None, c_void_p, c_void_p, c_void_p, c_int, c_uint8, c_int)
 def _received(_handle: int, port: int, data: int, size: int, _source_port: int, node: int) -> None:
     _report("message", port=port, text=ctypes.string_at(data, size).decode(errors="replace"), **{"from": node})
 
 
-@CFUNCTYPE(None, c_void_p, c_void_p, c_int, c_int)
 def _notified(_handle: int, port: int, reason: int, node: int) -> None:
     if reason == REASON_PORTCLOSED:
         _report("port-closed", node=node, port=port)
+
+
+# libcman keeps only their addresses, so these objects must live as long as the program.
+ON_DATA = CFUNCTYPE(None, c_void_p, c_void_p, c_void_p, c_int, c_uint8, c_int)(_received)
+ON_EVENT = CFUNCTYPE(None, c_void_p, c_void_p, c_int, c_int)(_notified)
 
 
 def _obey(cman: ctypes.CDLL, handles: dict[str, c_void_p], words: list[str]) -> None:
     match words:
         case ["listen", port]:
             handles[port] = c_void_p(cman.cman_init(c_void_p(int(port))))
-            cman.cman_start_notification(handles[port], _notified)
-            cman.cman_start_recv_data(handles[port], _received, int(port))
+            cman.cman_start_notification(handles[port], ON_EVENT)
+            cman.cman_start_recv_data(handles[port], ON_DATA, int(port))
         case ["close", port]:
             cman.cman_finish(handles.pop(port))
         case ["send", port, node, text]:

@@ -20,7 +20,7 @@ class PortTests(unittest.TestCase):
 
     def test_a_script_uses_only_bound_ports_and_closes_them(self) -> None:
         for seed in range(50):
-            bound = set()
+            bound: set[tuple[int, int]] = set()
             for step in (step for step in draw(seed) if step.port):
                 self.assertEqual((step.node, step.port) in bound, step.action is not Action.BIND)
                 if step.action in (Action.BIND, Action.CLOSE):
