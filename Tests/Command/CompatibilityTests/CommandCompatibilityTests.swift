@@ -46,7 +46,13 @@ import Testing
             let oldLines = old.split(separator: "\n").map(String.init)
             try #require(lines.count == oldLines.count)
             for (new, old) in zip(lines, oldLines) {
-                #expect(try JSONValue(new).difference(from: try JSONValue(old)) == nil)
+                if old.contains(#""not-checked""#) {
+                    // A later release may reach a verdict on it, which needs no reason, and changes the totals.
+                    let missing = try JSONValue(new).missingKeys(of: try JSONValue(old))
+                    #expect(missing.filter { !$0.contains("reason") } == [])
+                } else {
+                    #expect(try JSONValue(new).difference(from: try JSONValue(old)) == nil)
+                }
             }
         case "csv":
             let columns = columnsOfCSV(result.output)

@@ -38,8 +38,6 @@ LISTEN_ADDRESSES = f"listen_addresses = '{DATABASE.address}'"
 RESOURCE_MANAGER = f"""<rm status_poll_interval="30">
 <failoverdomains><failoverdomain name="both" nofailback="1" ordered="1" restricted="1">
 <failoverdomainnode name="node1" priority="1"/><failoverdomainnode name="node2" priority="2"/>
-</failoverdomain><failoverdomain name="failback" ordered="1">
-<failoverdomainnode name="node1" priority="1"/><failoverdomainnode name="node2" priority="2"/>
 </failoverdomain></failoverdomains>
 <resources>
 <lvm name="dblv" vg_name="vg_db" lv_name="data"/>
@@ -55,7 +53,7 @@ RESOURCE_MANAGER = f"""<rm status_poll_interval="30">
 <service name="db" domain="both" recovery="relocate">
 <lvm ref="dblv"/><fs ref="dbfs"/><ip ref="{DATABASE.address}/24"/><postgres-8 ref="pg"/>
 </service>
-<service name="web" domain="failback" recovery="relocate">
+<service name="web" domain="both" recovery="relocate">
 <lvm ref="filesvg"/><fs ref="filesfs"/><ip ref="{WEB.address}/24"/><apache ref="www"/>
 </service>
 </rm>"""
