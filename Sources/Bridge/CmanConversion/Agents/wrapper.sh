@@ -21,6 +21,8 @@ directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
 markers=${HA_RSCTMP:-/run}/rgmanager-wrapper
 marker=$markers/$OCF_RESOURCE_INSTANCE
 checked=$markers/.$OCF_RESOURCE_INSTANCE.checked
+# Exists if the start has marked its processes, which the wrapper of 0.4.0 does not.
+tracked=$markers/.$OCF_RESOURCE_INSTANCE.tracked
 log=${HA_LOGDIR:-/var/log}/rgmanager-wrapper/$OCF_RESOURCE_INSTANCE.log
 
 meta_data() {
@@ -251,11 +253,21 @@ await_daemon() {
     return 1
 }
 
+checks_leftovers() {
+    [ "$OCF_RESKEY_rgmanager_leftovers" != keep ] && ! is_among "$SHARING_TYPES" &&
+        [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]
+}
+
+# A server's agent also fails if there is nothing to stop, as after a start without the configuration file. Its status
+# alone does not prove that, so the processes must be checked too.
+may_excuse_failed_stop() {
+    is_among "$SERVER_TYPES" && [ -e "$tracked" ] && checks_leftovers && ! is_running
+}
+
 # An agent that misses its pid file reports a stop without having stopped anything.
 end_leftovers() {
     local pids
-    [ "$OCF_RESKEY_rgmanager_leftovers" != keep ] && ! is_among "$SHARING_TYPES" || return 0
-    [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ] && [ -n "$(processes)" ] || return 0
+    checks_leftovers && [ -n "$(processes)" ] || return 0
     sleep 1
     # Only once, because a daemon may start programs in order to shut down.
     processes | xargs -r kill 2> /dev/null
@@ -296,6 +308,7 @@ start() {
     count_other_users
     # Before the start, so that one that fails half way is stopped too.
     printf '%s\n' "$OCF_RESOURCE_INSTANCE" > "$marker" || fail $FAILED "cannot write $marker"
+    touch "$tracked"
     # rgmanager's package had it, and the stock agents keep their pid files there.
     mkdir -p "${markers%/*}/cluster"
     [ "$type" != samba ] || adapt_to_samba4
@@ -316,10 +329,9 @@ stop() {
     count_other_users
     # netfs.sh would unmount the share under the other services.
     if [ "$type" != netfs ] || [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]; then call stop || has_failed=1; fi
-    # A server's agent also fails if there is nothing to stop, as after a start without the configuration file.
-    if [ -n "$has_failed" ] && { ! is_among "$SERVER_TYPES" || is_running; }; then fail_call stop; fi
+    [ -z "$has_failed" ] || may_excuse_failed_stop || fail_call stop
     end_leftovers
-    rm -f "$marker"
+    rm -f "$marker" "$tracked"
 }
 
 # Applies the <action> elements of cluster.conf to the intervals of the metadata.
