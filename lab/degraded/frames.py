@@ -41,7 +41,7 @@ class Frame:
 
     @property
     def sender(self) -> bytes | None:
-        """Its hardware address. Without Ethernet's header, only the IP addresses of the legacy side tell hosts apart."""
+        """Its hardware address. Without Ethernet's header, only the legacy IP addresses tell hosts apart."""
         if self.link_type == ETHERNET:
             return self.header[6:12]
         return self.packet[12:16] if self.is_legacy else None

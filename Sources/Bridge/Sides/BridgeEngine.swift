@@ -301,7 +301,7 @@ public struct BridgeEngine: Sendable {
     }
 
     /// Empties the queues for a successor: ignores the legacy programs, and then the ring. Call it until it returns
-    /// true, and end the process then. A pause that does not get there ends by itself.
+    /// true, and end the process then. The pause times out if the queues do not empty.
     package mutating func pause(at now: Instant, into effects: inout BridgeEffects) -> Bool {
         guard isResumable else { return false }
         guard hasCheckpoints, resumeState.membership != nil else { return true }
