@@ -172,7 +172,7 @@ test-conversion: setup-interop build-tests
 	python3 -m lab.conversion --plan $(OPTIONS)
 	python3 -m lab.conversion.recovery $(if $(filter-out all,$(SAMPLE)),--sample)
 	python3 -m unittest lab.conversion.test_judge lab.conversion.test_plan lab.conversion.test_devices lab.conversion.test_ports \
-		lab.conversion.test_failed_stop
+		lab.conversion.test_failed_stop lab.isolation.test_starts
 
 test-patching: setup-interop build-tests
 	python3 -m lab.patching $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')

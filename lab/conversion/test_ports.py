@@ -9,7 +9,7 @@ import unittest
 
 from lab.harness import REPOSITORY
 
-PROBE = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Ports/probe.py"
+PROBE = REPOSITORY / "Sources/Upgrade/UpgradeAgent/Scripts/probe.py"
 RULES = "table inet lab { chain input { type filter hook input priority 0; tcp dport 81 reject; }; }"
 
 

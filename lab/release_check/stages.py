@@ -109,6 +109,7 @@ def _guests() -> Iterator[Stage]:
         needs = "RINGBRIDGE_DAEMON" if plan.rings > 1 else None
         yield Stage(f"machines-{name}", f"make test-machines SCENARIOS={name}", needs)
     yield Stage(f"machines-{SEEDED_SCENARIO}", f"make test-machines SCENARIOS={SEEDED_SCENARIO}")
+    yield Stage("isolation", PREPARE + "python3 -m lab.isolation")
     cman = "python3 -m lab.machines.cman"
     rhel6 = f'{cman} --daemons "$RINGBRIDGE_RHEL6"'
     mounts = f"--mounts --reset --no-ports {' '.join(GFS2_LAYOUTS)}"

@@ -203,7 +203,10 @@ struct DriverOptions: ParsableArguments {
         try withPlan(node: options.node) { directory, stored, _ in
             let rollout = overrides.patience.applied(to: try overrides.services.applied(to: stored))
             let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
-            let listing = try Driver(rollout, progress: try directory.progress(), site: site, options: options).dryRun()
+            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
+            var listing = try driver.dryRun()
+            // The probes could keep a file system busy that a running driver is about to move.
+            if !directory.isBeingDriven { listing.notes = driver.examineUpgradedNodes() }
             print(json ? try JSON.line(listing) : listing.text, terminator: "")
         }
     }

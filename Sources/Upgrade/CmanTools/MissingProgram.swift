@@ -17,9 +17,9 @@ package enum MissingProgram {
         "findutils": ["find"],
         "firewalld": ["firewall-cmd"],
         "gfs2-utils": ["gfs2_tool", "tunegfs2"],
-        "glibc-common or libc-bin": ["getent", "locale"],
+        "glibc-common or libc-bin": ["getent"],
         "grep": ["grep"],
-        "iproute or iproute2": ["ip"],
+        "iproute or iproute2": ["ip", "ss"],
         "libvirt-client or libvirt-clients": ["virsh"],
         "lvm2": ["lvchange", "lvm", "lvs", "pvs", "vgchange", "vgs"],
         "pacemaker": ["pacemakerd"],
@@ -31,9 +31,9 @@ package enum MissingProgram {
         "python3 or python": ["python3"],
         "rgmanager": ["clustat", "clusvcadm"],
         "sed": ["sed"],
-        "systemd": ["journalctl", "systemctl"],
+        "systemd": ["journalctl", "systemctl", "systemd-tmpfiles"],
         "SysVinit, sysvinit-tools, procps-ng or sysvinit-utils": ["pidof"],
-        "util-linux": ["mount", "umount"],
+        "util-linux": ["mount", "pivot_root", "setpriv", "umount", "unshare"],
         "util-linux or e2fsprogs": ["blkid"],
     ]
 

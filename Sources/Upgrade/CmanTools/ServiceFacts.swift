@@ -67,7 +67,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
     /// For each user but root, one directory that only that user can read.
     package var privateDirectories: [Directory] = []
     package var databases: [Database] = []
-    /// By configuration file, the lines that say where its program listens, what it serves, and what it needs.
+    /// By configuration file, the lines that say what Apache serves.
     package var settings: [String: String] = [:]
     /// What could not be measured, with the cause. A file system without a UUID shows that itself.
     package var gaps: [String] = []

@@ -315,6 +315,9 @@ final class TwoSidedCluster: UpgradeSite {
             return .catalog(catalog)
         case .probeFencing: return .fencing(works: node.canFence)
         case .readDevices: return .devices(DeviceReport())
+        case .readSample: return .text("the sample of \(node.name)")
+        case .testStart: return .testStart(.init(.passed, ""))
+        case .checkRingNames: return .faults([])
         case .readFacts: return .facts(facts)
         case .probePorts(let targets):
             let results = targets.map { ($0.endpoint, self.probe($0.endpoint, from: node)) }

@@ -1,4 +1,6 @@
 import Applications
+import ClusterTransport
+import Configuration
 import EngineKit
 import Glibc
 import LinuxRuntime
@@ -83,10 +85,19 @@ package final class Agent {
             report.lockedBy = try lock.holder()?.driver
             return .report(report)
         case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
-        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .readListeners, .probePorts:
+        case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .readListeners, .probePorts,
+            .readSample:
             throw Obstacle(.stepFailed, "the shell answers this: report this bug")
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))
+        case .testStart(let request):
+            let cib = try request.source.cib(among: envelope.contents)
+            return .testStart(try Sandbox.run(request, cib: cib, on: envelope.node))
+        case .checkRingNames(let file, let former):
+            let text = String(decoding: envelope.contents[file.name] ?? [], as: UTF8.self)
+            let ring = try CorosyncConf(text: text, file: file.name)
+            let local = try NetworkInterface.localAddresses()
+            return .faults(RingNames(ring: ring, node: envelope.node, former: former, local: Array(local)).faults)
         case .probeFencing(let running, let cib):
             let text = try cib ?? CIBTools.query()
             let probes = try FenceProbes(cib: text, on: envelope.node, running: running, isJoining: cib != nil)

@@ -17,18 +17,10 @@ public struct PostgresSettings {
     }
 
     subscript(name: String) -> String? { values[name] }
-
-    func list(_ name: String) -> [String] { values[name]?.split { ", \"".contains($0) }.map(String.init) ?? [] }
-
-    var locales: Set<String> { Set(values.filter { $0.key.hasPrefix("lc_") }.values) }
-
-    var hasIncludes: Bool { values.keys.contains { $0.hasPrefix("include") } }
 }
 
-/// The directives of one file of Apache's configuration that say where it listens, and what it serves.
+/// The directives of one file of Apache's configuration that say what it serves.
 public struct ApacheDirectives {
-    /// `host` is nil for every address.
-    private(set) var listens: [(host: String?, port: String)] = []
     private(set) var includes: [String] = []
     private(set) var documentRoots: [String] = []
     private(set) var serverRoot: String?
@@ -39,10 +31,6 @@ public struct ApacheDirectives {
             guard words.count > 1 else { continue }
             let value = String(words[1].filter { $0 != "\"" })
             switch words[0].lowercased() {
-            case "listen":
-                let colon = value.lastIndex(of: ":")
-                let host = colon.map { String(value[..<$0].filter { $0 != "[" && $0 != "]" }) }
-                listens.append((host, colon.map { String(value[$0...].dropFirst()) } ?? value))
             case "include", "includeoptional": includes.append(value)
             case "documentroot": documentRoots.append(value)
             case "serverroot": serverRoot = value

@@ -9,6 +9,8 @@ struct BootStart {
         "apache": ["apache2", "httpd"], "nginx": ["nginx"], "haproxy": ["haproxy"], "nfsserver": ["nfs-server"],
         "mysql": ["mariadb", "mysql", "mysqld"], "galera": ["mariadb", "mysql", "mysqld"],
         "redis": ["redis", "redis-server"], "pgsql": ["postgresql"], "pgsqlms": ["postgresql"],
+        "samba": ["smbd", "nmbd", "smb", "nmb"], "smb": ["smbd", "nmbd", "smb", "nmb"], "named": ["named"],
+        "openldap": ["slapd"], "slapd": ["slapd"],
     ]
     /// By agent, the programs with which a site's own unit would start it.
     private static let programs: [String: Set<Substring>] = [

@@ -4,7 +4,7 @@ import UpgradeDriver
 
 /// Compares this node with what a service has on the node that runs it, while its storage is still there.
 ///
-/// Only what is certain to fail is a mismatch. The rest is left to the trial.
+/// These are the faults that a test start cannot show, because it has neither the disks nor the real data.
 struct ResourceFitness {
     typealias Mismatch = ProbeResult.Mismatch
 
@@ -18,7 +18,6 @@ struct ResourceFitness {
     let system: NodeSystem
     let storage: AbsentStorage
     let facts: ServiceFacts
-    let addresses: [ServiceAddress]
     /// The members of the service's group.
     let members: [ConfiguredResource]
 
@@ -28,9 +27,9 @@ struct ResourceFitness {
             switch resource.type {
             case "LVM-activate": volumeIdentity(of: resource)
             case "Filesystem": deviceIdentity(of: resource)
-            case "pgsql": postgresData(of: resource) + postgresSettings(of: resource)
+            case "pgsql": postgresData(of: resource)
             case "mysql": mysqlData(of: resource)
-            case "apache": apacheSyntax(of: resource) + apacheSettings(of: resource)
+            case "apache": documentRoot(of: resource)
             default: []
             }
         return own + (resource.needsLocks ? lockRecovery : [])

@@ -58,12 +58,7 @@ struct ResourceProbes {
     /// `contents` are the files that came with the request.
     static func run(_ request: GroupProbe, on node: String, contents: [String: [UInt8]]) throws -> [String: ProbeResult]
     {
-        let text =
-            switch request.source {
-            case .live: try CIBTools.query()
-            case .text(let text): text
-            case .planned(let file): String(decoding: contents[file.name] ?? [], as: UTF8.self)
-            }
+        let text = try request.source.cib(among: contents)
         let directory = try NodeFiles.privateDirectory()
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let probes = try ResourceProbes(cib: text, on: node, in: directory)
@@ -81,7 +76,6 @@ struct ResourceProbes {
             system: system,
             storage: storage,
             facts: request.facts ?? ServiceFacts(),
-            addresses: request.addresses,
             members: members
         )
         return try members.compactMap { resource in
@@ -106,7 +100,7 @@ struct ResourceProbes {
         }
     }
 
-    private static func script(of resource: ConfiguredResource, _ method: Method) -> String? {
+    static func script(of resource: ConfiguredResource, _ method: Method) -> String? {
         switch method {
         case .agent(let path): resource.standard == "lsb" ? path : nil
         // Like Pacemaker, this prefers the script, and systemd does not know whether that has been started.
@@ -253,5 +247,16 @@ struct ResourceProbes {
             validation: nil,
             isInstalled: load != "not-found"
         )
+    }
+}
+
+extension GroupProbe.Source {
+    /// `contents` are the files that came with the request.
+    func cib(among contents: [String: [UInt8]]) throws -> String {
+        switch self {
+        case .live: try CIBTools.query()
+        case .text(let text): text
+        case .planned(let file): String(decoding: contents[file.name] ?? [], as: UTF8.self)
+        }
     }
 }

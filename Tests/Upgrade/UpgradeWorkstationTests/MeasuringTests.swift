@@ -49,7 +49,7 @@ import UpgradeDriver
         let folder = try TemporaryFolder()
         let data = "\(folder.path)/it's $(here)"
         _ = try ClusterTool.output(of: "mkdir", ["-p", "\(data)/global"], timeout: .seconds(60))
-        let files = ["global/pg_control": "", "PG_VERSION": "8.4\n", "a.conf": "x = 1\n listen_addresses = '*'\n"]
+        let files = ["global/pg_control": "", "PG_VERSION": "8.4\n", "a.conf": "x = 1\n DocumentRoot /www\n"]
         for (name, text) in files { try SmallFile.replace("\(data)/\(name)", with: Array(text.utf8)) }
         var storage = ServiceStorage()
         storage.mounts = [folder.path]
@@ -66,7 +66,7 @@ import UpgradeDriver
         #expect(facts.fileSystems.map(\.volumeGroup) == ["vg-a"] && facts.fileSystems[0].label == "db")
         #expect(facts.databases.map(\.version) == ["8.4"] && facts.databases[0].directory.path == data)
         #expect(facts.databases[0].directory.uid == getuid())
-        #expect(facts.settings == ["\(data)/a.conf": " listen_addresses = '*'"])
+        #expect(facts.settings == ["\(data)/a.conf": " DocumentRoot /www"])
     }
 }
 

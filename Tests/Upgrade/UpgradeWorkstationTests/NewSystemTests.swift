@@ -32,20 +32,17 @@ import UpgradeDriver
     }
 
     private func mismatches(of resource: ConfiguredResource, on system: NodeSystem, _ facts: ServiceFacts) -> [String] {
-        var address = ServiceAddress(of: "service:db", address: "10.0.0.9")
-        address.ports = [.init(5432, program: "postmaster"), .init(80, program: "httpd")]
         let members = [resource, Self.mount]
         let storage = AbsentStorage(of: members, on: system)
-        return ResourceFitness(system: system, storage: storage, facts: facts, addresses: [address], members: members)
+        return ResourceFitness(system: system, storage: storage, facts: facts, members: members)
             .mismatches(of: resource).map(\.text)
     }
 
-    private func database(_ version: String, settings: String = "listen_addresses = '*'") -> ServiceFacts {
+    private func database(_ version: String) -> ServiceFacts {
         var facts = ServiceFacts()
         let directory = ServiceFacts.Directory("/var/lib/pgsql/data", uid: 26, user: "postgres")
         facts.databases = [.init(.postgresql, version: version, in: directory)]
         facts.privateDirectories = [directory]
-        facts.settings["/var/lib/pgsql/data/postgresql.conf"] = settings
         return facts
     }
 
@@ -127,8 +124,8 @@ import UpgradeDriver
         let volumes = resource("LVM-activate", ["vgname": "vg_db", "vg_access_mode": "tagging"])
         #expect(BootStart(system: system, sharedGroups: ["vg_db"]).causes(for: volumes).isEmpty)
         #expect(system.takeFailures()?.map { $0.hasPrefix("`lvm lvs") } == [true] && system.takeFailures() == nil)
-        _ = mismatches(of: resource("pgsql"), on: system, database("9.2", settings: "lc_time = 'de_DE.UTF-8'"))
-        #expect(system.takeFailures() == ["`/usr/bin/pg_ctl --version` exits with 2", "`locale -a` exits with 2"])
+        _ = mismatches(of: resource("pgsql"), on: system, database("9.2"))
+        #expect(system.takeFailures() == ["`/usr/bin/pg_ctl --version` exits with 2"])
     }
 
     @Test(arguments: [("defaults", 1), ("noauto", 0), ("noauto,x-systemd.automount", 1)])
@@ -165,29 +162,6 @@ import UpgradeDriver
 
     // MARK: Data and settings
 
-    @Test(arguments: [("C", 0), ("de_DE.UTF-8", 0), ("en_US.UTF-8", 1)])
-    func postgresNeedsItsLocales(locale: String, count: Int) {
-        let facts = database("15", settings: "listen_addresses = '*'\nlc_time = '\(locale)'")
-        #expect(mismatches(of: resource("pgsql"), on: system(["locale -a": "C\nde_DE.utf8\n"]), facts).count == count)
-    }
-
-    @Test(arguments: [
-        (
-            "shared_preload_libraries = 'a, pg_stat_statements'",
-            "loads pg_stat_statements, which /usr/lib64/pgsql lacks"
-        ),
-        ("unix_socket_directory = '/run/db'", "needs /run/db for its socket"),
-    ])
-    func postgresNeedsWhatItsSettingsName(line: String, fault: String) {
-        let system = system(files: ["/usr/lib64/pgsql/plpgsql.so": "", "/usr/lib64/pgsql/a.so": ""])
-        let found = mismatches(
-            of: resource("pgsql"),
-            on: system,
-            database("15", settings: "listen_addresses = '*'\n\(line)")
-        )
-        #expect(found.map { $0.contains(fault) } == [true], "\(found)")
-    }
-
     @Test(arguments: [("/var/www/html", 1), ("/var/lib/pgsql/www2", 0), ("/etc/app", 0)])
     func apacheMustServeFromTheServicesStorage(root: String, count: Int) {
         var facts = ServiceFacts()
@@ -213,27 +187,6 @@ import UpgradeDriver
             let found = mismatches(of: resource(type), on: system, database(version))
             #expect(found.map { $0.contains(fault ?? "?") } == (fault == nil ? [] : [true]), "\(found)")
         }
-    }
-
-    @Test(arguments: [
-        ("", 1), ("listen_addresses = 'localhost'", 1), ("listen_addresses='*'\nlisten_addresses = '10.0.0.1'", 1),
-        ("LISTEN_ADDRESSES 'localhost, 10.0.0.9' # x", 0), ("listen_addresses = 'db.example.com'", 0),
-        ("include 'local.conf'", 0),
-    ])
-    func postgresMustListenWhereRgmanagerMadeIt(settings: String, count: Int) {
-        let facts = database("15", settings: settings)
-        #expect(mismatches(of: resource("pgsql"), on: system(), facts).count == count)
-        #expect(mismatches(of: resource("pgsql", ["start_opt": "-h 10.0.0.9"]), on: system(), facts).isEmpty)
-    }
-
-    @Test(arguments: [
-        ("Listen 80", 0), ("  listen 10.0.0.9:80", 0), ("Listen [::]:80 http", 0), ("Listen 127.0.0.1:80", 1),
-        ("Listen 8080", 1), ("#Listen 80", 1), ("Include /var/lib/pgsql/site.conf", 0), ("Listen ${PORT}", 0),
-    ])
-    func apacheMustListenWhereRgmanagerMadeIt(line: String, count: Int) {
-        let files = ["/etc/httpd/httpd.conf": "IncludeOptional conf.d/*.conf", "/etc/httpd/conf.d/a.conf": line]
-        let apache = resource("apache", ["configfile": "/etc/httpd/httpd.conf", "options": "-D www -d /etc/httpd"])
-        #expect(mismatches(of: apache, on: system(files: files), ServiceFacts()).count == count)
     }
 
     @Test(arguments: [("a1\n", 0), ("b2\n", 1), (nil, 1)] as [(String?, Int)])
@@ -269,8 +222,8 @@ import UpgradeDriver
             "#listen_addresses = 'x'\(end)\(gap)listen_addresses\(gap)=\(gap)'\(value)'\(end)"
         )
         #expect(settings["listen_addresses"] == value)
-        let directives = ApacheDirectives("#Listen 1\(end)\(gap)Listen \(gap)\"\(value):80\"\(end)")
-        #expect(directives.listens.map(\.host) == [value] && directives.listens.map(\.port) == ["80"])
+        let directives = ApacheDirectives("#DocumentRoot /a\(end)\(gap)DocumentRoot \(gap)\"/\(value)\"\(end)")
+        #expect(directives.documentRoots == ["/\(value)"])
     }
 
     // MARK: Parameters and messages

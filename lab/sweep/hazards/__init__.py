@@ -28,6 +28,7 @@ WITHOUT_TOOLS = {
     "others-answer": "any report passes, and a node without one closes the gate",
     "relays-bypassed": "the agent reads the relay's socket",
     "relays-reopened": "the agent reads the relay's socket",
+    "ring-address": "the agent resolves the names",
     "wire": "the agent captures the packets",
 }
 """The checks whose result no tool of a node decides."""

@@ -4,6 +4,7 @@ from lab.legacy.system import CLUSTER_CONF
 from lab.sweep.hazards import hazard as a
 from lab.sweep.hazards.hazard import ERASURE, SUCCESS, Hazard
 from lab.sweep.model.state import Part
+from lab.sweep.model.system import TEST_START
 
 STOP = r"node\d: clusvcadm -d"
 START = r"node2: crm_resource .*=Started"
@@ -18,6 +19,7 @@ RELEASED = "shop handover/remove-service"
 RETURNED = "shop rollback/stop-service"
 PARTS = (Part.VOLUME, Part.MOUNT, Part.ADDRESS, Part.DAEMON)
 DOWN = a.both(a.state(owner=None), a.inactive("node1", Part.DAEMON))
+FAILED_START = a.says(r"node\d: python3 .*test_start.launch", TEST_START.format("failed"))
 
 OF_DATA = [
     *(Hazard(f"stopped-by-rgmanager/{part.value}", RELEASED, a.active("node1", part), START) for part in PARTS),
@@ -71,6 +73,8 @@ OF_DATA = [
 
 OF_SERVICES = [
     Hazard("validation/invalid", "shop handover", a.says("node2: .*IPaddr2 validate-all", "no interface\n", 6), STOP),
+    Hazard("test-start/handover", "shop handover", FAILED_START, STOP),
+    Hazard("test-start/last-node", "script last/stage", FAILED_START, JOIN),
     Hazard("tags/lost", "shop first/publish", a.state(tag=""), LEAVE),
     Hazard("lock-tables/no-tool", "gfs2 handover", a.removed("node2", "/usr/sbin/tunegfs2"), STOP),
     Hazard("standby/handover", "script handover", a.banned("shop", "node2"), STOP),

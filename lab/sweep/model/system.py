@@ -18,6 +18,7 @@ USER = 501
 LSB_STOPPED = 3
 OCF_STOPPED = 7
 FIREWALLD_STOPPED = 252
+TEST_START = 'ringbridge-test-start {{"verdict": "{}", "summary": "", "details": []}}\n'
 METADATA = (
     '<resource-agent name="{}"><parameters><parameter name="port"/></parameters><actions>'
     '<action name="status"/><action name="reboot"/><action name="monitor"/></actions></resource-agent>\n'
@@ -116,6 +117,8 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             return Reply("".join(f"2: eth0    inet {each} scope global eth0\n" for each in sorted(node.addresses)))
         case ["pidof", *_, name]:
             return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
+        case ["python3", *_, "test_start.launch", _]:
+            return Reply(TEST_START.format("passed"))
         case ["rpm", *_]:
             return Reply(f"bash 5.1-1\nshop {node.package}-1\n")
         case ["firewall-cmd", *options]:

@@ -47,6 +47,8 @@ struct AgentTarget: FuzzTarget {
         _ = Listener.list(text, mounts: ["/m"])
         _ = ServiceFacts(everyOutput: text)
         _ = DeviceReport(text)
+        _ = TestStart.Result(output: text)
+        _ = StorageSample.archive(in: ShellAnswer(status: 0, output: input))
         _ = Waiver(parsing: text)
         _ = MySQLServers.format(in: text)
         _ = MySQLServers.parameters(in: ShellAnswer(listing: text))

@@ -88,7 +88,7 @@ list_databases() {
 
 # Prints the lines of a configuration file that the checks read. Any other might have a password.
 list_settings() {
-    local pattern='^[[:space:]]*(listen|include|serverroot|documentroot|lc_|shared_preload_libraries|unix_socket_dir)'
+    local pattern='^[[:space:]]*(include|serverroot|documentroot)'
     [ -e "$1" ] || answer no
     attempt grep -iE "$pattern" "$1" && [ -n "$output" ] && answer_with_output
     attempt grep -ciE "$pattern" "$1"

@@ -31,14 +31,7 @@ extension CmanMethod: MethodAdvice {
             )
         }
         // What the first new system lacks, the others will lack too.
-        let sides = sides(of: driver.surveyCluster())
-        let fencing = GateEvaluation(GateDefinition(.handover, []), on: sides.cluster, site: site, options: options)
-        var obstacles = fencing.obstacles(to: [.newSideFences])
-        driver.fencingProofs = fencing.fencingProofs
-        obstacles += cman.handovers.indices.flatMap {
-            HandoverChecks(of: $0, on: sides, site: site, accepted: options.accepted).invalidOnNewNodes()
-        }.filter { !options.accepted.covers($0) }
-        return (advice, tasks + obstacles.map { "This will stop a handover. \($0.sentence)." })
+        return (advice, tasks + notesOnUpgradedNodes())
     }
 
     // MARK: The point of no return

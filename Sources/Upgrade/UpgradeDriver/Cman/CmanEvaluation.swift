@@ -30,6 +30,10 @@ extension GateEvaluation {
         get throws { try HandoverChecks(of: stageIndex, on: sides, site: site, accepted: options.accepted) }
     }
 
+    var newSystem: SystemChecks {
+        get throws { try SystemChecks(snapshot: sides, site: site, accepted: options.accepted) }
+    }
+
     var sharedStorage: StorageChecks { get throws { try StorageChecks(snapshot: sides, site: site) } }
     var devices: DeviceChecks { get throws { try DeviceChecks(snapshot: sides, site: site) } }
 
@@ -79,8 +83,8 @@ extension GateEvaluation {
     func fenceFaultsOfNewSide() throws -> [Obstacle] {
         let running = try (oldSide + newSide).map(\.name)
         guard gate.name == .corosync else { return try fenceFaults(on: newSide.map(\.name), against: running) }
-        guard let peer = try newSide.last else { return [] }
-        let cib = try site.ask(.readCIB, on: peer.name, for: \.asText)
+        let live = try newSide.last.map { try site.ask(.readCIB, on: $0.name, for: \.asText) }
+        guard let cib = live ?? snapshot.plan.cman?.cib.flatMap(site.text) else { return [] }
         return try fenceFaults(on: [node.name], against: running + [node.name], cib: cib)
     }
 

@@ -6,6 +6,8 @@ import UpgradeModel
 extension CmanSnapshot {
     /// How many seconds cman's own init script allows for a join.
     private static let joinTime = 60.0
+    /// For how many seconds a system that answers ssh may still be waiting for its name, as from DHCP.
+    private static let namingTime = 30.0
 
     /// Without a bridge, a node lowers the quorum when it leaves.
     func margin(without node: UpgradePlan.Node) -> [Obstacle] {
@@ -104,7 +106,8 @@ extension CmanSnapshot {
                 ]
             }
             if let host = node.host, report.host != host {
-                return [Obstacle(.wrongSystem, "is called \(report.host), not \(host): restore its host name")]
+                let text = "is called \(report.host), not \(host): restore its host name"
+                return [Obstacle(.wrongSystem, text).lasting(Self.namingTime)]
             }
             return visit.purpose == .upgrade ? wrongNewSystem(on: node, report) : wrongOldSystem(report, in: visit)
         }

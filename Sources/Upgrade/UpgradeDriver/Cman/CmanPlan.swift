@@ -61,6 +61,8 @@ package struct CmanPlan: Codable, Sendable {
         package var firstUser: String?
         /// The members that cannot be validated, because the new side cannot read their volume groups yet.
         package var hiddenVolumes: [String]?
+        /// The service that it depends on; nil in a plan of release f686aca too.
+        package var prerequisite: String?
 
         package init(name: String, group: String) {
             self.name = name

@@ -94,6 +94,12 @@ struct CmanState {
     /// What must hold before a step that cannot be undone at once.
     var baseline: [Check] { [.servicesRunOnEitherSide] + (plan.hasPorts ? [.portsAsPlanned] : []) }
 
+    /// What a new system needs before the driver installs anything on it.
+    var checksOfNewHost: [Check] {
+        [.systemOfItsSide, .stackInstalled, .clusterPortsOpen, .ringAddress]
+            + (cman.replicas.isEmpty ? [] : [.disksHidden])
+    }
+
     /// rgmanager stops a service at its next status check if a volume has lost its tag.
     var tags: [Check] { oldServices.contains { !$0.taggedVolumes.isEmpty } ? [.tags] : [] }
 

@@ -7,7 +7,6 @@ extension CmanMethod: MethodSupervision {
     func harm(in snapshot: ClusterSnapshot) -> [Obstacle] { [] }
     func updateScores(on snapshot: ClusterSnapshot) {}
     func watchHook(of step: Step, on snapshot: ClusterSnapshot) {}
-    func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) -> DriverOutcome { failure }
     func abandonRetreat() -> DriverOutcome? { nil }
     func commandAfterHarm(in snapshot: ClusterSnapshot) -> String? { nil }
     var hasFenceRace: Bool { false }

@@ -86,8 +86,7 @@ struct CmanVisit {
         let files = state.cman.rings[position]
         // A new system may have started the stack with a configuration of its own.
         let installation = NodeChange.install(files, enabled: [], relayPorts: nil)
-        let disks: [Check] = state.cman.replicas.isEmpty ? [] : [.disksHidden]
-        let fit = gate(.corosync, [.systemOfItsSide, .stackInstalled, .clusterPortsOpen] + disks)
+        let fit = gate(.corosync, state.checksOfNewHost)
         let agents: [NodeChange] = state.cman.agents.map { [.cman(.installAgents($0))] } ?? []
         let stage = Step(.stage, gates: [fit], actions: ([.stop, .setCIBAside, installation] + agents).flatMap(send))
         // A rollback has masked the stack.
@@ -98,7 +97,8 @@ struct CmanVisit {
         let start =
             (isRestart ? send(installation) : []) + addressing + reconfiguringRing(files) + send(.start([.corosync]))
         // Until corosync runs, the administrator can still reboot the node without harm.
-        let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy, .fitToJoin] + fencing)
+        let starts: [Check] = state.journal.released.isEmpty ? [] : [.testStartBeforeJoin]
+        let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy] + starts + [.fitToJoin] + fencing)
         var steps = [Step(.startCorosync, gates: [harmless], actions: start)]
         if let host = state.bridgeHost(of: node) { steps.append(Step(.startBridge, actions: starting(host))) }
         let joined = [gate(.pacemaker, [.joinedNewRing])]

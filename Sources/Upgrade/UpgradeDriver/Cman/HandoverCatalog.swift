@@ -1,7 +1,8 @@
 /// The checks of the services and the storage that change sides.
 extension Check {
     static let ofHandovers: [Check] = [
-        .validation, .inactive, .tags, .data, .stoppedByRgmanager, .stopKnown, .mounted, .monitored, .convertedData,
+        .validation, .inactive, .testStart, .tags, .data, .stoppedByRgmanager, .stopKnown, .mounted, .monitored,
+        .convertedData,
         .stoppedByPacemaker, .startedByRgmanager, .devicesKnown, .lockTables, .devicesReleased, .oneOwner, .fsck,
         .storageReleased, .oldNodesPresent, .disksHidden,
     ]
@@ -25,12 +26,25 @@ extension Check {
     )
 
     static let fitToJoin = inactive.variant(parts: [.stopKnown, .validation, .data, .firewall, .devicesKnown]) {
-        try SystemChecks(snapshot: $0.sides, site: $0.site, accepted: $0.options.accepted).harm(from: $0.node)
+        try $0.newSystem.harm(from: $0.node)
     }
 
     static let fitToTakeOver = validation.variant(parts: [
         .stoppedByRgmanager, .stopKnown, .inactive, .data, .firewall, .devicesKnown,
     ]) { try $0.handover.disagreements() + $0.handover.invalidOnNewNodes() }
+
+    package static let testStart = Check(
+        "test-start",
+        requires: "each service starts, answers and stops in isolation on the new systems",
+        remedy: "Correct the new system or the resource",
+        risk: "A service first runs on the new system while its clients wait, and may fail there.",
+        phase: .probe
+    ) { try $0.failedStartsOfHandover() }
+
+    /// Pacemaker can move its services to the node as soon as that has joined.
+    static let testStartBeforeJoin = testStart.variant {
+        try $0.failedStarts(of: $0.sides.state.journal.released.sorted())
+    }
 
     static let placeable = takeover.variant { try $0.handover.unplaced() }
 

@@ -13,7 +13,8 @@ struct HandoverProcedure {
         let health: [Check] = [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline
         let presence: [Check] = storage.hasLocks ? [.oldNodesPresent] : []
         let fitness: [Check] = [.fitToTakeOver, .placeable, .newSideFences] + oneOwner + devicesKnown
-        let ready = gate(.handover, health + presence + state.tags + inSync + fitness)
+        // The test starts come first, because the other answers would age meanwhile.
+        let ready = gate(.handover, health + presence + [.testStart] + state.tags + inSync + fitness)
         // The publication will need it too, when the services are already down.
         let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
         let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
@@ -42,7 +43,7 @@ struct HandoverProcedure {
             actions: starts
         )
         if state.convertsData(in: index, hooks: hooks) {
-            let conversion: [Action] = [.convertData, .wait(gate(.trial, [.mounted, .data]))]
+            let conversion: [Action] = [.convertData, .wait(gate(.trial, [.mounted, .data, .testStart]))]
             steps += [
                 step(.holdApplication, actions: holdApplications(as: "Stopped")), start,
                 step(.convertData, gates: [gate(.trial, [.mounted])], actions: conversion),

@@ -4,7 +4,7 @@ import UpgradeModel
 extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
-        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed,
+        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .ringAddress,
     ]
 
     static let cmanAnswers = Check(
@@ -131,6 +131,14 @@ extension Check {
             usesDLM: $0.sides.state.cman.lockHandover != nil
         )
     }
+
+    package static let ringAddress = Check(
+        "ring-address",
+        requires: "the names in corosync.conf resolve to the addresses that cman used",
+        remedy: "Correct /etc/hosts or the address on the new system",
+        risk: "The upgraded nodes do not reach each other, which may show only after the next node is erased.",
+        phase: .probe
+    ) { try $0.newSystem.wrongRingAddresses(on: $0.node) }
 
     static let joinedNewRing = joinedRing.variant { try $0.sides.ringMembership(of: $0.node) }
 

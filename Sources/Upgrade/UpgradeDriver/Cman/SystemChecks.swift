@@ -14,19 +14,13 @@ struct SystemChecks {
     /// Before Pacemaker starts on `node`. It probes every resource there, and stops what it finds: that takes the tag
     /// from a volume group that an old node has mounted, and restarts a service that runs on an upgraded one.
     func harm(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
-        let peer = state.newNodes.last
-        let hasCIB = peer != nil || state.progress.visit?.hasDone(.loadCIB) == true
         let services = state.resources(of: state.cman.handovers.indices)
-        guard let file = state.cman.cib, !services.isEmpty else { return [] }
-        // A resumed run may find that Pacemaker has given the node its services.
-        guard !hasCIB || snapshot.survey[node.name]?[.pacemaker].isActive != true else { return [] }
-        var source = GroupProbe.Source.planned(file)
-        if let peer { source = .text(try site.ask(.readCIB, on: peer.name, for: \.asText)) }
+        guard !services.isEmpty, let source = try configuration(for: node) else { return [] }
         let request = GroupProbe(services.map { .init($0.group) }, .boot, in: source)
         let results = try site.ask(.probeGroups(request), on: node.name, for: \.asProbes)
         let faults = services.flatMap { service in
             service.faults(in: results) { resource, result in
-                (result.bootStarts ?? []) + Self.surprise(from: resource, result, mayFail: peer == nil)
+                (result.bootStarts ?? []) + Self.surprise(from: resource, result, mayFail: state.newNodes.isEmpty)
             }
         }
         var obstacles = faults.map { Obstacle(.wrongSystem, node: node.name, $0).final.offering(.inactive) }
@@ -41,11 +35,44 @@ struct SystemChecks {
         }
         guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
         // These can move or fail over to the node as soon as it has joined.
-        for service in state.resources(of: state.journal.released) where service.nodes.contains(node.name) {
-            let facts = try facts(of: service, on: snapshot.owners[service.name])
-            obstacles += unfitness(of: [node.name], for: service, with: facts, in: source)
+        return try obstacles + unfitness(ofJoining: node, for: state.journal.released.sorted(), hooks: [])
+    }
+
+    /// The CIB that `node` will get; nil if a resumed run finds that Pacemaker may have given the node its services.
+    func configuration(for node: UpgradePlan.Node) throws(Obstacle) -> GroupProbe.Source? {
+        let peer = state.newNodes.last
+        let hasCIB = peer != nil || state.progress.visit?.hasDone(.loadCIB) == true
+        guard !hasCIB || snapshot.survey[node.name]?[.pacemaker].isActive != true else { return nil }
+        guard let peer else { return state.cman.cib.map { .planned($0) } }
+        return .text(try site.ask(.readCIB, on: peer.name, for: \.asText))
+    }
+
+    /// With `convert-data` among the `hooks`, data that has yet to move need not fit.
+    func unfitness(ofJoining node: UpgradePlan.Node, for handovers: [Int], hooks: Set<Hook>) throws(Obstacle)
+        -> [Obstacle]
+    {
+        guard !handovers.isEmpty, let source = try configuration(for: node) else { return [] }
+        var obstacles: [Obstacle] = []
+        for index in handovers {
+            let willConvert = !state.journal.released.contains(index) && state.convertsData(in: index, hooks: hooks)
+            for service in state.resources(of: [index]) where service.nodes.contains(node.name) {
+                let facts = try facts(of: service, on: snapshot.owners[service.name])
+                obstacles += unfitness(of: [node.name], for: service, with: facts, in: source).filter {
+                    !willConvert || $0.check != .data
+                }
+            }
         }
         return obstacles
+    }
+
+    /// The last corosync.conf has the names of all nodes.
+    func wrongRingAddresses(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        guard let file = state.cman.rings.last?.first else { return [] }
+        let kept = state.plan.method == .cutover ? state.plan.nodes : []
+        let former = Dictionary(grouping: kept, by: \.name).compactMapValues { $0[0].addresses.first }
+        return try site.ask(.checkRingNames(file, former: former), on: node.name, for: \.asFaults).map {
+            Obstacle(.wrongSystem, node: node.name, $0).lasting(HandoverChecks.lag).offering(.ringAddress)
+        }
     }
 
     /// Without an `owner`, they are those of `plan`.
@@ -65,7 +92,8 @@ struct SystemChecks {
         let faults = site.ask(query, on: nodes, for: \.asProbes).flatMap { answer in
             [answer].obstacles { unfitness(of: answer.node, for: service, $0) }
         }
-        let addresses = accepted.contains(.firewall) ? [] : group(of: service, with: nil).addresses
+        let addresses =
+            accepted.contains(.firewall) ? [] : state.plan.serviceAddresses.filter { $0.service == service.name }
         let blocked = nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
         guard let facts, !nodes.isEmpty else { return faults + blocked }
         return faults + blocked + Self.gaps(in: facts, of: service)
@@ -162,7 +190,6 @@ struct SystemChecks {
     func group(of service: CmanPlan.Service, with facts: ServiceFacts?) -> GroupProbe.Group {
         var group = GroupProbe.Group(service.group)
         group.facts = facts
-        group.addresses = state.plan.serviceAddresses.filter { $0.service == service.name }
         return group
     }
 

@@ -75,6 +75,7 @@ package final class Driver {
     var lastSnapshot: ClusterSnapshot?
     var silentNodes: Set<String> = []
     var fencingProofs = FencingProofs()
+    let testStarts = TestStartResults()
     /// False for `plan`, `status` and the dry run, which write nothing.
     private(set) var isDriving = false
     private(set) var progress: UpgradeProgress

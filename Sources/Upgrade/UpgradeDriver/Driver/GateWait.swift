@@ -58,6 +58,7 @@ struct GateWait {
             let isDue = timer.remaining(at: snapshot.survey.time) <= 0
             if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
                 evaluation.fencingProofs = driver.fencingProofs
+                evaluation.testStarts = driver.testStarts
                 obstacles = probeObstacles(evaluation)
                 driver.fencingProofs = evaluation.fencingProofs
                 if obstacles.isEmpty { try driver.recordWaivers(of: evaluation.waived) }

@@ -14,6 +14,7 @@ final class GateEvaluation {
     /// By resource.
     var commits: [String: CommitTimes] = [:]
     var fencingProofs = FencingProofs()
+    var testStarts = TestStartResults()
     /// The check that is being evaluated.
     private(set) var current: Check?
     /// The findings that the administrator has accepted.

@@ -37,6 +37,8 @@ package enum AgentReply: Codable, Sendable {
     case probes([String: ProbeResult])
     case answers([String: ProbeAnswer])
     case facts(ServiceFacts)
+    case testStart(TestStart.Result)
+    case faults([String])
     case devices(DeviceReport)
     case listeners([Listener])
     case rounds([PortRound])
@@ -71,6 +73,8 @@ package enum AgentReply: Codable, Sendable {
     package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }
     package var asRounds: [PortRound]? { if case .rounds(let value) = self, !value.isEmpty { value } else { nil } }
+    var asTestStart: TestStart.Result? { if case .testStart(let value) = self { value } else { nil } }
+    var asFaults: [String]? { if case .faults(let value) = self { value } else { nil } }
     var asUnits: [SystemService]? { if case .units(let value) = self { value } else { nil } }
     var asFlag: Bool? { if case .flag(let value) = self { value } else { nil } }
     package var asCatalog: ResourceCatalog? {

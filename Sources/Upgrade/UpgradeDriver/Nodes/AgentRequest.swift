@@ -11,6 +11,8 @@ package enum AgentRequest: Codable, Sendable {
         switch self {
         case .query(.check(let old, let new, let key, _, _)): [old, new, key].compactMap(\.self)
         case .query(.probeGroups(let request)): if case .planned(let file) = request.source { [file] } else { [] }
+        case .query(.testStart(let request)): if case .planned(let file) = request.source { [file] } else { [] }
+        case .query(.checkRingNames(let file, _)): [file]
         case .query: []
         case .change(let change):
             change.operations.compactMap { if case .write(let file) = $0.effect { file } else { nil } }
@@ -32,7 +34,11 @@ package enum NodeQuery: Codable, Sendable {
     case readMySQLServers
     case readListeners(mounts: [String])
     case probePorts([PortTarget])
+    case readSample(StorageSample)
     case probeGroups(GroupProbe)
+    case testStart(TestStart)
+    /// Resolves the nodelist of a corosync.conf. `former` has cman's address of each node that keeps it.
+    case checkRingNames(UpgradePlan.File, former: [String: String])
     /// Validates each fence device, and asks for its plugs. Those of the nodes in `running` must be on.
     case probeFencing(running: [String], cib: String?)
     /// The instances whose recurring monitor has passed.

@@ -22,7 +22,6 @@ package struct GroupProbe: Codable, Sendable {
     package struct Group: Codable, Sendable {
         package var id: String
         package var facts: ServiceFacts?
-        package var addresses: [ServiceAddress] = []
 
         package init(_ id: String) { self.id = id }
     }

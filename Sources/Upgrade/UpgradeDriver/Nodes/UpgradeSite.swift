@@ -29,6 +29,8 @@ package protocol UpgradeSite {
     /// Runs a hook that only answers a question for all of `nodes` at once, and kills it at `timeout`. `standby` is the
     /// node that the driver has in standby.
     func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult]
+    /// Nil if that file of the plan cannot be read.
+    func text(of file: UpgradePlan.File) -> String?
     /// An empty record if none has been stored.
     func load<Record: PlanRecord>() -> Record
     func store(_ record: some PlanRecord) throws
@@ -93,6 +95,8 @@ extension UpgradeSite {
     package func watchPorts(_ endpoints: [Endpoint], from nodes: [String]) -> [PortRound] { [] }
 
     package func slowestQuery(since time: Double) -> NodeActivity? { nil }
+
+    package func text(of file: UpgradePlan.File) -> String? { nil }
 
     /// Returns an answer for each of `nodes`, in their order.
     package func ask<Value>(_ query: NodeQuery, on nodes: [String], for value: (AgentReply) -> Value?) -> [NodeAnswer<

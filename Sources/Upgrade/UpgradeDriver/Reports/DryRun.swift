@@ -3,11 +3,13 @@ import Reporting
 /// The output of `ringbridge upgrade apply --dry-run`.
 package struct DryRun: Encodable, Sendable {
     private enum CodingKeys: CodingKey {
-        case event, steps
+        case event, steps, notes
     }
 
     let event = "dry-run"
     package var steps: [StepListing]
+    /// In a move from cman, what the checks of the upgraded nodes have found.
+    package var notes: [String]?
     var holdsAfterFirstNode: Bool
     /// `finish` begins with the first of these.
     var finishingSteps: [UpgradeStep] = []
@@ -38,6 +40,7 @@ package struct DryRun: Encodable, Sendable {
         if !checks.isEmpty {
             lines += [""] + TextTable.lines([["check", "passes when"]] + checks.map { [$0.name, $0.requirement] })
         }
+        if let notes, !notes.isEmpty { lines += [""] + notes.map(\.visible) }
         return (lines + [""]).joined(separator: "\n")
     }
 }

@@ -11,7 +11,7 @@ extension Driver {
         outcome.skipped = plan.order.filter(progress.skipped.contains)
         method.addNotes(to: &outcome)
         if outcome.exitStatus == 0, let noteOnPorts { outcome.notes.append(noteOnPorts) }
-        outcome.notes += warnings + fencingProofs.notes + notesOnWaivers
+        outcome.notes += warnings + fencingProofs.notes + testStarts.notes + notesOnWaivers
         if !progress.waivers.isEmpty { outcome.waivers = progress.waivers }
     }
 

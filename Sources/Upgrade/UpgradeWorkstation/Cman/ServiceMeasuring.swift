@@ -38,12 +38,11 @@ extension CmanPlanner {
         }
         for member in members {
             let data = member.type == "pgsql" ? member.postgresData : nil
-            let usual = ["postgresql.conf", "postgresql.auto.conf"].map { name in data.map { "\($0)/\(name)" } }
-            let named = member.type == "pgsql" ? member["config"] : member["configfile"]
             storage.directories += shared([data, member["datadir"]])
-            storage.files += Set((usual + [named]).compactMap(\.self).map(ServiceFacts.normal)).sorted()
+            if let file = member["configfile"] { storage.files.append(ServiceFacts.normal(file)) }
         }
         service.storage = storage
+        service.prerequisite = legacy.resources.first?["depend"]
         service.startLimits = startLimits(of: members)
         // In a nested service, an application can precede a later file system.
         let lastStorage = members.lastIndex { storageAgents.contains($0.type) } ?? -1

@@ -15,6 +15,7 @@ struct ShellAgent: Sendable {
         case mysqlServers
         case listeners(mounts: [String])
         case ports([PortTarget])
+        case sample(StorageSample)
         case change(ShellChange)
 
         /// Nil for a request to the agent.
@@ -27,6 +28,7 @@ struct ShellAgent: Sendable {
             case .query(.readMySQLServers): self = .mysqlServers
             case .query(.readListeners(let mounts)): self = .listeners(mounts: mounts)
             case .query(.probePorts(let targets)): self = .ports(targets)
+            case .query(.readSample(let query)): self = .sample(query)
             case .change(.shell(let change)): self = .change(change)
             default: return nil
             }
@@ -59,6 +61,7 @@ struct ShellAgent: Sendable {
             case .mysqlServers: return .init(.text(try shell.ask([MySQLServers.query])[0].output), log: log)
             case .listeners(let mounts): return .init(.listeners(try shell.listeners(mounts: mounts)), log: log)
             case .ports(let targets): return .init(.rounds(try shell.probe(targets, from: node)), log: log)
+            case .sample(let query): return .init(.text(try sample(query)), log: log)
             case .change(let change):
                 try make(change, log: &log)
                 return .init(.done, log: log)
@@ -93,6 +96,14 @@ struct ShellAgent: Sendable {
             throw Obstacle(Problem(.unknown, "not checked: which devices it uses (\(answer.reason)): fix that"))
         }
         return report
+    }
+
+    private func sample(_ query: StorageSample) throws(Obstacle) -> String {
+        let answer = try shell.ask([query.command])[0]
+        if let archive = StorageSample.archive(in: answer) { return archive }
+        // The output of a success is the service's data, which no message may quote.
+        let cause = answer.status == 0 ? "the sample is incomplete" : answer.reason
+        throw Obstacle(.stepFailed, "its storage cannot be sampled (\(cause))")
     }
 
     private func make(_ change: ShellChange, log: inout [CommandRecord]) throws {

@@ -1,5 +1,6 @@
 import CmanTools
 import LinuxRuntime
+import UpgradeAgent
 import UpgradeDriver
 
 /// Asks a node about TCP ports.
@@ -16,7 +17,7 @@ extension NodeShell {
         }
         let waiting = seconds + Self.secondsPerPort * targets.count
         let output = try python(
-            EmbeddedFiles.probe_py,
+            Sandbox.portProbe,
             ["\(seconds)"] + arguments,
             waiting: waiting,
             text: "the probe of the ports"

@@ -265,6 +265,10 @@ package final class Workstation: UpgradeSite {
 
     package func load<Record: PlanRecord>() -> Record { directory.load() }
 
+    package func text(of file: UpgradePlan.File) -> String? {
+        (try? directory.content(of: file)).map { String(decoding: $0, as: UTF8.self) }
+    }
+
     package func store(_ record: some PlanRecord) throws { try directory.store(record: record) }
 
     package func save(_ step: StepStatus?) throws { try directory.save(step) }
@@ -293,6 +297,7 @@ extension AgentRequest {
         switch self {
         case .query(.observe): .seconds(60)
         case .change(.stop), .change(.start), .change(.removeRelay), .change(.claim): .seconds(2000)
+        case .query(.testStart(let request)): .seconds(Int64(request.timeLimit) + 60)
         case .query, .change: .seconds(600)
         }
     }

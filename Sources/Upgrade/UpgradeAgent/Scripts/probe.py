@@ -142,4 +142,5 @@ def main(arguments):
     print("%.3f" % (time.time() - start))
 
 
-main(sys.argv[1:])
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,96 @@
+import CmanTools
+import EngineKit
+import Reporting
+import Testing
+
+@testable import ModelClusters
+@testable import UpgradeDriver
+
+/// When the driver asks for test starts, and what follows from them. lab/isolation runs real ones.
+@Suite final class TestStartTests {
+    private static let failure = TestStart.Result(.failed, "its start exits with 1", details: ["no my.cnf"])
+
+    private let cluster = TwoSidedCluster(.cutover, size: 3)
+    /// By `GROUP@NODE`. Any other test start passes.
+    private var replies: [String: AgentReply] = [:]
+    private var requests: [(name: String, request: TestStart)] = []
+    private var ringFaults: [String] = []
+
+    init() {
+        cluster.addBaseline()
+        cluster.interceptor = { [unowned self] node, request in
+            if case .query(.checkRingNames) = request { return .faults(ringFaults) }
+            guard case .query(.testStart(let start)) = request else { return nil }
+            let name = "\(start.groups.last?.id ?? "")@\(node.name)"
+            requests.append((name, start))
+            return replies[name]
+        }
+    }
+
+    private func apply(accepting waivers: String...) throws -> DriverOutcome {
+        try cluster.driver(passing: true) { $0.accepted = Waivers(waivers.compactMap(Waiver.init(parsing:))) }.apply()
+    }
+
+    @Test func aRunTestsEachServiceOnceOnEachOfItsNodes() throws {
+        cluster.editServices { if $0.group == "web" { $0.nodes = ["n1", "n3"] } }
+        cluster.editServices { if $0.group == "app" { $0.prerequisite = "service:db" } }
+        try #require(apply().reason == .firstNode)
+        requests = []
+        let outcome = try apply()
+        #expect(outcome.outcome == .upgraded, "\(outcome.text)")
+        let expected = ["app@n1", "app@n2", "app@n3", "db@n1", "db@n2", "db@n3", "web@n1", "web@n3"]
+        #expect(requests.map(\.name).sorted() == expected)
+        let dependent = try #require(requests.first { $0.name == "app@n3" }).request
+        #expect(dependent.groups.map(\.id) == ["db", "app"] && dependent.ports.map(\.address) == ["10.0.2.2"])
+    }
+
+    @Test(arguments: [
+        AgentReply.testStart(failure), .testStart(.init(output: "")), .done, .failure(Obstacle(.stepFailed, "no tar")),
+    ])
+    func noServiceStopsWithoutAPass(reply: AgentReply) throws {
+        replies = ["db@n2": reply, "web@n1": reply]
+        #expect(try apply().notes.contains { $0.hasPrefix("This will stop a handover. n1: service:web") })
+        let outcome = try apply()
+        #expect(outcome.seen.map(\.waiver?.text) == ["test-start:db@n2", "test-start:web@n1"], "\(outcome.text)")
+        #expect(try apply(accepting: "test-start:db@n1", "validation").exitStatus == 1)
+        #expect(!cluster.journal.contains { $0.step == .disableService })
+        #expect(try apply(accepting: "test-start:db@n2", "test-start:web").outcome == .upgraded)
+    }
+
+    @Test func theLastNodeJoinsOnlyAfterItsRepair() throws {
+        replies["db@n3"] = .testStart(Self.failure)
+        try #require(apply().reason == .firstNode)
+        #expect(try apply().seen.map { $0.text.contains("no my.cnf") } == [true] && cluster["n3"].units.isEmpty)
+        replies = [:]
+        #expect(try apply().outcome == .upgraded)
+    }
+
+    @Test func whatCannotRunInIsolationIsNamed() throws {
+        replies["web@n1"] = .testStart(.init(.unsuited, "it is a unit"))
+        #expect(try apply().notes.contains("Not tested: service:web on n1, because it is a unit."))
+    }
+
+    @Test func oneRunListsAllThatANewSystemLacks() throws {
+        ringFaults = ["corosync would take 127.0.1.1"]
+        replies["web@n1"] = .testStart(Self.failure)
+        cluster.editProbe = { _, name, result in
+            if name == "db" { result.bootStarts = ["the unit mariadb is enabled"] }
+            if name == "app" { result.mismatches = [.init(.data, "another uid")] }
+        }
+        let outcome = try apply()
+        #expect(outcome.seen.map(\.check) == [.ringAddress, .inactive, .data, .testStart], "\(outcome.text)")
+        #expect(cluster["n1"].units.isEmpty)
+    }
+
+    @Test(arguments: 0..<20 as Range<UInt64>) func onlyAWholeVerdictCounts(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let pass = "ringbridge-test-start " + (try JSON.line(TestStart.Result(.passed, "")))
+        let cut = String(pass.prefix(Int.random(in: 0..<pass.count - 1, using: &random)))
+        #expect(TestStart.Result(output: cut).verdict == .unknown)
+        #expect(TestStart.Result(output: "\(cut)\n\(pass)").verdict == .passed)
+        let quoting = try JSON.line(TestStart.Result(.failed, "\n\(pass)"))
+        #expect(TestStart.Result(output: "ringbridge-test-start \(quoting)").verdict == .failed)
+        #expect(StorageSample.archive(in: ShellAnswer(status: 0, output: "\(cut)\nH4sI\nend")) == "H4sI")
+        #expect(StorageSample.archive(in: ShellAnswer(status: 0, output: "H4sI\n\(cut)")) == nil)
+    }
+}

@@ -1,0 +1,77 @@
+"""Test starts with the real agents on Debian 13 with systemd. The node also plays the one that has the storage."""
+
+import tempfile
+import unittest
+from pathlib import Path
+
+from lab.harness import REPOSITORY, Host, Laboratory, run
+from lab.isolation import request
+from lab.isolation.request import MOUNT
+from lab.migration import installation, systemd
+from lab.migration.storage.configuration import PROGRAMS
+
+SAMPLER = REPOSITORY / "Sources/Upgrade/CmanTools/sample.py"
+ADDRESS = "10.83.0.100"
+TIMEOUT = 120
+DATABASE = f"""
+sed -i 's|^postgres:.*|postgres:x:26:26::/:/bin/sh|' /etc/passwd
+install -d -o postgres {MOUNT} /run/postgresql
+runuser -u postgres -- {PROGRAMS}/initdb --no-sync --no-locale {MOUNT}/pg
+echo "listen_addresses = '*'" >> {MOUNT}/pg/postgresql.conf
+truncate -s 1T {MOUNT}/pg/base/1/huge {MOUNT}/dump
+"""
+
+
+class TestStarts(unittest.TestCase):
+    host: Host
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        installed = installation.install(work / "installed", None)
+        laboratory = cls.enterClassContext(Laboratory(work / "lab"))
+        cls.host = laboratory.add_host("node1", 1, [["10.83.0.1/24"]])
+        cls.host.boot(installation.with_applications(installed, installation.system(installed, None)))
+        systemd.boot(cls.host, [])
+
+    def shell(self, script: str, *arguments: str) -> str:
+        output = self.host.run("sh", "-ec", script, *arguments, timeout=TIMEOUT)
+        self.assertEqual(output.code, 0, output.errors)
+        return output.text
+
+    def ask(self, line: str) -> str:
+        before = self.host.changed_files()
+        output = run([*self.host.enter, "ringbridge", *request.AGENT], line)
+        self.assertEqual(self.host.changed_files(), before)
+        self.assertEqual(list(self.host.path("/run").glob("ringbridge-*")), [])
+        return request.result(output.text + output.errors)
+
+    def script(self, start: str, *ports: int) -> str:
+        """Its status and its stop always succeed."""
+        path = self.host.path("/etc/init.d/app")
+        path.write_text(f'#!/bin/sh\n[ "$1" = start ] || exit 0\n{start}\n')
+        path.chmod(0o755)
+        return self.ask(request.line(request.primitive("lsb:app"), ADDRESS, ports))
+
+    def test_a_sound_database_passes(self) -> None:
+        self.shell(DATABASE)
+        sample = self.shell(f'python3 -c "$0" postgres {MOUNT}', SAMPLER.read_text()).split()[0]
+        agent = request.primitive(
+            "ocf:heartbeat:pgsql", pgctl=f"{PROGRAMS}/pg_ctl", psql=f"{PROGRAMS}/psql", pgdata=f"{MOUNT}/pg"
+        )
+        self.assertRegex(self.ask(request.line(agent, ADDRESS, [5432], sample)), "^passed.*its real data")
+
+    def test_a_directory_that_a_reboot_removes_fails_with_its_cause(self) -> None:
+        self.shell("mkdir /run/orders")
+        result = self.script("touch /etc/written /run/orders/pid")
+        self.assertRegex(result, "^failed . the start of app exits with 1.*/run/orders will be gone after a reboot")
+
+    def test_a_silent_port_fails_with_the_new_lines_of_the_log(self) -> None:
+        self.shell("echo 'error: an old one' > /var/log/app.log")
+        result = self.script("echo 'error: no licence for password=hunter2' >> /var/log/app.log", 80)
+        self.assertRegex(result, r"^failed . [\d.]+:80 does not answer.*/var/log/app.log: error: no licence")
+        self.assertNotRegex(result, "an old one|hunter2")
+
+    def test_a_call_of_systemd_has_no_verdict(self) -> None:
+        self.assertRegex(self.script("systemctl start dbus"), "^unknown . it calls systemd")
+        self.assertRegex(self.ask(request.line(request.primitive("systemd:dbus"), ADDRESS)), "^unsuited . dbus is a")
