@@ -40,6 +40,7 @@ class Case:
     has_heavy_node: bool = False
     """node1 has two votes."""
     gets_quorum_device: bool = False
+    tests_failover: bool = False
     has_storage: bool = False
     """The services are PostgreSQL and Apache on HA-LVM. The remaining settings need that."""
     variant: Variant = Variant.PLAIN
@@ -57,6 +58,7 @@ class Case:
             + ", with a second link" * self.has_second_link
             + ", with two votes for node1" * self.has_heavy_node
             + ", to a quorum device" * self.gets_quorum_device
+            + ", with the failover test" * self.tests_failover
             + ", with HA-LVM" * self.has_storage
             + "".join(f", {mistake.name} on the {which} node" for which, mistake in mistakes.items() if mistake)
         )
@@ -108,6 +110,7 @@ CASES = {
     "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),
     "rhel6-votes": Case(Generation.RHEL6, 3, Course.UPGRADE, has_heavy_node=True),
     "cutover-quorum-device": Case(Generation.RHEL6, 2, Course.UPGRADE, gets_quorum_device=True),
+    "rhel6-test-failover": Case(Generation.RHEL6, 3, Course.UPGRADE, tests_failover=True),
     "rhel6-lost-quorum": Case(Generation.RHEL6, 3, Course.LOST_QUORUM),
     # With four nodes, two old ones are left at the handover.
     "four-cutover-rollback": Case(Generation.RHEL6, 4, Course.ROLLBACK),

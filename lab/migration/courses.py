@@ -10,7 +10,7 @@ from lab.cluster.waiting import wait_until
 from lab.driver.command import Line
 from lab.driver.server import Server
 from lab.harness import LaboratoryError
-from lab.migration import handover_faults, publication_faults
+from lab.migration import failover, handover_faults, publication_faults
 from lab.migration.administrator import IMPATIENT, Administrator, Stuck, expect, stop_at
 from lab.migration.cases import Course
 
@@ -47,6 +47,8 @@ def follow(administrator: Administrator) -> None:
         administrator.checkpoint(upgraded=False, crossings=2)
     else:
         expect(administrator.drive("apply", "--past-point-of-no-return"), outcome="upgraded")
+        if administrator.site.case.tests_failover:
+            failover.take_tour(administrator)
         _finish(administrator)
         administrator.checkpoint(upgraded=True, crossings=1)
     administrator.take_inventory()

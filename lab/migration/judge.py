@@ -80,7 +80,10 @@ def _stops(evidence: Evidence) -> Iterator[tuple[str, Instance]]:
 
 
 def _is_planned(evidence: Evidence, instance: Instance, successor: Instance) -> bool:
-    """A handover, the reboot of its node, or a move away from the node that gets another system next."""
+    """A handover, the failover test, the reboot of its node, or a move away from the node that is erased next."""
+    for begin, end in zip(evidence.events("tour"), evidence.events("toured"), strict=False):
+        if begin["time"] <= successor.first <= end["time"]:
+            return True
     if evidence.is_upgraded(instance.node, instance.first) != evidence.is_upgraded(successor.node, successor.first):
         return True
     if evidence.happens("reboot", instance.node, instance.first, successor.first):
@@ -108,6 +111,22 @@ def _availability(evidence: Evidence) -> Iterator[str]:
         for name, ledger in evidence.ledgers.items():
             if not any(each.first <= event["time"] <= each.last for each in ledger.instances):
                 yield f"erased-while-down: node{event['node']} was erased at {event['time']}, while {name} was down"
+
+
+def _failover_test(evidence: Evidence) -> Iterator[str]:
+    for begin, end in zip(evidence.events("tour"), evidence.events("toured"), strict=False):
+        returns = evidence.events("returned")
+        for name, ledger in evidence.ledgers.items():
+            visited = {each.node for each in ledger.instances if each.first >= begin["time"]}
+            if missed := set(end["nodes"]) - visited:
+                yield f"not-toured: {name} did not start on the nodes {sorted(missed)}"
+            times = [event["time"] for event in (begin, *returns)]
+            places = [[each.node for each in ledger.instances if each.first <= time][-1] for time in times]
+            if len(set(places)) > 1:
+                yield f"not-returned: between the runs of the test, {name} was on the nodes {places}"
+        for event in returns:
+            if "<constraints" not in event["constraints"] or "ringbridge-" in event["constraints"]:
+                yield f"leftover: the constraints at {event['time']} were {event['constraints']!r}"
 
 
 def _versions(evidence: Evidence) -> Iterator[str]:
@@ -163,7 +182,7 @@ def general_findings(evidence: Evidence) -> list[str]:
 
 def findings(evidence: Evidence) -> list[str]:
     """A run passes if it has none. Each begins with its kind."""
-    rules = (_data, _ownership, _checkpoints, _availability)
+    rules = (_data, _ownership, _checkpoints, _availability, _failover_test)
     return [*general_findings(evidence), *(finding for rule in rules for finding in rule(evidence))]
 
 

@@ -51,6 +51,19 @@ class JudgeTests(unittest.TestCase):
         self.expect()
         self.assertIn("db to node2 4.0 s", judge.figures(self.evidence()))
 
+    def test_a_failover_test_must_visit_return_and_clean_up(self):
+        self.add(16, "boot", node=1, upgraded=True)
+        self.add(16.5, "tour")
+        returned = self.add(19, "returned", constraints="<constraints/>")
+        self.add(19, "toured", nodes=[1, 2])
+        self.expect("not-toured")
+        self.log.append("17 open node1 6 0 0")
+        self.expect("not-toured", "not-returned")
+        self.log.append("18 open node2 7 0 0")
+        self.expect()
+        returned["constraints"] = '<constraints><rsc_location id="ringbridge-db-on-node2"/></constraints>'
+        self.expect("leftover")
+
     def test_an_incomplete_run(self):
         self.journal.remove(self.finish)
         self.expect("stuck")

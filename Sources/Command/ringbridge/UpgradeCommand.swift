@@ -101,6 +101,14 @@ struct UpgradeCommand: ParsableCommand {
         @Flag(help: "Give up a retreat that cannot succeed. You can then go on with the update, or finish the run.")
         var abandonRetreat = false
 
+        @Flag(
+            help: """
+                In a move from cman, once all nodes are upgraded: move each service to each of its nodes, check its \
+                ports, and move it back. Each move interrupts the service; --dry-run shows the cost.
+                """
+        )
+        var testFailover = false
+
         @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
         var dryRun = false
 
@@ -130,6 +138,7 @@ struct UpgradeCommand: ParsableCommand {
             options.cancelsRollback = cancelRollback
             options.abandonsRetreat = abandonRetreat
             options.node = node
+            options.testsFailover = testFailover
             options.passesPointOfNoReturn = pastPointOfNoReturn
             if dryRun { return try driver.dryRun(options) }
             try driver.run(options, node: node, release: release) { try $0.apply() }

@@ -43,6 +43,7 @@ final class TwoSidedCluster: UpgradeSite {
     var life = Int.max
     var failsToStart: Set<String> = []
     var isValid = true
+    var placement = ModelPlacement()
     /// The services whose start under Pacemaker does not end, and those that run there without serving.
     var hangs: Set<String> = []
     var refusesClients: Set<String> = []
@@ -263,6 +264,15 @@ final class TwoSidedCluster: UpgradeSite {
             schedule()
         case .stop: node.units = []
         case .fence(let name): self[name].isOn = false
+        case .set(let change) where change.setting.placement != nil:
+            placement.set(change)
+            schedule()
+        case .cman(.forgetFailures(let group)) where !placement.failures.isEmpty:
+            placement.forgetFailures(of: group)
+            schedule()
+        case .cman(.endStarts(let group)) where !placement.hanging.isEmpty:
+            placement.endStart(ResourceInstance(group, on: node.name))
+            schedule()
         case .set(let change):
             guard case .meta(let group, _) = change.setting else { return }
             guard Self.services.contains(group) else {
@@ -283,13 +293,13 @@ final class TwoSidedCluster: UpgradeSite {
         }
     }
 
-    /// Each service runs on the first node that Pacemaker may use for it.
+    /// Without a constraint, each service runs on the first node that Pacemaker may use for it.
     private func schedule() {
         let online = ring.filter { $0.units.contains(.pacemaker) }
-        for node in online {
-            node.active = started.subtracting(failsToStart).subtracting(hangs).filter { group in
-                online.first { mayRun(group, on: $0) } === node
-            }
+        for node in online { node.active = [] }
+        for group in started.subtracting(failsToStart).subtracting(hangs) {
+            let candidates = online.filter { mayRun(group, on: $0) }.map(\.name)
+            if let name = placement.place(group, among: candidates) { self[name].active.insert(group) }
         }
     }
 
@@ -322,7 +332,11 @@ final class TwoSidedCluster: UpgradeSite {
         case .readCIB: return .text("<cib/>")
         case .observe: return .report(report(of: node))
         case .readMonitors: return .instances(instances)
-        case .simulate: return .simulation([[Self.services.map { ResourceOperation(.start, $0, on: "n1") }]])
+        case .simulate(let script):
+            if let (group, target, _) = script.first?.first?.change.setting.placement {
+                return .simulation([[placement.simulate(group, on: target, from: instances)]])
+            }
+            return .simulation([[Self.services.map { ResourceOperation(.start, $0, on: "n1") }]])
         case .readBridge where bridges.contains(node.name):
             var report = BridgeReport()
             report.isActive = bridges[0] == node.name || areAllBridgesActive
@@ -338,7 +352,8 @@ final class TwoSidedCluster: UpgradeSite {
     private func probe(_ endpoint: Endpoint, from node: Node) -> PortRound.Result {
         let name = plan.serviceAddresses.first { $0.address == endpoint.address }?.service.group ?? ""
         guard let owner = nodes.first(where: { $0.isOn && $0.active.contains(name) }) else { return .init(.silent) }
-        return .init(owner.isNew && refusesClients.contains(name) ? .refused : .open, isLocal: owner === node)
+        let refuses = refusesClients.contains(name) || placement.faults[.init(name, on: owner.name)] == .refusal
+        return .init(owner.isNew && refuses ? .refused : .open, isLocal: owner === node)
     }
 
     func report(of node: Node) -> NodeReport {
@@ -362,11 +377,13 @@ final class TwoSidedCluster: UpgradeSite {
         pacemaker.isIdle = starting.isEmpty
         pacemaker.nodes = new.map { .init(id: $0.id, name: $0.name, state: $0.units.count > 1 ? .online : .pending) }
         pacemaker.failures = started.intersection(failsToStart).sorted().map { "\($0)_start_0 on n1" }
+        pacemaker.failures += placement.failures
         report.exitReasons = Dictionary(uniqueKeysWithValues: pacemaker.failures.map { ($0, "no such user") })
         report.pendingActions = starting.sorted().map { PendingAction(.starting, $0, on: "n1") }
+        report.pendingActions += placement.hanging.map { PendingAction(.starting, $0.resource, on: $0.node) }
         report.agentErrors = Dictionary(uniqueKeysWithValues: starting.map { ($0, "INFO: PostgreSQL is down") })
         report.observed.pacemaker = .running(pacemaker)
-        report.instances = instances
+        report.instances = instances + placement.blocked
         report.enabledResources = started
         return report
     }

@@ -6,7 +6,7 @@ extension Driver {
     private static let watchers = 2
 
     /// Without those that the administrator has excused.
-    private var checkedAddresses: [ServiceAddress] {
+    var checkedAddresses: [ServiceAddress] {
         guard !options.accepted.contains(.ports) else { return [] }
         return plan.serviceAddresses.filter { !$0.ports.isEmpty && $0.names.isDisjoint(with: options.expendable) }
     }

@@ -102,13 +102,21 @@ extension CmanMethod: MethodAdvice {
 
     func addNotes(to outcome: inout DriverOutcome) {
         if !outcome.interruptions.isEmpty { outcome.notes.append("Clients need their own time to reconnect.") }
-        guard outcome.outcome == .upgraded, !cman.services.isEmpty else { return }
-        outcome.notes.append("Not checked: a failover. Move each service to each node that has not run it yet.")
+        if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
     }
 
-    var requestToFinish: String? { "Run `ringbridge upgrade finish` to remove what the upgrade has installed." }
+    var requestToFinish: String? {
+        let offer = offerOfFailoverTest
+        let lead = offer.isEmpty ? "Run" : "After that test, or without it, run"
+        let request = "\(lead) `ringbridge upgrade finish` to remove what the upgrade has installed."
+        return (offer + [request]).joined(separator: "\n")
+    }
 
     var remainingTasks: [String] {
+        unprovenPlacements.map { "\($0) Move it there as a test." } + tasksAfterBridge
+    }
+
+    private var tasksAfterBridge: [String] {
         guard plan.method == .bridge else { return [] }
         let names = "Point the node names at the new addresses in DNS or /etc/hosts."
         guard cman.finalRing == nil else { return [names] }

@@ -6,6 +6,8 @@ final class CmanMethod: MethodProcedure {
     unowned let driver: Driver
     let cman: CmanPlan
     var history: ServiceHistory
+    /// The moves that this run's failover test has left out, in sentences.
+    var failoverOmissions: [String] = []
     /// Otherwise a return to rgmanager ends the run, because it follows a failure.
     private(set) var isRollingBack = false
 
@@ -29,6 +31,7 @@ final class CmanMethod: MethodProcedure {
     func recover() throws {
         try confirmRepairs()
         try updateFencedNodes()
+        try endFailoverTest()
         do { try republish() } catch let failure as DriverOutcome {
             throw try restartServices(after: failure) ?? failure
         }
@@ -90,7 +93,10 @@ final class CmanMethod: MethodProcedure {
     }
 
     func perform(_ action: Action, of step: Step, observed: () -> ClusterSnapshot) throws {
+        func cibNode() throws -> String { try driver.require { try observed().cibNode(besides: nil) } }
         switch action {
+        case .set(let change): try driver.send(.set(change), to: [cibNode()])
+        case .forgetFailures(let group): try driver.send(.cman(.forgetFailures(group: group)), to: [cibNode()])
         case .convertData:
             guard let sides = observed().cman, let index = step.stage else { return }
             let handover = HandoverChecks(of: index, on: sides, site: site, accepted: options.accepted)
@@ -105,8 +111,12 @@ final class CmanMethod: MethodProcedure {
         }
     }
 
-    func remainingSteps(on snapshot: ClusterSnapshot, isExact: Bool) -> [Step] {
-        sides(of: snapshot).projection(hooks: site.hooks)
+    func remainingSteps(on snapshot: ClusterSnapshot, isExact: Bool) throws -> [Step] {
+        let sides = sides(of: snapshot)
+        var steps = sides.projection(hooks: site.hooks)
+        let end = steps.firstIndex { finishingSteps.contains($0.id) } ?? 0
+        steps.insert(contentsOf: try failoverSteps(on: sides), at: end)
+        return steps
     }
 
     func runSteps(of phase: Phase) throws { try runSteps(of: phase) { state.steps(of: phase, hooks: site.hooks) } }
@@ -121,8 +131,8 @@ final class CmanMethod: MethodProcedure {
 
     // MARK: The end
 
-    /// The last gate of the last node has seen every service.
-    func verify() {}
+    /// The last gate of the last node has seen every service, but each only on one node.
+    func verify() throws { if options.testsFailover { try testFailover() } }
 
     var finishingSteps: [UpgradeStep] { [.retire, .write, .restore] }
 

@@ -25,6 +25,10 @@ extension CmanMethod: MethodObservation {
             let text = "the old side has different versions of cluster.conf: `apply` or `rollback` repairs that"
             problems.append(Obstacle(.filesChanged, text))
         }
+        if !isRunning, let move = state.journal.failover.openMove {
+            let text = "the failover test of \(move.service) has left constraints: `apply` or `finish` removes them"
+            problems.append(Obstacle(.ban, text))
+        }
         return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }
     }
 
@@ -77,6 +81,7 @@ extension CmanMethod: MethodObservation {
 
     func follow(_ snapshot: ClusterSnapshot) {
         let enabled = state.enabledServices.subtracting(unaskedServices(in: snapshot))
+        history.noteHosts(in: sides(of: snapshot))
         history.observe(cman.services.filter { enabled.contains($0.name) }, in: sides(of: snapshot), at: site.now)
     }
 

@@ -22,6 +22,7 @@ struct CmanProgress: Sendable {
     ]
 
     private(set) var handover: Handover?
+    private(set) var failover = FailoverProgress()
     /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
     private(set) var removed: Set<Int> = []
     private(set) var released: Set<Int> = []
@@ -70,6 +71,7 @@ struct CmanProgress: Sendable {
     func version(after original: Int) -> Int { (observedVersion ?? original) + laterVersions }
 
     mutating func add(_ entry: JournalEntry) {
+        failover.add(entry)
         if let version = entry.configVersion {
             observedVersion = version
             laterVersions = 0

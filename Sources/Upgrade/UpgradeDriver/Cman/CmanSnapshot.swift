@@ -11,6 +11,7 @@ enum CmanCondition: Sendable, Equatable {
     case expectsMore(than: Int)
     case agentAnswers(String)
     case hasActiveBridge(String)
+    case pacemakerHasFailures
 
     var text: String {
         switch self {
@@ -21,6 +22,7 @@ enum CmanCondition: Sendable, Equatable {
         case .expectsMore: "cman still expects the node's votes"
         case .agentAnswers(let node): "\(node) answers"
         case .hasActiveBridge(let node): "\(node) has the active bridge"
+        case .pacemakerHasFailures: "an action has failed"
         }
     }
 }
@@ -57,6 +59,7 @@ struct CmanSnapshot {
         case .expectsMore(let votes): !excessQuorum(over: votes).isEmpty
         case .agentAnswers(let node): survey[node] != nil
         case .hasActiveBridge(let node): activeBridges[node] != nil
+        case .pacemakerHasFailures: cluster.nodesWithDC().first?.pacemaker.failures.isEmpty == false
         }
     }
 

@@ -164,7 +164,7 @@ struct HandoverChecks {
         }
     }
 
-    private static func failedStop(of resource: String, on node: String) -> Obstacle {
+    static func failedStop(of resource: String, on node: String) -> Obstacle {
         let command = Shell.line(["crm_resource", "--cleanup", "--resource=\(resource)", "--node=\(node)"])
         let text =
             "the stop of \(resource) has failed, so it may still use its storage: end its processes, "

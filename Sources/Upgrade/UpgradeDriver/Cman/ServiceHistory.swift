@@ -14,6 +14,8 @@ struct ServiceHistory: PlanRecord {
 
     private(set) var interruptions: [Interruption] = []
     private var sightings: [String: Sighting] = [:]
+    /// By service, the new systems on which it has run and served.
+    private var hosts: [String: Set<String>]?
 
     /// `now` is when the survey arrived.
     mutating func observe(_ services: [CmanPlan.Service], in snapshot: CmanSnapshot, at now: Double) {
@@ -26,6 +28,19 @@ struct ServiceHistory: PlanRecord {
             update(service.name, to: current, at: now)
         }
     }
+
+    mutating func noteHosts(in snapshot: CmanSnapshot) {
+        var seen = hosts ?? [:]
+        let unserved = Set(snapshot.survey.ports.filter { !$0.isServed }.map(\.address.service))
+        for (service, node) in snapshot.owners
+        where !unserved.contains(service) && snapshot.oldOwner(of: service) != node {
+            seen[service, default: []].insert(node)
+        }
+        // A node that was rolled back will get yet another system.
+        hosts = seen.mapValues { $0.intersection(snapshot.state.progress.changedSystems) }
+    }
+
+    func newHosts(of service: String) -> Set<String> { hosts?[service] ?? [] }
 
     func lastSeen(_ service: String) -> Double? { sightings[service]?.time }
 

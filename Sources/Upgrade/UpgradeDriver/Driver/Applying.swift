@@ -4,6 +4,7 @@ import Reporting
 extension Driver {
     /// Upgrades nodes until the next hold.
     package func apply() throws -> DriverOutcome {
+        if let refusalOfFailoverTest { return refusalOfFailoverTest }
         let upgradedBefore = progress.upgraded.count
         return try drive {
             if options.abandonsRetreat {

@@ -27,6 +27,7 @@ package final class Driver {
         package var fences = false
         package var cancelsRollback = false
         package var abandonsRetreat = false
+        package var testsFailover = false
         /// The plan's directory, for the commands that the driver advises.
         package var directory: String?
         package var takesOver = false

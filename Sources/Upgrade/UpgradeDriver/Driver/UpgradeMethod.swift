@@ -133,6 +133,8 @@ protocol MethodAdvice {
 
     /// Adds the remarks that go with the figures.
     func addNotes(to outcome: inout DriverOutcome)
+    /// The interruptions that `--test-failover` would cause, in lines.
+    var costOfFailoverTest: [String] { get }
     /// The remedy once all nodes are upgraded; nil if the upgrade needs no `finish`.
     var requestToFinish: String? { get }
     /// What is left to the administrator after the upgrade.

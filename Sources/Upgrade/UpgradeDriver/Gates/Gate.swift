@@ -2,7 +2,7 @@
 package enum Gate: String, Codable, Sendable {
     case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire, failback, trial, retreat, recover
     case pointOfNoReturn = "point-of-no-return"
-    case cman, system, publish, handover, release, finish
+    case cman, system, publish, handover, release, finish, failover
 
     var purpose: String {
         switch self {
@@ -24,6 +24,7 @@ package enum Gate: String, Codable, Sendable {
         case .publish: "during a change of cluster.conf"
         case .handover: "before the services stop"
         case .release: "before the other side may start the services"
+        case .failover: "during the failover test"
         case .finish: "before the upgrade ends"
         case .pointOfNoReturn: "before the point of no return"
         }

@@ -99,6 +99,8 @@ extension PacemakerMethod: MethodAdvice {
         if plan.system != nil { comparePackages(in: &outcome) }
     }
 
+    var costOfFailoverTest: [String] { [] }
+
     var requestToFinish: String? {
         guard plan.method == .relay, !progress.hasStarted(.detach) else { return nil }
         return "Run `ringbridge upgrade finish` to remove the relays. "

@@ -46,6 +46,8 @@ package struct JournalEntry: Codable, Sendable {
     var names: [String]?
     /// With `write`, `reload` and `verify`: the index of the stage. In a handover: its index.
     var stage: Int?
+    /// With the steps of the failover test.
+    var move: FailoverMove?
     /// With `validate`: the services that are enabled.
     var services: [String]?
     /// With `remember`, in a handover: the file systems of its running services, and whether the sides had different

@@ -47,6 +47,8 @@ struct Step: Sendable {
     var retreats = false
     /// The updated nodes that a step of a retreat is about.
     var suspects: [String]?
+    /// For a step of the failover test.
+    var move: FailoverMove?
 
     init(
         _ id: UpgradeStep,
@@ -78,6 +80,7 @@ struct Step: Sendable {
         var entry = JournalEntry(time: time, step: id, state: state, node: node?.name)
         entry.stage = stage
         entry.suspects = suspects
+        entry.move = move
         if id == .begin || node == nil { entry.purpose = purpose }
         return entry
     }
@@ -95,7 +98,7 @@ indirect enum Action: Sendable {
     }
 
     case send(NodeChange, to: Target)
-    /// Changes the CIB, after journalling the value that this replaces.
+    /// Changes the CIB. The journal first gets what is needed to undo that.
     case set(CIBChange)
     /// Puts the journalled value back, if there is one.
     case restore(CIBSetting)
@@ -110,6 +113,8 @@ indirect enum Action: Sendable {
     /// Recreates a node in the CIB under a new id, from its journalled definition.
     case renumber(node: String, id: UInt32)
     case saveCIB(from: String)
+    /// Cleans the group up, through any node that has the CIB.
+    case forgetFailures(group: String)
     /// Starts the services that have stopped with the cluster stack.
     case startDependents
     case hook(Hook)

@@ -61,6 +61,10 @@ package enum UpgradeStep: String, Codable, Sendable {
     case restoreStorage = "restore-storage"
     case stopQuorumDisk = "stop-quorum-disk"
     case startQuorumDisk = "start-quorum-disk"
+    // The failover test.
+    case testFailover = "test-failover"
+    case returnService = "return-service"
+    case clearMoves = "clear-moves"
     // The end.
     case failback, detach, retire, restore, release
 
@@ -157,6 +161,9 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .restoreStorage: "give the storage back to the old nodes"
         case .stopQuorumDisk: "stop the quorum disk"
         case .startQuorumDisk: "start the quorum disk"
+        case .testFailover: "move a service to another node"
+        case .returnService: "move the service back"
+        case .clearMoves: "remove the constraints of the test"
         case .detach: "remove the drop-ins"
         case .retire: "stop and remove the relays"
         case .restore: "restore the fence delays and csync2"

@@ -126,6 +126,11 @@ extension UpgradeProgress {
         guard cman.handover == nil else {
             return "A handover is not complete, and its services may be down. \(resume)."
         }
+        if let move = cman.failover.openMove {
+            return
+                "The failover test of \(move.service) is not complete, and a constraint may draw it to \(move.node). "
+                + "\(resume), or run `ringbridge upgrade apply` to move it back."
+        }
         guard !isRetreating else { return "The retreat is not complete, and a service may be down. \(resume)." }
         guard let visit else {
             guard constraints.isEmpty else { return "The constraints of the failback stay in the CIB. \(resume)." }

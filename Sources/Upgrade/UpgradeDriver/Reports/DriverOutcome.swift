@@ -190,6 +190,8 @@ package struct DriverEvent: Encodable, Sendable {
         case outage
         /// A node's command is taking long, or has ended after that.
         case command
+        /// Something to read, such as the cost of the next steps.
+        case notice
     }
 
     package var event: Kind

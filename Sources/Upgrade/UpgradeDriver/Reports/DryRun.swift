@@ -3,7 +3,7 @@ import Reporting
 /// The output of `ringbridge upgrade apply --dry-run`.
 package struct DryRun: Encodable, Sendable {
     private enum CodingKeys: CodingKey {
-        case event, steps
+        case event, steps, cost
     }
 
     let event = "dry-run"
@@ -12,6 +12,8 @@ package struct DryRun: Encodable, Sendable {
     /// `finish` begins with the first of these.
     var finishingSteps: [UpgradeStep] = []
     var mayFenceEarly = false
+    /// With `--test-failover`.
+    var cost: [String]?
 
     package var text: String {
         guard !steps.isEmpty else { return "No step remains.\n" }
@@ -24,6 +26,7 @@ package struct DryRun: Encodable, Sendable {
             lines.append("If the updated node is lost while the other is busy, `apply` fences it with stonith_admin.")
         }
         lines.append("")
+        if let cost, !cost.isEmpty { lines += cost.map(\.visible) + [""] }
         let firstUpgrade = steps.firstIndex { $0.step == .end && $0.purpose == .upgrade }
         let firstOfFinish = steps.firstIndex { finishingSteps.contains($0.step) }
         for (index, step) in steps.enumerated() {
@@ -45,6 +48,7 @@ package struct DryRun: Encodable, Sendable {
 extension Driver {
     /// Lists the remaining steps. It only reads from the nodes, and throws a `DriverOutcome` if they cannot answer.
     package func dryRun() throws -> DryRun {
+        if let refusalOfFailoverTest { throw refusalOfFailoverTest }
         guard !progress.hasEnded else { return DryRun(steps: [], holdsAfterFirstNode: false) }
         do {
             try refuseDuringRollback()
@@ -56,7 +60,8 @@ extension Driver {
                 steps: steps,
                 holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty,
                 finishingSteps: method.finishingSteps,
-                mayFenceEarly: method.hasFenceRace
+                mayFenceEarly: method.hasFenceRace,
+                cost: options.testsFailover ? method.costOfFailoverTest : nil
             )
         } catch let lost as LostConnection {
             throw lost.outcome

@@ -104,6 +104,7 @@ package struct StepListing: Encodable, Sendable {
             let stopsCopies = ["on", "-INFINITY"].contains(change.value)
             return (stopsCopies ? [] : guarding(change.setting)) + list(.set(change), .anyNode)
         case .restore(let setting): return guarding(setting) + list(.set(CIBChange(setting, "ORIGINAL")), .anyNode)
+        case .forgetFailures(let group): return list(.cman(.forgetFailures(group: group)), .anyNode)
         case .renumber(let name, let id): return list(.renumber(node: name, id: id, definition: ""), .anyNode)
         case .hook(let hook):
             guard let node else { return [] }

@@ -34,7 +34,7 @@ extension Driver {
                 node: $0.node,
                 state: .done,
                 time: $0.time,
-                reason: method.services(ofStage: $0.stage)
+                reason: method.services(ofStage: $0.stage) ?? $0.move?.service
             )
         }
         guard let snapshot else { return done }

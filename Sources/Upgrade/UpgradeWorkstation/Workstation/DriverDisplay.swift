@@ -76,7 +76,9 @@ package final class DriverDisplay: Sendable {
             if json { return put((try? JSON.line(event)) ?? "", &state) }
             if event.event == .output { return showOutput(event, &state) }
             if event.event == .command { return showCommand(event, &state) }
-            if event.event == .outage { return put("\(Self.clock(event.time))  \(event.line)\n", &state) }
+            if [.outage, .notice].contains(event.event) {
+                return put("\(Self.clock(event.time))  \(event.line)\n", &state)
+            }
             if event.event == .waiting {
                 state.wait?.until = event.until
                 guard event.line != state.wait?.text else { return }
