@@ -134,7 +134,7 @@ import UpgradeModel
             .stoppedByRgmanager, .startedByRgmanager, .stoppedByPacemaker, .served, .departed, .oneVersion,
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
             .devicesKnown, .devicesReleased, .oneOwner, .fsck, .stopKnown, .lockTables,
-            .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent,
+            .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent, .recorded, .prepared,
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [

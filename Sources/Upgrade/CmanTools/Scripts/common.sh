@@ -154,11 +154,13 @@ has_boot_link() {
 }
 
 # RHEL 8 may have only the last interpreter. Python imports from the current directory.
-run_python() {
+exec_python() {
     local python
     cd / || exit
     for python in python3 python2 python /usr/libexec/platform-python; do
-        has $python && exec $python -E -S -c "$@" 2>&1
+        has $python && exec $python -E -S -c "$@"
     done
     need python3
 }
+
+run_python() { exec_python "$@" 2>&1; }

@@ -113,9 +113,9 @@ package struct CmanPlan: Codable, Sendable {
     /// The UDP ports that a firewall must pass.
     package struct Ports: Codable, Sendable {
         /// The defaults, for a plan of release ccf11bb.
-        static let usual = Ports(ring: [5405], bridge: [6809, 5410])
+        package static let usual = Ports(ring: [5405], bridge: [6809, 5410])
 
-        var ring: [UInt16]
+        package var ring: [UInt16]
         /// What a bridge's host needs besides.
         package var bridge: [UInt16]
 
@@ -158,6 +158,8 @@ package struct CmanPlan: Codable, Sendable {
     package var lockUsers: [String]?
     /// Those that cman counted at `plan`; nil without a quorum disk.
     package var quorumDiskVotes: Int?
+    /// Whether the driver keeps `SystemRecords`; nil in a plan of an earlier release.
+    package var hasRecords: Bool?
 
     package init(_ generation: CmanGeneration, clusterConf: UpgradePlan.File, version: Int) {
         self.generation = generation

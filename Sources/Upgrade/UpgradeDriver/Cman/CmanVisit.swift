@@ -12,6 +12,7 @@ struct CmanVisit {
             [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline + [.marginOfBothSides]
         checks += consent + state.tags + state.replication + fencing
         if visit.hooks.contains(.healthy), !isFenced { checks.append(.applicationOnOldNode) }
+        checks += recorded
         let begin = Step(
             .begin,
             "\(purpose.rawValue) begins",
@@ -59,7 +60,8 @@ struct CmanVisit {
             + shell(.stop(own.scripts, state.cman.generation, lowersQuorum: isCutover))
             + shell(.write(disarmed, path: NodePaths.clusterConf))
         let health: [Check] = [.shellAnswers, .cmanHealthy, .newSideHealthy] + state.baseline
-        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + consent)
+        // Only now are the files of its services at rest.
+        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + consent + recorded)
         var steps = [Step(.stop, gates: [spared], actions: isFenced ? [] : stop)]
         if !relocations.isEmpty, !isFenced {
             let gates = [gate(.leave, [.shellAnswers, .cmanHealthy])]
@@ -87,9 +89,10 @@ struct CmanVisit {
         // A new system may have started the stack with a configuration of its own.
         let installation = NodeChange.install(files, enabled: [], relayPorts: nil)
         let disks: [Check] = state.cman.replicas.isEmpty ? [] : [.disksHidden]
-        let fit = gate(.corosync, [.systemOfItsSide, .stackInstalled, .clusterPortsOpen] + disks)
+        let fit = gate(.corosync, [.systemOfItsSide, .stackInstalled, .clusterPortsOpen] + disks + state.prepared)
         let agents: [NodeChange] = state.cman.agents.map { [.cman(.installAgents($0))] } ?? []
-        let stage = Step(.stage, gates: [fit], actions: ([.stop, .setCIBAside, installation] + agents).flatMap(send))
+        let staging = ([.stop, .setCIBAside, installation] + agents).flatMap(send) + state.updatingFiles
+        let stage = Step(.stage, gates: [fit], actions: staging)
         // A rollback has masked the stack.
         let isRestart = state.progress.history.contains { $0.step == .cancelRollback && $0.node == node.name }
         // Once corosync runs, the old address may be that of the node's proxy.
@@ -193,6 +196,7 @@ struct CmanVisit {
 
     /// The first node has no CIB before it has joined, and no service before a handover.
     private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
+    private var recorded: [Check] { isFenced ? [] : state.recorded }
     private var consent: [Check] { state.isLastWithCman(node) ? [.consentToLastCman] : [] }
 
     private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {

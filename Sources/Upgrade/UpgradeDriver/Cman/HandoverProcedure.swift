@@ -13,7 +13,8 @@ struct HandoverProcedure {
         let health: [Check] = [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline
         let presence: [Check] = storage.hasLocks ? [.oldNodesPresent] : []
         let fitness: [Check] = [.fitToTakeOver, .placeable, .newSideFences] + oneOwner + devicesKnown
-        let ready = gate(.handover, health + presence + state.tags + inSync + fitness)
+        let records = state.recorded + state.prepared
+        let ready = gate(.handover, health + presence + state.tags + inSync + fitness + records)
         // The publication will need it too, when the services are already down.
         let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
         let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
@@ -22,7 +23,11 @@ struct HandoverProcedure {
         var trial = gate(.trial, [.monitored] + ports + serving + oneOwner)
         trial.duration = .settle
         var steps = [
-            step(.validate, gates: [ready], actions: hasStorage || hasMySQL ? [.measureStorage] : []),
+            step(
+                .validate,
+                gates: [ready],
+                actions: (hasStorage || hasMySQL ? [.measureStorage] : []) + state.updatingFiles
+            ),
             step(
                 .disableService,
                 gates: [gate(.handover, [.cmanHealthy, .newSideHealthy] + fencing)],

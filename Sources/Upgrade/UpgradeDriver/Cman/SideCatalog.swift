@@ -4,7 +4,7 @@ import UpgradeModel
 extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
-        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed,
+        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .recorded, .prepared,
     ]
 
     static let cmanAnswers = Check(

@@ -130,6 +130,8 @@ protocol MethodAdvice {
     var oldStack: String { get }
     /// How the new system's addresses differ; nil if they stay.
     func addressChange(of node: UpgradePlan.Node) -> String?
+    /// The lines around the request to reinstall a node, if the driver has a script for that.
+    func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)?
 
     /// Adds the remarks that go with the figures.
     func addNotes(to outcome: inout DriverOutcome)

@@ -38,6 +38,8 @@ package protocol UpgradeSite {
     func save(_ step: StepStatus?) throws
     /// Keeps a copy of the CIB, and returns its path.
     func save(cib: String, as name: String) throws -> String
+    /// Nil unless the plan keeps any.
+    func systemRecords() throws -> (any SystemRecords)?
     func report(_ event: DriverEvent)
 }
 
@@ -91,6 +93,8 @@ extension UpgradeSite {
     package func watchSilence(_ listener: SilenceListener?) {}
 
     package func watchPorts(_ endpoints: [Endpoint], from nodes: [String]) -> [PortRound] { [] }
+
+    package func systemRecords() -> (any SystemRecords)? { nil }
 
     package func slowestQuery(since time: Double) -> NodeActivity? { nil }
 

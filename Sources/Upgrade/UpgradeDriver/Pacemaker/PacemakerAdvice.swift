@@ -74,6 +74,8 @@ extension PacemakerMethod: MethodAdvice {
 
     var oldStack: String { "corosync or Pacemaker" }
 
+    func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)? { nil }
+
     func addressChange(of node: UpgradePlan.Node) -> String? { nil }
 
     // MARK: The end of a run

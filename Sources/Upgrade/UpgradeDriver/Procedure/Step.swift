@@ -117,6 +117,8 @@ indirect enum Action: Sendable {
     case convertData
     /// Journals what the gates of the step's handover can no longer measure once its services have stopped.
     case measureStorage
+    /// Brings what prepare.sh has restored up to date, on the step's node or for the step's handover.
+    case updateFiles
     /// Leaves the node in service if the step's hook has found nothing to install.
     case skipIfIdle
     /// Ends the run, so that the administrator can do the work of a hook that the site does not have.

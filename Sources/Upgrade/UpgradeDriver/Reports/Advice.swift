@@ -44,12 +44,14 @@ extension Driver {
             hook == .upgradeSystem
             ? (needsBackup ? "Back it up now, if you may want to roll it back.\n" : "")
             : "If it still has its old system, there is nothing to restore.\n"
+        let preparation = hook == .upgradeSystem ? node.flatMap(method.preparation) : nil
         let reboot = plan.system?.needsReboot == true ? ", and reboot it" : ""
         return DriverOutcome(
             .waiting,
             "\(node?.name ?? "The node") has left the cluster, and there is no hook \(hook.rawValue).",
             node: node?.name,
-            remedy: "\(precaution)\(task)\(reboot). \(identity)\nThen repeat the command with --system-done."
+            remedy: "\(preparation?.before ?? precaution)\(task)\(reboot). \(identity)\n"
+                + "\(preparation?.after ?? "")Then repeat the command with --system-done."
                 + cancellationAdvice
         )
     }

@@ -129,6 +129,8 @@ package struct StepListing: Encodable, Sendable {
                     Command(place: .anyNode, command: $0.command, condition: "a replica still lacks its score")
                 }
             }
+        case .updateFiles:
+            return [Command(place: .workstation, command: "update the files that prepare.sh has restored")]
         case .saveCIB, .skipIfIdle, .manual, .measureStorage: return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in

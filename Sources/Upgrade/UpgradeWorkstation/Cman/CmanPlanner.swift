@@ -95,13 +95,14 @@ final class CmanPlanner {
             isSecret: true
         )
         cman = CmanPlan(first.generation, clusterConf: file, version: Int(conf.version))
+        cman.hasRecords = true
     }
 
     /// Each part relies on those before it.
     func run() throws {
         let parts: [() throws -> Void] = [
             refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
-            measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients,
+            measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients, recordSystems,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }

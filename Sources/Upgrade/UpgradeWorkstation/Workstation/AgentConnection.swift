@@ -20,6 +20,9 @@ final class AgentConnection {
     private var errorTail: [UInt8] = []
     private var errorCount = 0
     private var output = AgentOutput()
+    /// Whether the output is for `drain`, and has no messages.
+    var isRaw = false
+    private var rawOutput: [UInt8] = []
     private var hasEnded = false
     private var heardAt = MonotonicClock.now()
     private var buffer = [UInt8](repeating: 0, count: 65_536)
@@ -80,6 +83,20 @@ final class AgentConnection {
         }
     }
 
+    /// Ends the input, passes all output to `receive`, and returns the exit status.
+    func drain(until deadline: Instant, receive: ([UInt8]) throws -> Void) throws -> Int32 {
+        process.closeInput()
+        while true {
+            try receive(rawOutput)
+            rawOutput = []
+            if hasEnded {
+                if let status = process.exitStatus() { return status }
+                usleep(10_000)
+            }
+            try wait(toWrite: false, until: deadline)
+        }
+    }
+
     /// The last lines that ssh, sudo or the shell has printed as errors.
     func lastError() -> String? {
         // ssh closes its output before it prints why.
@@ -114,7 +131,10 @@ final class AgentConnection {
         let count = read(descriptors[0].fd, &buffer, buffer.count)
         hasEnded = count == 0
         guard count > 0 else { return }
-        try buffer[..<count].withUnsafeBytes { try output.append($0) }
+        guard rawOutput.count <= AgentOutput.noiseLimit else {
+            throw Obstacle(.stepFailed, "it keeps printing: check the user's login scripts")
+        }
+        try buffer[..<count].withUnsafeBytes { if isRaw { rawOutput += $0 } else { try output.append($0) } }
         heardAt = MonotonicClock.now()
     }
 

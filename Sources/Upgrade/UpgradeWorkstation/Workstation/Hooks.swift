@@ -50,6 +50,8 @@ struct Hooks {
             "OLD_ADDRESS": plan.cman?.nodes[node.name]?.oldAddress?.text,
             "NEW_ADDRESS": plan.cman?.nodes[node.name]?.newAddress?.text,
             "SECOND_ADDRESS": plan.cman?.nodes[node.name]?.secondAddress?.text,
+            "PREPARATION": plan.cman?.hasRecords == true
+                ? RecordStore(in: planDirectory).directory(of: node.name) : nil,
             "SERVICES": services.isEmpty ? nil : services.joined(separator: "\n"),
             "METHOD": plan.method.rawValue,
             "PATCH": plan.isPatchRun ? "yes" : "no",

@@ -16,7 +16,7 @@ package final class PlanDirectory {
         "lock", "pause*", "plan.json*", "cib.xml*", "original-*", "corosync-*.conf*", "authkey*", "conversion.txt*",
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
         "bridge*", "services.json*", "plan-report.*", "availability.json*", "outages.json*", "report.*",
-        "install-*agents.sh*", ShippedHooks.directoryName,
+        "install-*agents.sh*", ShippedHooks.directoryName, RecordStore.name,
     ]
 
     /// Absolute, and without links.

@@ -177,7 +177,7 @@ final class SSHSession: @unchecked Sendable {
         return connection
     }
 
-    private func connect(_ script: String) throws -> AgentConnection {
+    func connect(_ script: String) throws -> AgentConnection {
         guard let ssh = ClusterTool.path(of: "ssh") else {
             throw Obstacle(.stepFailed, "ssh is not installed on this host: install it")
         }

@@ -1,4 +1,6 @@
+import CmanConversion
 import CmanTools
+import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
@@ -194,6 +196,21 @@ package final class Workstation: UpgradeSite {
         )
         agent.generation = cman?.generation
         return agent
+    }
+
+    package func systemRecords() throws -> (any SystemRecords)? {
+        guard let cman, cman.hasRecords == true, let cib = cman.cib else { return nil }
+        let plan = hookRunner.plan
+        let services = try RecordedService.all(
+            in: plan,
+            document: ClusterConfDocument(bytes: directory.content(of: cman.clusterConf), file: cman.clusterConf.name),
+            cib: CIBElement(String(decoding: directory.content(of: cib), as: UTF8.self))
+        )
+        return SystemRecorder(plan: plan, store: RecordStore(in: directory.path), services: services) { [self] name in
+            let session = shellSession(to: name)
+            let stream = NodeStream { try session.connect(NodeStream.launcher) }
+            return SystemRecorder.Access(shell: shellAgent(on: name).shell, stream: stream)
+        }
     }
 
     private func line(_ request: AgentRequest, for name: String) throws -> [UInt8] {

@@ -1,0 +1,33 @@
+import Reporting
+import UpgradeDriver
+
+extension CmanPlanner {
+    /// Takes the first records, so that the scripts can be read before any node leaves. The gates insist on them.
+    func recordSystems() throws {
+        planner.progress("saving what the services need")
+        let store = RecordStore(in: planner.directory.path)
+        try store.removeAll()
+        planner.site.learn(plan)
+        guard let records = try planner.site.systemRecords() else { return }
+        var owners: [String: String] = [:]
+        for service in cman.services { owners[service.name] = owner(of: service.name) }
+        let failures = try records.take(of: plan.order, owners: owners)
+        func warn(_ summary: String, remedy: String) {
+            planner.findings.append(.warn(summary, remedy: remedy, about: "systems"))
+        }
+        for node in plan.order {
+            if let cause = failures[node] {
+                warn("the record of \(node) cannot be taken (\(cause))", remedy: "fix that before `apply`")
+            } else if let paths = try records.omissions(of: node), !paths.isEmpty {
+                warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: "copy that yourself")
+            }
+        }
+        let stopped = cman.services.map(\.name).filter { owners[$0] == nil }
+        if !stopped.isEmpty {
+            let summary = "only a running service shows its open files and its data's owners"
+            planner.note("systems", summary, remedy: "start \(Phrase.shortList(stopped)) before `apply`")
+        }
+        guard failures.isEmpty else { return }
+        planner.note("systems", "\(store.path)/NODE/prepare.sh prepares each new system", remedy: "read it")
+    }
+}

@@ -1,0 +1,111 @@
+import EngineKit
+import FoundationEssentials
+import Glibc
+import LinuxRuntime
+import Reporting
+import UpgradeDriver
+
+/// The directory `systems` of a plan. Each node has one below it, which holds all that its prepare.sh needs.
+struct RecordStore: Sendable {
+    static let name = "systems"
+    static let etcArchive = "etc.tar.gz"
+    static let filesArchive = "files.tar.gz"
+
+    let path: String
+
+    init(in planDirectory: String) { path = "\(planDirectory)/\(Self.name)" }
+
+    /// A node's name comes from cluster.conf, and could be a path.
+    static func fileName(of node: String) -> String {
+        node.utf8.enumerated().map { index, byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = character.isLetter || character.isNumber || index > 0 && "._-".contains(character)
+            return character.isASCII && isPlain ? String(character) : "%" + Hex.digits(byte, width: 2)
+        }.joined()
+    }
+
+    func directory(of node: String) -> String { "\(path)/\(Self.fileName(of: node))" }
+
+    func has(_ name: String, of node: String) -> Bool { access("\(directory(of: node))/\(name)", F_OK) == 0 }
+
+    /// Those of an earlier `plan` may be from another cluster.
+    func removeAll() throws {
+        if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) }
+    }
+
+    /// Without the nodes that have none.
+    func records(of nodes: [String]) throws -> [String: SystemRecord] {
+        var records: [String: SystemRecord] = [:]
+        for node in nodes where has("record.json", of: node) {
+            let file = "\(directory(of: node))/record.json"
+            records[node] = try? JSON.read(SystemRecord.self, from: SmallFile.read(file))
+            guard records[node]?.version == SystemRecord.currentVersion else {
+                throw Obstacle(.stepFailed, "\(file) is damaged, or from a later release: restore or delete it")
+            }
+        }
+        return records
+    }
+
+    func save(_ record: SystemRecord, of node: String) throws {
+        func listing(_ rows: [String: String]) -> String {
+            rows.map { "\($0.key) \($0.value)".visible + "\n" }.sorted().joined()
+        }
+        try write(listing(record.survey.packages), as: "packages.txt", of: node)
+        try write(listing(record.survey.leftOut), as: "left-out.txt", of: node)
+        try write(JSON.line(record), as: "record.json", of: node)
+    }
+
+    func save(_ script: PreparationScript, of node: String, records: [String: SystemRecord]) throws {
+        for (name, text) in PreparationScript.libraries { try write(text, as: name, of: node) }
+        let own = directory(of: node)
+        for name in try FileManager.default.contentsOfDirectory(atPath: own) where name.hasPrefix("files-of-") {
+            unlink("\(own)/\(name)")
+        }
+        for source in script.sources {
+            let name = script.archive(of: source)
+            try write(records[source]?.survey.stockList ?? "", as: "\(name).stock", of: node)
+            let original = "\(directory(of: source))/\(Self.filesArchive)"
+            guard source != node, link(original, "\(own)/\(name).tar.gz") != 0 else { continue }
+            try FileManager.default.copyItem(atPath: original, toPath: "\(own)/\(name).tar.gz")
+        }
+        try write(script.text, as: "prepare.sh", of: node)
+    }
+
+    /// The former archive stays until `fill` has delivered a whole one.
+    func replaceArchive(_ name: String, of node: String, fill: (_ append: ([UInt8]) throws -> Void) throws -> Void)
+        throws
+    {
+        let final = try "\(makeDirectory(of: node))/\(name)"
+        let draft = "\(final).new"
+        let number = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        guard number >= 0 else { throw SystemCallError("write \(draft)", code: errno) }
+        defer {
+            close(number)
+            unlink(draft)
+        }
+        try fill { bytes in
+            guard SmallFile.write(bytes, to: number) else { throw SystemCallError("write \(draft)", code: errno) }
+        }
+        let deadline = MonotonicClock.now() + .seconds(Int64(SystemRecorder.seconds))
+        let listing = try ClusterTool.run("tar", ["-tzf", draft], until: deadline)
+        guard listing.status == 0, !listing.output.isEmpty else {
+            throw Obstacle(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
+        }
+        guard fsync(number) == 0, rename(draft, final) == 0 else {
+            throw SystemCallError("write \(final)", code: errno)
+        }
+    }
+
+    private func makeDirectory(of node: String) throws -> String {
+        for each in [path, directory(of: node)] where mkdir(each, 0o700) != 0 && errno != EEXIST {
+            throw SystemCallError("create \(each)", code: errno)
+        }
+        return directory(of: node)
+    }
+
+    private func write(_ text: String, as name: String, of node: String) throws {
+        let file = try "\(makeDirectory(of: node))/\(name)"
+        guard (try? SmallFile.read(file)).map({ String(decoding: $0, as: UTF8.self) }) != text else { return }
+        try SmallFile.replace(file, with: Array(text.utf8), isDurable: true)
+    }
+}

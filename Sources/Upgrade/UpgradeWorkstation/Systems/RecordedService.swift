@@ -1,0 +1,113 @@
+import CmanConversion
+import CmanTools
+import Configuration
+import DaemonQueries
+import UpgradeAgent
+import UpgradeDriver
+
+/// What the configuration says about a service. The survey of an old node begins with this.
+struct RecordedService: Sendable {
+    /// The fence devices count as a service that every node runs.
+    static let fencing = "fencing"
+
+    /// By type, the defaults of rgmanager's agents, and the state that only a running server would reveal.
+    private static let defaultFiles = [
+        "mysql": "/etc/my.cnf", "named": "/etc/named.conf", "openldap": "/etc/openldap/slapd.conf",
+        "samba": "/etc/samba/smb.conf", "postgres-8": "/var/lib/pgsql/data/postgresql.conf",
+        "tomcat-5": "/etc/tomcat5/tomcat5.conf", "tomcat-6": "/etc/tomcat6/tomcat6.conf",
+    ]
+    private static let state = ["samba": "/var/lib/samba", "smb": "/var/lib/samba"]
+    /// These name no local file, account or host.
+    private static let plainAttributes: Set = [
+        "name", "domain", "device", "export", "mountpoint", "vg_name", "lv_name",
+    ]
+    private static let fenceAttributes = [
+        "ipaddr", "ip", "hostname", "passwd_script", "password_script", "snmp_priv_passwd_script", "identity_file",
+        "key_file",
+    ]
+
+    var name: String
+    var nodes: [String]
+    /// Those of rgmanager's resources, Pacemaker's agents and the file systems.
+    var types: [String] = []
+    var values: [String] = []
+    var mounts: [String] = []
+    var addresses: [String] = []
+    var ports: [UInt16] = []
+    /// The init scripts, by name.
+    var scripts: [String] = []
+    /// What rgmanager has put into the environment of its processes.
+    private var variables: [String] = []
+    private var agents: [String] = []
+
+    init(name: String, nodes: [String]) {
+        self.name = name
+        self.nodes = nodes
+    }
+
+    init(_ service: LegacyService, in plan: UpgradePlan) {
+        self.init(name: service.name, nodes: service.nodes)
+        ports = plan.serviceAddresses.filter { $0.service == name }.flatMap(\.ports).map(\.number)
+        addresses = service.resources.compactMap(\.address)
+        mounts = service.resources.compactMap { $0["mountpoint"] }.map(ServiceFacts.normal)
+        variables = ["OCF_RESKEY_service_name=\(service.resources.first?.name ?? "")"]
+        for resource in service.resources where resource.type != .service && resource.storageRole == nil {
+            let type = resource.use.name
+            types += [type] + [resource["fstype"]].compactMap(\.self)
+            guard ![.ip, .fs, .lvm, .nfsexport].contains(resource.type) else { continue }
+            variables.append("OCF_RESOURCE_INSTANCE=\(type):\(resource.name ?? "")")
+            if resource.type == nil, Self.defaultFiles[type] == nil {
+                agents.append("\(AgentInstaller.oldAgents)/\(type).sh")
+            }
+            let attributes = service.wrapperParameters(of: resource).filter { !Self.isPlain($0.key) }
+            values += attributes.sorted { $0.key < $1.key }.map {
+                $0.key.contains("user") ? "user \($0.value)" : $0.value
+            }
+            values += Self.impliedFiles(of: resource)
+            if let script = resource.initScript { scripts.append(script) }
+        }
+    }
+
+    /// `cib` has the fence devices, and the agents that only the new side needs.
+    static func all(in plan: UpgradePlan, document: ClusterConfDocument, cib: CIBElement) -> [RecordedService] {
+        let resources = ConfiguredResource.all(in: cib, on: "")
+        var devices = RecordedService(name: fencing, nodes: plan.order)
+        devices.types = resources.filter { $0.standard == "ocf" }.map(\.type)
+        for device in resources where device.standard == "stonith" {
+            devices.types.append(device.type)
+            devices.values += fenceAttributes.compactMap { device[$0] }
+            devices.values += ["/usr/sbin/\(device.type)", "/sbin/\(device.type)"]
+        }
+        return document.services.map { RecordedService($0, in: plan) } + [devices]
+    }
+
+    /// For old_survey.py. `earlier` is what the last survey of the same node has found.
+    func arguments(isRunning: Bool, earlier: SystemSurvey.Service?) -> [String] {
+        let lists: KeyValuePairs<String, [String]> = [
+            "service": [name], "running": isRunning ? ["yes"] : [], "value": values, "mount": mounts,
+            "address": addresses, "port": ports.map(String.init), "variable": variables, "agent": agents,
+            "state": types.compactMap { Self.state[$0] }, "process": earlier?.processFacts ?? [],
+            "owner": earlier?.ownerFacts ?? [],
+        ]
+        return lists.flatMap { key, values in values.map { "\(key)=\($0)" } }
+    }
+
+    /// Any user of the node can read the survey's arguments, so they have no password.
+    private static func isPlain(_ attribute: String) -> Bool {
+        plainAttributes.contains(attribute)
+            || ["rgmanager_", "parent_", "service_"].contains(where: attribute.hasPrefix)
+            || attribute.lowercased().contains("pass") && !attribute.contains("file")
+    }
+
+    private static func impliedFiles(of resource: LegacyService.Resource) -> [String] {
+        let name = resource.name ?? ""
+        switch resource.use.name {
+        case "apache":
+            let root = resource["server_root"] ?? "/etc/httpd"
+            let file = resource["config_file"] ?? "conf/httpd.conf"
+            return [root, file.hasPrefix("/") ? file : "\(root)/\(file)"]
+        case "smb": return ["/etc/samba/smb.conf.\(name)"]
+        case let type: return resource["config_file"] == nil ? [defaultFiles[type]].compactMap(\.self) : []
+        }
+    }
+}

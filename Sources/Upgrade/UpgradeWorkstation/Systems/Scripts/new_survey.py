@@ -1,0 +1,102 @@
+"""Lists what a new system lacks of the records. Each argument is a `SystemSurvey.Requirement` in JSON."""
+
+import grp
+import json
+import os
+import pwd
+import socket
+from typing import Any, Dict, List
+
+from new_files import Ledger, fingerprint
+from node_text import PASSWORD_FILE_LIMIT, answer, expanded, read, tokens
+from path_kinds import ancestors
+
+Question = Dict[str, Any]
+
+
+def account(question: Question) -> List[str]:
+    """Any of `names` will do, because distributions call the same account differently."""
+    is_user = question["kind"] == "user"
+    entries = []
+    for name in question["names"]:
+        try:
+            entries.append(pwd.getpwnam(name)[:3] if is_user else grp.getgrnam(name)[:3])
+        except KeyError:
+            pass
+    if any(entry[2] == question["id"] for entry in entries):
+        return []
+    label = "uid" if is_user else "gid"
+    fact = "%s belongs to %s %d" % (question["subject"], label, question["id"])
+    if not entries:
+        return ["%s, but there is no %s %s" % (fact, question["kind"], question["names"][0])]
+    return ["%s, but %s has %s %s" % (fact, entries[0][0], label, entries[0][2])]
+
+
+def members(question: Question) -> List[str]:
+    """A member who has no account here needs no access."""
+    lacks = []
+    for name in question["names"]:
+        try:
+            if grp.getgrnam(question["subject"]).gr_gid not in os.getgrouplist(name, pwd.getpwnam(name).pw_gid):
+                lacks.append("%s is not in the group %s" % (name, question["subject"]))
+        except KeyError:
+            pass
+    return lacks
+
+
+def host(question: Question) -> List[str]:
+    try:
+        socket.getaddrinfo(question["subject"], None)
+    except (OSError, UnicodeError):
+        return ["the name %s, which the old /etc/hosts had, does not resolve" % question["subject"]]
+    return []
+
+
+def file(question: Question) -> List[str]:
+    if os.path.exists(question["subject"]) or gets_update(question["subject"]):
+        return []
+    use = "%s names" % question["source"] if "source" in question else "the service has open"
+    return ["%s, which %s, is missing" % (question["subject"], use)]
+
+
+def passwords(question: Question) -> List[str]:
+    lacks = []
+    path = question["subject"]
+    for name in question["names"]:
+        try:
+            pwd.getpwnam(name)
+        except KeyError:
+            lacks.append("there is no user %s, who has a password in %s" % (name, path))
+    # Samba has moved its files from /etc/samba to /var/lib/samba, and then into `private`.
+    if "/samba/" in path and path.endswith("/passdb.tdb") and "source" not in question:
+        path = "/var/lib/samba/private/passdb.tdb"
+    if path == question["subject"] and gets_update(path):
+        return lacks
+    known = tokens(read(path, PASSWORD_FILE_LIMIT))
+    absent = [name for name in question["names"] if name not in known]
+    if absent:
+        lacks.append("%s lacks the password of %s" % (path, ", ".join(absent[:8])))
+    elif fingerprint(path) != question["digest"] and os.stat(path).st_mtime < question.get("changed", 0):
+        lacks.append("%s is older than a change of the passwords on the old node" % path)
+    return lacks
+
+
+def gets_update(path: str) -> bool:
+    """Whether the driver itself brings the file up to date, before the service can start here."""
+    is_restored = any(tree in LEDGER.trees for tree in ancestors(path))
+    return is_restored and fingerprint(path) == LEDGER.files.get(path, "")
+
+
+def still_applies(question: Question) -> bool:
+    """The administrator may have rewritten or replaced the file that names it."""
+    return "source" not in question or question["subject"] in expanded(question["source"], {})
+
+
+LEDGER = Ledger()
+KINDS = {"user": account, "group": account, "members": members, "host": host, "passwords": passwords}
+
+
+def main(arguments: List[str]) -> None:
+    questions = [json.loads(argument) for argument in arguments]
+    lacks = [KINDS.get(each["kind"], file)(each) if still_applies(each) else [] for each in questions]
+    answer({"lacks": lacks, "restored": list(LEDGER.trees)})

@@ -1,0 +1,107 @@
+"""Walks the local files of an old node. As a program, it packs the trees in its arguments to standard output."""
+
+import grp
+import os
+import pwd
+import re
+import signal
+import stat
+import sys
+import zlib
+
+from node_text import digest, encode, names_in, read, say, sections
+from path_kinds import DISPOSABLE
+
+FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
+# GNU tar's status if a file has changed while it was read.
+TAR_SAW_CHANGE = 1
+TAR = "tar -C / --no-recursion --null -T - -czf -"
+OWNERS = {}  # type: dict[tuple[int, int], list[str]]
+
+
+def foreign_mounts():
+    # type: () -> list[str]
+    """Their files outlast the node, and an access may hang."""
+    rows = [line.split() for line in read("/proc/mounts").splitlines()]
+    return [row[1].replace("\\040", " ") for row in rows if row[1] != "/" and FOREIGN_TYPES.match(row[2])]
+
+
+def walk(top, skipped, limit):
+    # type: (str, list[str], int) -> list[tuple[str, os.stat_result]]
+    """Level by level, without following a link. It stops once it has more than `limit` entries."""
+    found = []
+    paths = [top]
+    for path in paths:
+        try:
+            status = os.lstat(path)
+        except EnvironmentError:
+            continue
+        found.append((path, status))
+        if stat.S_ISDIR(status.st_mode) and len(paths) <= limit:
+            below = [path + "/" + name for name in names_in(path)]
+            paths += [each for each in below if each not in skipped][: limit + 1 - len(paths)]
+    return found
+
+
+def worth_saving(entries):
+    # type: (list[tuple[str, os.stat_result]]) -> list[tuple[str, os.stat_result]]
+    return [
+        (path, status)
+        for path, status in entries
+        if stat.S_IFMT(status.st_mode) in (stat.S_IFDIR, stat.S_IFLNK)
+        or (stat.S_ISREG(status.st_mode) and not DISPOSABLE.match(path))
+    ]
+
+
+def size(entries):
+    # type: (list[tuple[str, os.stat_result]]) -> int
+    return sum([status.st_size for _, status in entries if stat.S_ISREG(status.st_mode)])
+
+
+def owner(status):
+    # type: (os.stat_result) -> list[str]
+    """The names of the user and the group, or else their ids."""
+    ids = (status.st_uid, status.st_gid)
+    if ids not in OWNERS:
+        OWNERS[ids] = []
+        for find, id in ((pwd.getpwuid, ids[0]), (grp.getgrgid, ids[1])):
+            try:
+                OWNERS[ids].append(find(id)[0])
+            except (KeyError, OverflowError):
+                OWNERS[ids].append(str(id))
+    return OWNERS[ids]
+
+
+def version(entries):
+    # type: (list[tuple[str, os.stat_result]]) -> str
+    """Equal on two nodes if the files have the same names, modes, owners and contents."""
+    lines = []
+    for path, status in entries:
+        lines.append("%s %o %s" % (path, status.st_mode, ":".join(owner(status))))
+        try:
+            if stat.S_ISREG(status.st_mode):
+                lines.append(digest(path))
+            elif stat.S_ISLNK(status.st_mode):
+                lines.append(os.readlink(path))
+        except EnvironmentError:
+            if os.path.exists(path):
+                raise
+    return "%d-%d" % (size(entries), zlib.crc32(encode("\n".join(lines))) % 2**32)
+
+
+def main(arguments):
+    # type: (list[str]) -> None
+    request = sections(arguments)[0]
+    signal.alarm(int(request["seconds"][0]))
+    skipped = [os.path.realpath(path) for path in request.get("skip", [])] + foreign_mounts()
+    say("\nringbridge-stream")
+    pipe = os.popen(TAR, "w")
+    packed = {}
+    for tree in request["tree"]:
+        for path, _ in worth_saving(walk(tree, skipped, int(request["entries"][0]))):
+            if path not in packed:
+                packed[path] = True
+                getattr(pipe, "buffer", pipe).write(encode(".%s\0" % path))
+    status = pipe.close()
+    if status and status != TAR_SAW_CHANGE << 8:
+        sys.exit("tar has failed")

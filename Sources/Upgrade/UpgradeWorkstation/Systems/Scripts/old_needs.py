@@ -1,0 +1,256 @@
+"""Follows what a service names, sources, runs and has open, to all that it needs of its node."""
+
+import glob
+import os
+import re
+import stat
+
+from node_text import LONGEST_PATH, expanded, is_printable, ordered, read, tokens
+from old_accounts import Accounts
+from old_files import walk
+from old_packages import BASE, Packages  # noqa: F401
+from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, RUNTIME, SYSTEM, ancestors, is_within, own_tree
+
+SCAN_LIMIT = 1000
+PATH_LIMIT = 20000
+LINK_LIMIT = 20
+PROGRAM_DIRECTORIES = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]
+PATHS = re.compile(r"""(?:^|[\s=:,;'"`(<>|!@]|:-|\s-\w)(/[^/\s:,;'"`()<>|&{}\\][^\s:,;'"`()<>|&{}\\]*)""")
+PATHS_WITH_BLANKS = re.compile(r"""(?m)(?:["']|= *)(/[^"'\n]{1,255})(?:["']|$)""")
+SHELL_COMMAND = re.compile(
+    r"""(?m)(?:^|[;|&`()]|\b(?:then|do|if|exec|nohup|daemon|setsid) |-c ["'])[ \t]*([\w.-]+)\s"""
+)
+OTHER_COMMAND = re.compile(r"""(?:\[|(?:system|open|exec)\()\s*["']([\w.-]+)["' ]""")
+IMPORT = re.compile(r"(?m)^[ \t]*(?:import|from|use|require) +([\w:, ]+)")
+LOCALE = re.compile(r"\b[a-z]{2,3}_[A-Z]{2}\.(?:UTF|utf|ISO|iso|EUC|euc)[\w-]+")
+SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
+
+
+class Needs:
+    def __init__(self, packages, shared, foreign):
+        # type: (Packages, list[str], list[str]) -> None
+        self.packages = packages
+        self.shared = shared
+        self.foreign = foreign
+        self.accounts = Accounts()
+        # By path, whether it is the application's own, and so may replace what a new package has installed.
+        self.trees = {}  # type: dict[str, bool]
+        # Directories and files that are needed without their content.
+        self.places = {}  # type: dict[str, bool]
+        self.state = []  # type: list[str]
+        self.inputs = []  # type: list[str]
+        # By package, whether it has a daemon of the service.
+        self.used = {}  # type: dict[str, bool]
+        self.programs = {}  # type: dict[str, bool]
+        self.own_programs = {}  # type: dict[str, bool]
+        self.servers = []  # type: list[str]
+        self.pids = []  # type: list[str]
+        self.locales = []  # type: list[str]
+        # By path, the file that names it, if cluster.conf leads to that file.
+        self.named_by = {}  # type: dict[str, str]
+        # The same for the names in /etc/hosts.
+        self.hosts = {}  # type: dict[str, str]
+        self.known_hosts = tokens(re.sub(r"(?m)^[ \t]*(127\..*|::1.*|\S+)", "", re.sub("#.*", "", read("/etc/hosts"))))
+        self.seen = {}  # type: dict[tuple[str, bool], bool]
+        self.scanned = {}  # type: dict[str, bool]
+        self.pending = []  # type: list[str]
+        self.variables = {}  # type: dict[str, str]
+        self.is_cut_short = False
+
+    def resolve(self, path):
+        # type: (str) -> str
+        """Keeps the site's own links on the way. RHEL's /etc/init.d is a link, but the name that all systems know."""
+        for _ in range(LINK_LIMIT):
+            path = "/" + os.path.normpath(path).lstrip("/")
+            if os.path.realpath("/etc/init.d") == os.path.realpath("/etc/rc.d/init.d"):
+                path = re.sub(r"^/etc/rc\.d/init\.d/", "/etc/init.d/", path)
+            if is_within(path, self.foreign) or (SYSTEM.match(path) and not path.startswith("/etc/alternatives/")):
+                break
+            links = [above for above in ancestors(path) if above != "/etc/init.d" and os.path.islink(above)]
+            if not links:
+                return path
+            link = links[0]
+            if not (COMMON.match(link) or SYSTEM.match(link) or RUNTIME.match(link) or self.is_packaged(link)):
+                if not is_within(link, self.shared):
+                    self.trees.setdefault(link, False)
+            path = os.path.join(os.path.realpath(os.path.dirname(link)), os.readlink(link)) + path[len(link) :]
+        return "/"
+
+    def is_packaged(self, path):
+        # type: (str) -> bool
+        """Whether a package of the new system has to bring it."""
+        if not DISTRIBUTION.match(path):
+            return False
+        return bool(self.packages.owner(path)) or not self.packages.owner("/bin/bash") or os.path.islink(path)
+
+    def use_package(self, name, is_server=False):
+        # type: (str, bool) -> None
+        if not name or BASE.match(name) or self.used.get(name):
+            return
+        self.used[name] = is_server
+        if is_server and not re.match("(python|perl|ruby|java|openjdk|sudo)", name):
+            for path in self.packages.configuration(name):
+                if not SYSTEM.match(path) and not self.packages.is_stock(path):
+                    self.name(path, True)
+
+    def name(self, given, is_own=False, source=None):
+        # type: (str, bool, str | None) -> None
+        """`source` is the file that names it, or "" for cluster.conf."""
+        if (given, is_own) in self.seen or "\0" in given or len(given) > LONGEST_PATH:
+            return
+        if len(self.seen) > PATH_LIMIT:
+            self.is_cut_short = True
+            return
+        self.seen[given, is_own] = True
+        path = self.resolve(given)
+        if COMMON.match(path):
+            return
+        if source == "" or source in self.named_by:
+            self.named_by.setdefault(path, source or "")
+        is_program = os.path.isfile(path) and os.access(path, os.X_OK)
+        if is_within(path, self.shared):
+            if is_program or is_own or SETTINGS.match(path):
+                self.pending.append(path)
+        elif self.is_packaged(path):
+            if os.path.isfile(path):
+                self.use_package(self.packages.owner(path))
+            if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
+                self.programs[os.path.normpath(given)] = True
+        elif RUNTIME.match(path) or DISPOSABLE.match(path) or not (os.path.isfile(path) or os.path.isdir(path)):
+            self.place(path)
+        else:
+            self.keep(path, is_own, is_program)
+
+    def place(self, path):
+        # type: (str) -> None
+        if path.endswith(".pid") and path in self.named_by:
+            self.pids += read(path).split()[:1]
+        if DISTRIBUTION.match(path) or is_within(path, self.shared + ["/etc"]):
+            return
+        for above in ancestors(path):
+            if os.path.isdir(above) and not COMMON.match(above):
+                self.places[above] = True
+        if os.path.isfile(path) and not RUNTIME.match(path) and not path.endswith(".pid"):
+            if os.stat(path).st_uid not in (0, os.stat(os.path.dirname(path)).st_uid):
+                self.places[path] = True
+
+    def keep(self, path, is_own, is_program):
+        # type: (str, bool, bool) -> None
+        is_functions = path.endswith("/init.d/functions")
+        replaces = (is_own or not path.startswith("/etc/")) and not DISTRIBUTION.match(path) and not is_functions
+        self.trees[path] = self.trees.get(path) or replaces
+        self.place(os.path.dirname(path))
+        if is_functions:
+            return
+        if os.path.isdir(path):
+            for below, status in walk(path, self.shared + self.foreign, SCAN_LIMIT):
+                if stat.S_ISLNK(status.st_mode) and path.startswith("/etc/"):
+                    self.name(below)
+                elif SETTINGS.match(below) and stat.S_ISREG(status.st_mode):
+                    self.pending.append(below)
+            return
+        self.pending.append(path)
+        if is_program:
+            self.own_programs[path] = True
+            if self.named_by.get(path) == "":
+                self.use_package(self.packages.owner(path), True)
+        elif path.startswith("/etc/") and self.packages.is_stock(path):
+            self.use_package(self.packages.owner(path))
+        if (is_own or is_program) and not DISTRIBUTION.match(path):
+            # The rest of a large tree may not fit, so the nearer directories count on their own.
+            self.name(re.sub("/s?bin$", "", os.path.dirname(path)) or "/", is_own)
+            if not path.startswith("/home/"):
+                self.name(own_tree(path), is_own)
+
+    def observe(self, facts):
+        # type: (list[str]) -> None
+        """`facts` are those of `Process`."""
+        pairs = [fact.split(" ", 1) for fact in facts]
+        has_own_binary = bool([path for kind, path in pairs if kind == "program" and not self.is_packaged(path)])
+        for kind, value in pairs:
+            if kind == "uid":
+                self.accounts.add(int(value), 0)
+            elif kind == "gid":
+                self.accounts.add(0, int(value))
+            elif kind == "locale":
+                self.locales += LOCALE.findall(value)
+            elif kind == "program" and self.is_packaged(value):
+                self.servers.append(os.path.basename(value))
+                self.use_package(self.packages.owner(value), True)
+            elif kind == "mapped" and self.is_packaged(value):
+                # A package brings its libraries, but not its plugins.
+                is_library = re.search(r"/lib[^/]*\.so\.", value)
+                if not SYSTEM.match(value) and (has_own_binary or not is_library):
+                    self.use_package(self.packages.owner(value))
+            elif kind == "output":
+                self.output(self.resolve(value))
+            elif kind == "input":
+                self.inputs.append(value)
+            else:
+                self.name(value, kind != "read" or not value.startswith("/etc/"))
+                if kind == "state":
+                    self.state.append(value)
+
+    def output(self, path):
+        # type: (str) -> None
+        """A file that is open only for writing is a log, or else a journal that has the application's data."""
+        if re.search(r"(log|\.out|\.err)$", path):
+            self.place(path)
+        else:
+            self.name(path)
+            self.state.append(path)
+
+    def follow(self):
+        # type: () -> None
+        """Reads the files that were named, and those that they name. A script is read again after what it sources."""
+        scripts = []
+        while self.pending:
+            batch = self.pending
+            self.pending = []
+            for path in batch:
+                if len(self.scanned) >= SCAN_LIMIT:
+                    self.is_cut_short = True
+                elif path not in self.scanned and is_printable(path):
+                    self.scanned[path] = True
+                    if self.scan_file(path):
+                        scripts.append(path)
+            while scripts and not self.pending:
+                self.scan_file(scripts.pop())
+
+    def scan_file(self, path):
+        # type: (str) -> bool
+        """Returns whether it is a script."""
+        text = read(path)
+        is_script = text.startswith("#!")
+        if "\0" in text or (is_script and path not in self.named_by and self.packages.is_stock(path)):
+            return False
+        text = expanded(path, self.variables)
+        self.scan(text, path)
+        if is_script:
+            interpreter = text.split("\n")[0]
+            commands = (re.search(r"sh\b", interpreter) and SHELL_COMMAND or OTHER_COMMAND).findall(text)
+            for command in ordered(commands + re.findall(r"/env +(\S+)", interpreter)):
+                for program in [each + "/" + command for each in PROGRAM_DIRECTORIES]:
+                    if os.path.isfile(program):
+                        self.name(program)
+                        break
+            for module in re.split("[, ]+", " ".join(IMPORT.findall(text))):
+                self.use_package(self.packages.modules.get(module, ""))
+        return is_script
+
+    def scan(self, text, source):
+        # type: (str, str) -> None
+        self.accounts.add_named(text)
+        if not self.packages.is_stock(source):
+            self.locales += LOCALE.findall(text)
+        if source == "" or source in self.named_by:
+            for word in [word for word in tokens(text) if word in self.known_hosts]:
+                self.hosts.setdefault(word, source)
+        for path in ordered(PATHS.findall(text) + PATHS_WITH_BLANKS.findall(text)):
+            directory = os.path.dirname(path)
+            if "*" in path and "*" not in directory and not COMMON.match(self.resolve(directory)):
+                self.name(directory)
+                for match in glob.glob(path)[:SCAN_LIMIT]:
+                    self.name(match)
+            else:
+                self.name(path, source == "", source)

@@ -1,0 +1,231 @@
+"""Prints what the services need of an old node, for `SystemSurvey`. `RecordedService` has the arguments.
+
+Like the modules that it imports, it runs on Python 2.3, and changes nothing.
+"""
+
+import os
+import re
+import stat
+import sys
+
+from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, ordered, read, sections
+from old_accounts import owners_of
+from old_files import foreign_mounts, owner, size, version, walk, worth_saving
+from old_needs import Needs
+from old_packages import Packages
+from old_processes import Processes
+from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
+
+FACT_LIMIT = 2000
+
+
+def describe_place(path):
+    # type: (str) -> dict[str, object]
+    status = os.stat(path)
+    names = owner(status)
+    mode = stat.S_IMODE(status.st_mode)
+    return {"path": path, "isFile": os.path.isfile(path), "mode": mode, "user": names[0], "group": names[1]}
+
+
+def is_default(path, packages):
+    # type: (str, Packages) -> bool
+    """Whether a new package may have a better version of the file."""
+    return is_within(path, ["/etc", "/var"]) and packages.is_stock(path)
+
+
+class Survey:
+    def __init__(self, request):
+        # type: (dict[str, list[str]]) -> None
+        self.packages = Packages()
+        self.processes = Processes()
+        self.foreign = foreign_mounts()
+        self.shared = [self.real(path) for path in request.get("skip", [])]
+        self.bytes_left = int(request["bytes"][0])
+        self.entries_left = int(request["entries"][0])
+        self.saved = {}  # type: dict[str, list[tuple[str, os.stat_result]]]
+        self.counted = {}  # type: dict[str, bool]
+        self.left_out = {}  # type: dict[str, str]
+
+    def real(self, path):
+        # type: (str) -> str
+        return is_within(path, self.foreign) and path or os.path.realpath(path)
+
+    def trim_etc(self):
+        # type: () -> list[str]
+        """The largest files, without which /etc fits. It has a limit of its own."""
+        entries = walk("/etc", self.shared + self.foreign, self.entries_left)
+        if len(entries) > self.entries_left:
+            self.left_out["/etc"] = "has too many files, so the deepest are missing"
+        files = [(status.st_size, path) for path, status in entries if stat.S_ISREG(status.st_mode)]
+        files.sort()
+        excess = size(entries) - self.bytes_left
+        dropped = []
+        while excess > 0:
+            length, path = files.pop()
+            excess -= length
+            dropped.append(path)
+            self.left_out[path] = "exceeds the limit"
+        return dropped
+
+    def examine(self, service):
+        # type: (dict[str, list[str]]) -> Needs
+        """What only a running service shows stays in `service`, which may have it from an earlier survey."""
+        mounts = [self.real(path) for path in service.get("mount", [])]
+        needs = Needs(self.packages, self.shared, [path for path in self.foreign if path not in mounts])
+        for value in service.get("value", []):
+            if value.startswith("/"):
+                needs.name(value, True, "")
+            needs.scan(value, "")
+        for agent in service.get("agent", []):
+            if not self.packages.owner(agent):
+                needs.pending.append(agent)
+        for path in service.get("mount", []):
+            needs.resolve(path)
+        service["mount"] = mounts
+        needs.follow()
+        if "running" in service:
+            facts = self.processes.facts(service, needs.own_programs, needs.pids, self.shared + self.foreign)
+            needs.is_cut_short = needs.is_cut_short or len(facts) > FACT_LIMIT
+            service["process"] = facts or service.get("process", [])
+            owners = []
+            for mount in [mount for mount in mounts if os.path.ismount(mount)]:
+                owners += owners_of(mount)
+            service["owner"] = owners or service.get("owner", [])
+        needs.observe(service.get("process", []) + ["state " + path for path in service.get("state", [])])
+        needs.follow()
+        for fact in service.get("owner", []):
+            needs.accounts.add_fact(fact)
+        return needs
+
+    def choose(self, trees):
+        # type: (list[str]) -> None
+        """The smallest come first, so that no large tree takes the room of a configuration file."""
+        skipped = self.shared + self.foreign
+        limit = self.entries_left
+        by_size = [(size(worth_saving(walk(tree, skipped, limit))), tree) for tree in trees]
+        by_size.sort()
+        for _, tree in by_size:
+            found = walk(tree, skipped, limit)
+            entries = worth_saving(found)
+            further = [entry for entry in entries if entry[0] not in self.counted]
+            if not is_printable(tree):
+                self.left_out[tree] = "has a control character or no UTF-8 in its name"
+            elif len(found) > limit or len(further) > self.entries_left or size(further) > self.bytes_left:
+                self.left_out[tree] = "exceeds the limit"
+            elif entries:
+                self.saved[tree] = entries
+                self.entries_left -= len(further)
+                self.bytes_left -= size(further)
+                self.counted.update(dict([(path, True) for path, _ in further]))
+
+    def describe(self, service, needs):
+        # type: (dict[str, list[str]], Needs) -> dict[str, object]
+        def is_in_tree(path):
+            # type: (str) -> bool
+            return bool([above for above in ancestors(path) if above in needs.trees and above in self.saved])
+
+        state = {}  # type: dict[str, None]
+        own = {}  # type: dict[str, None]
+        for path in needs.state:
+            state.update(dict.fromkeys(ancestors(path)))
+        for path in [path for path in needs.trees if needs.trees[path]]:
+            own.update(dict.fromkeys(ancestors(path)))
+        trees = []
+        requirements = self.requirements(service, needs)
+        for tree in ordered(list(needs.trees)):
+            if tree not in self.saved:
+                needs.place(tree)
+            elif not is_in_tree(os.path.dirname(tree)):
+                entries = self.saved[tree]
+                trees.append(
+                    {"path": tree, "version": version(entries), "replaces": tree in own, "isState": tree in state}
+                )
+                for path, status in entries:
+                    needs.accounts.add(status.st_uid, status.st_gid)
+                    if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
+                        requirements += self.passwords(path, needs, tree in state)
+        places = [path for path in ordered(list(needs.places)) if is_printable(path) and not is_in_tree(path)]
+        places = [path for path in places if os.path.exists(path)]
+        for path in places:
+            needs.accounts.add(os.stat(path).st_uid, os.stat(path).st_gid)
+        if needs.is_cut_short:
+            self.left_out[service["service"][0]] = "names or opens too many files, so not all were followed"
+        result = needs.accounts.describe(service["mount"])
+        result.update(
+            {
+                "trees": trees,
+                "places": [describe_place(path) for path in places],
+                "packages": needs.used,
+                "programs": [path for path in ordered(list(needs.programs)) if is_printable(path)],
+                "servers": ordered(needs.servers),
+                "locales": ordered(needs.locales),
+                "requirements": requirements,
+                "processFacts": service.get("process", [])[-FACT_LIMIT:],
+                "ownerFacts": service.get("owner", []),
+            }
+        )
+        return result
+
+    def requirements(self, service, needs):
+        # type: (dict[str, list[str]], Needs) -> list[dict[str, object]]
+        """Only what no sound system can lack, however it was prepared."""
+        found = []  # type: list[dict[str, object]]
+        for path in ordered(list(needs.named_by)):
+            source = needs.named_by[path]
+            if source and path in needs.trees and os.path.isfile(path) and not self.packages.is_stock(path):
+                if (path.startswith("/etc/") or path in needs.own_programs) and not path.endswith("/functions"):
+                    found.append({"kind": "file", "subject": path, "source": source})
+        for path in needs.inputs:
+            # A package's next version may keep other files.
+            if path in needs.trees and not DISTRIBUTION.match(path) and not is_within(path, service.get("state", [])):
+                if self.packages.versions and not self.packages.owner(own_tree(path)):
+                    found.append({"kind": "input", "subject": path})
+        for name in ordered(list(needs.hosts)):
+            found.append({"kind": "host", "subject": name, "source": needs.hosts[name] or None})
+        return [each for each in found if is_printable("%s%s" % (each["subject"], each.get("source")))]
+
+    def passwords(self, path, needs, is_state):
+        # type: (str, Needs, bool) -> list[dict[str, object]]
+        """A new package creates an empty file of passwords, so only the names in it tell."""
+        names = needs.accounts.site_users_in(read(path, PASSWORD_FILE_LIMIT))
+        is_used = path in needs.state or path in needs.named_by or (is_state and re.search(r"db2?$", path))
+        if not names or not is_used or not is_printable(path):
+            return []
+        needs.accounts.add_named(" ".join(names))
+        return [
+            {
+                "kind": "passwords",
+                "subject": path,
+                "source": needs.named_by.get(path) or None,
+                "names": names,
+                "digest": digest(path),
+                "modified": int(os.stat(path).st_mtime),
+            }
+        ]
+
+
+def main(arguments):
+    # type: (list[str]) -> None
+    request = sections(arguments)
+    # A new system must never replace the record of the old one.
+    if not os.path.exists("/etc/cluster/cluster.conf"):
+        sys.exit("it has no cluster.conf, so this is not its old system")
+    survey = Survey(request[0])
+    oversized = survey.trim_etc()
+    examined = [(service, survey.examine(service)) for service in request[1:]]
+    survey.choose(ordered([tree for _, needs in examined for tree in needs.trees]))
+    services = dict([(service["service"][0], survey.describe(service, needs)) for service, needs in examined])
+    hosts = [line.split("#")[0].split() for line in read("/etc/hosts").splitlines()]
+    etc = walk("/etc", survey.shared + survey.foreign + oversized, int(request[0]["entries"][0]))
+    answer(
+        {
+            "services": services,
+            "packages": survey.packages.versions,
+            "stock": [path for path in ordered(list(survey.counted)) if is_default(path, survey.packages)],
+            "hosts": [fields for fields in hosts if fields[1:]],
+            "hasBashAsShell": os.path.basename(os.path.realpath("/bin/sh")) == "bash",
+            "etcVersion": version(worth_saving(etc)),
+            "oversized": oversized,
+            "leftOut": survey.left_out,
+        }
+    )

@@ -1,0 +1,62 @@
+"""What a path's name says about it, on the old systems and on the new ones."""
+
+import re
+
+
+def _trees(patterns):
+    # type: (str) -> re.Pattern[str]
+    return re.compile("(%s)(/|$)" % "|".join(patterns.split()))
+
+
+# It describes the system or the cluster stack, and so never goes from an old system to a new one.
+SYSTEM = _trees(r"""
+    /(boot|dev|proc|sys|selinux|tmp) /(usr/)?lib(64)?/(modules|firmware|systemd|udev|locale|gconv|security)
+    /etc/(passwd|group|shadow|gshadow|subuid|subgid|sudoers|login\.defs|shells|securetty|skel|security)(-|\.d)?
+    /etc/(fstab|mtab|crypttab|inittab|init|rc|rc\.local|rc\.sysinit|rc.\.d|systemd|udev|lvm|blkid|iscsi|machine-id)
+    /etc/(ld\.so|pam|grub|modprobe|modules|multipath|mdadm|drbd|dracut|sysctl|yum|cron|anacron|logrotate|prelink)[^/]*
+    /etc/(hosts|host\.conf|hostname|resolv\.conf|nsswitch\.conf|gai\.conf|networks?|NetworkManager|services|protocols)
+    /etc/(profile|bashrc|bash\.bashrc|environment|inputrc|localtime|timezone|adjtime|locale\.\w+|issue|motd)(\.d)?
+    /etc/([^/]*-release|debian_version|alternatives|apt|dpkg|dnf|rpm|selinux|apparmor(\.d)?|audit|ssh|ufw|firewalld)
+    /etc/(r?syslog\.(conf|d)|tmpfiles\.d|dbus-1|exports|cluster|corosync|pacemaker|ringbridge|rc\.d/rc[^/]*)
+    /etc/sysconfig/(network[^/]*|init|i18n|clock|keyboard|kernel|grub|selinux|ip6?tables[^/]*|authconfig|sshd)
+    /etc/sysconfig/(cman|cluster|rgmanager|corosync|pacemaker) /etc/default/(rcS|locale|grub|useradd|ssh|nss)
+    /etc/(pki|ssl)/(.*/)?(ca-bundle[^/]*|ca-certificates\.crt|ca-trust|openssl\.cnf|nssdb|rpm-gpg)
+    /var/(lib|log|cache|db)/(rpm|dpkg|apt|yum|dnf|systemd|nscd|sss|nfs|cluster[^/]*|corosync|pacemaker|ringbridge[^/]*)
+    /var/log/(messages|secure|wtmp|btmp|lastlog) /var/spool/cron /(var/)?run/(cluster|systemd|nscd|dbus|user)
+    /usr/share/cluster /root/\.(bash[^/]*|profile) /root/\.ssh/authorized_keys2?
+""")
+# Many programs share these directories, so none is taken as a whole.
+COMMON = re.compile(
+    "(%s)$"
+    % "|".join(
+        r"""
+        / /(home|media|mnt|opt|root|srv|usr|usr/local|var|run|run/lock) /root/\.ssh
+        (/usr|/usr/local)?/(s?bin|etc|games|include|lib|lib32|lib64|libexec|man|share|src|var)
+        /var/(cache|db|empty|lib|local|lock|log|mail|opt|run|spool|tmp)
+        /etc/(default|sysconfig|opt|rc\.d|(rc\.d/)?init\.d|xinetd\.d|(pki|pki/tls|ssl)(/certs|/private)?)
+        """.split()
+    )
+)
+DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")
+RUNTIME = _trees("/run /var/run /var/lock")
+# A program fills these again, but may be unable to create them.
+DISPOSABLE = _trees(r"/var/(cache|tmp) /var/log .*/logs?$ .*/logs?/[^/]*([._-]log|\.out)[^/]*$ .*\.(pid|sock)$")
+PASSWORDS = re.compile(r".*/[^/]*(passw|passdb|sasldb)[^/]*$")
+
+
+def ancestors(path):
+    # type: (str) -> list[str]
+    """From the top down to `path` itself, without /."""
+    parts = path.split("/")
+    return ["/".join(parts[:count]) for count in range(2, len(parts) + 1)]
+
+
+def is_within(path, directories):
+    # type: (str, list[str]) -> bool
+    return bool([directory for directory in directories if (path + "/").startswith(directory + "/")])
+
+
+def own_tree(path):
+    # type: (str) -> str
+    """The highest directory above `path` that belongs to one application, or else `path`."""
+    return ([above for above in ancestors(path) if not COMMON.match(above)] + [path])[0]

@@ -1,0 +1,203 @@
+# shellcheck shell=dash
+# shellcheck disable=SC2034,SC2154 # prepare.sh and the other two libraries share the variables.
+# The steps of prepare.sh. Each can be repeated. After a failure the others still run, and `finish` lists what is left.
+
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
+export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 NEEDRESTART_SUSPEND=1
+umask 022
+state=/var/lib/cluster-preparation
+copies=$state/replaced/$(date +%Y%m%d-%H%M%S)-$$
+lvm_conf=/etc/lvm/lvm.conf
+lvm_mark='# set by prepare.sh'
+newline='
+'
+option=${1-} failures='' notes='' shared='' claimed='' has_lists=''
+
+has() { command -v "$1" > /dev/null; }
+say() { printf '%s\n' "$1"; }
+note() { notes="${notes}note: $1$newline"; }
+fail() { failures="${failures}FAILED: $1$newline"; }
+try() { "$@" || { fail "$*" && return 1; }; }
+refuse() { say "prepare.sh: $1" >&2 && exit 2; }
+is_active() { [ -d /run/systemd/system ] && systemctl -q is-active -- "$1"; }
+
+# Debian's own corosync.conf has a cluster called `debian`, which runs as soon as it is installed.
+has_joined() { is_active pacemaker && ! grep -qs 'cluster_name: debian$' /etc/corosync/corosync.conf; }
+
+# Copies files before this run first changes them.
+keep() {
+    local path
+    for path; do
+        [ ! -e "$path" ] || [ -e "$copies$path" ] || { mkdir -p "$copies" && cp -pL --parents "$path" "$copies"; } ||
+            refuse "$path cannot be copied to $copies: make room there"
+    done
+}
+
+# Usage: write FILE TEXT
+write() {
+    [ "$(cat "$1" 2> /dev/null)" != "$2" ] || return 0
+    keep "$1"
+    { mkdir -p "${1%/*}" && say "$2" > "$1"; } || fail "$1 cannot be written"
+}
+
+# Usage: add_line FILE LINE
+add_line() { grep -qsxF -- "$2" "$1" || write "$1" "$(grep -s '' "$1"; say "$2")"; }
+
+# Usage: begin HOST ADDRESS... The system must have the name or one of the addresses.
+begin() {
+    local own word
+    case $option in '' | --anywhere) ;; *) refuse 'usage: sh prepare.sh [--anywhere]' ;; esac
+    [ "$(id -u)" = 0 ] || refuse 'run this as root'
+    has systemctl || refuse 'this system has no systemd: run this on the new system'
+    ! has cman_tool || refuse 'this system has cman: run this on the new system'
+    own=" $(uname -n | cut -d. -f1) $(hostname -I 2> /dev/null) "
+    for word in "${1%%.*}" "$@"; do
+        case $own in *" $word "*) option=--anywhere ;; esac
+    done
+    [ -n "$option" ] || refuse "this system has neither the name nor an address of $1: set one, or pass --anywhere"
+    if has apt-get && [ -d /var/lib/dpkg ]; then manager=apt; elif has dnf; then manager=dnf; else
+        manager=none
+        note 'this system has neither apt nor dnf: install the equivalents of the packages in prepare.sh, and repeat it'
+    fi
+    install -d -m 700 $state && cd / || exit
+    exec < /dev/null
+    trap allow_starts EXIT
+    trap 'exit 1' HUP INT TERM
+}
+
+finish() {
+    printf %s "$notes$failures"
+    [ ! -d $state/replaced ] || say "$state/replaced has the files that were replaced."
+    [ -z "$failures" ] || { say 'The system is not prepared: fix the failures, and run this again.' && exit 1; }
+    say 'The system is prepared.'
+}
+
+host_name() {
+    write /etc/hostname "$1"
+    # In a chroot, the kernel's name is that of another system.
+    [ "$(uname -n)" = "$1" ] || [ ! -d /run/systemd/system ] || hostname -- "$1" ||
+        try hostnamectl set-hostname -- "$1"
+}
+
+# Usage: not_on_loopback NAME... corosync would bind to that address.
+not_on_loopback() {
+    local text
+    touch /etc/hosts
+    text=$(names=" $* " awk '$1 !~ /^(127\.|::1$)/ { print; next }
+        { line = $1; found = 0
+          for (i = 2; i <= NF && $i !~ /^#/; i++)
+              if (index(ENVIRON["names"], " " $i " ")) found = 1; else line = line " " $i
+          if (!found) print; else if (line != $1) print line }' /etc/hosts) || refuse 'awk cannot read /etc/hosts'
+    write /etc/hosts "$text"
+}
+
+# Usage: host ADDRESS NAME... A name that /etc/hosts has keeps its address.
+host() {
+    local address="$1" name missing=''
+    shift
+    for name; do
+        sed 's/#.*//' /etc/hosts | tr -s ' \t' '\n' | grep -qixF -- "$name" || missing="$missing $name"
+    done
+    [ -z "$missing" ] || add_line /etc/hosts "$address$missing"
+}
+
+# Only the keys that today's sshd accepts.
+host_keys() {
+    local type key draft=$state/key is_changed=false
+    for type in rsa ecdsa ed25519; do
+        key=/etc/ssh/ssh_host_${type}_key
+        (umask 077 && tar -xzOf "$here/etc.tar.gz" ".$key" > $draft 2> /dev/null) || continue
+        [ "$(cat $draft)" != "$(cat $key 2> /dev/null)" ] || continue
+        ssh-keygen -y -P '' -f $draft > $draft.pub ||
+            { note "ssh rejects the old $key: update known_hosts" && continue; }
+        keep $key $key.pub
+        try install -m 600 $draft $key && try install -m 644 $draft.pub $key.pub
+        is_changed=true
+    done
+    rm -f $draft $draft.pub
+    if $is_changed && is_active sshd; then try systemctl restart sshd; fi
+}
+
+mount_points() {
+    local path
+    for path; do
+        shared=$shared$path$newline
+        try mkdir -p -- "$path"
+    done
+}
+
+# Usage: shared_groups 'GROUP...' 'CLUSTERED GROUP...'. LVM may activate all groups but the first ones. This runs
+# before lvm2 is installed, which would activate them, and again once it can list the others.
+shared_groups() {
+    local all='' name list='' text
+    ! has vgs || all=$(vgs --noheadings -o vg_name) || [ -n "$all" ] || {
+        fail "vgs fails, so $lvm_conf has no volume_list yet" && return
+    }
+    # shellcheck disable=SC2086
+    for name in $(printf '%s\n' $all $2 | sort -u); do
+        case " $1 " in *" $name "*) ;; *) list="${list:+$list, }\"$name\"" ;; esac
+    done
+    text=$(grep -svF "$lvm_mark" $lvm_conf)
+    if ! say "$text" | grep -q '^[^#]*\bvolume_list[[:space:]]*='; then
+        text=$(say "$text" | line="	volume_list = [ $list ] $lvm_mark" awk '{ print }
+            !done && /^[ \t]*activation[ \t]*[{][^}]*$/ { print ENVIRON["line"]; done = 1 }
+            END { if (!done) print "activation {\n" ENVIRON["line"] "\n}" }') || refuse "awk cannot edit $lvm_conf"
+        [ "$text" = "$(cat $lvm_conf 2> /dev/null)" ] || : > $state/initramfs-is-old
+        write $lvm_conf "$text"
+    fi
+    has vgs || return 0
+    if [ -e $state/initramfs-is-old ]; then
+        if has update-initramfs; then try update-initramfs -u; elif has dracut; then try dracut -f; fi &&
+            rm $state/initramfs-is-old
+    fi
+    has_joined || for name in $all; do
+        case " $1 " in *" $name "*) try vgchange -qq -an "$name" ;; esac
+    done
+}
+
+put() { python3 -B -E "$here/new_files.py" "$@" --shared="$shared" || fail "$1 $2 ${3-}: the cause is above"; }
+
+# Usage: restore SOURCE [--bash] [--replace PATH]... [--add PATH]... `--add` writes only the files that are missing.
+restore() {
+    local source="$here/$1"
+    shift
+    put restore "$source.tar.gz" "$@" --stock="$(cat "$source.stock")"
+    for source; do relabel "$source"; done
+}
+
+relabel() {
+    case $1 in /*) ! has restorecon || has_shared_mount || restorecon -Ri -- "$1" ;; esac
+}
+
+# Usage: directory PATH MODE USER GROUP, and the same for the next two.
+directory() { put make directory "$@" && relabel "$1"; }
+empty_file() { put make file "$@" && relabel "$1"; }
+
+# /run is empty at each boot.
+directory_at_boot() {
+    local file=/etc/tmpfiles.d/cluster-services.conf group="$4"
+    [ -n "$(id_of group "$group")" ] || group=root
+    grep -qsE "^[dD][[:space:]]+(/var)?$1/?[[:space:]]" /usr/lib/tmpfiles.d/*.conf /etc/tmpfiles.d/*.conf ||
+        add_line $file "d $1 $2 $3 $group"
+    try systemd-tmpfiles --create --prefix="$1"
+}
+
+# What Red Hat's init scripts take for granted.
+init_scripts() {
+    link /etc/rc.d/init.d /etc/init.d
+    [ -e /etc/sysconfig/network ] || write /etc/sysconfig/network NETWORKING=yes
+}
+
+# Usage: open_ports PORT/PROTOCOL... Rules of nftables or iptables are the administrator's own.
+open_ports() {
+    local port
+    if is_active firewalld; then
+        for port; do try firewall-cmd -q --add-port="$port" && try firewall-cmd -q --permanent --add-port="$port"; done
+    elif has firewall-offline-cmd; then
+        for port; do try firewall-offline-cmd -q --add-port="$port"; done
+    elif has ufw; then
+        for port; do try ufw allow "$port"; done
+    elif { nft list ruleset; iptables-save; } 2> /dev/null | grep -qiE 'drop|reject'; then
+        note "this system has firewall rules of its own: let them accept $*"
+    fi
+}

@@ -1,0 +1,155 @@
+import LinuxRuntime
+import Reporting
+import UpgradeAgent
+import UpgradeDriver
+
+/// Takes the records of the old nodes, writes the scripts from them, and compares the new systems with them.
+struct SystemRecorder: SystemRecords {
+    /// Both ways to one node.
+    struct Access: Sendable {
+        var shell: NodeShell
+        var stream: NodeStream
+    }
+
+    /// For a node's /etc, and again for its services' files.
+    struct Limits: Sendable {
+        var bytes = 256 << 20
+        var entries = 50_000
+    }
+
+    private struct Comparison: Decodable {
+        /// For each requirement.
+        var lacks: [[String]]
+        /// The trees that prepare.sh has put there.
+        var restored: [String]
+    }
+
+    /// For a survey, and for the transfer of an archive.
+    static let seconds = 300
+    private static let comparisonSeconds = 30
+    private static let replyLimit = 16 << 20
+
+    let plan: UpgradePlan
+    let store: RecordStore
+    let services: [RecordedService]
+    let access: (_ node: String) -> Access
+    var limits = Limits()
+
+    private var mounts: [String] { Set(services.flatMap(\.mounts)).sorted() }
+
+    func directory(of node: String) -> String { store.directory(of: node) }
+
+    // MARK: The old systems
+
+    func take(of nodes: [String], owners: [String: String]) throws -> [String: String] {
+        var records = try store.records(of: plan.order)
+        // The order of the owners must survive a step of the clock.
+        let time = max(Double(WallClock.now()) / 1e9, (records.values.flatMap(\.ranAt.values).max() ?? 0) + 1)
+        let jobs = nodes.map { job(for: $0, earlier: records[$0] ?? SystemRecord(), owners: owners, at: time) }
+        var failures: [String: String] = [:]
+        for (node, result) in zip(nodes, Parallel.run(jobs)) {
+            do { records[node] = try result.get() } catch { failures[node] = (error as? Obstacle)?.text ?? "\(error)" }
+        }
+        for node in plan.nodes {
+            let script = PreparationScript(for: node, in: plan, services: services, records: records)
+            try store.save(script, of: node.name, records: records)
+        }
+        return failures
+    }
+
+    func omissions(of node: String) throws -> [String]? {
+        try store.records(of: [node])[node]?.survey.leftOut.keys.map(\.visible).sorted()
+    }
+
+    /// An archive is fetched only if its files have changed.
+    private func job(for node: String, earlier: SystemRecord, owners: [String: String], at time: Double)
+        -> @Sendable () -> Result<SystemRecord, any Error>
+    {
+        let running = Set(owners.filter { $0.value == node }.keys)
+        let general =
+            ["bytes=\(limits.bytes)", "entries=\(limits.entries)", "seconds=\(Self.seconds)"]
+            + mounts.map { "skip=\($0)" }
+        let request = services.filter { $0.nodes.contains(node) }.flatMap {
+            $0.arguments(isRunning: running.contains($0.name), earlier: earlier.survey.services[$0.name])
+        }
+        return { [store, limits, access = access(node)] in
+            func fetch(_ name: String, _ arguments: [String], isCurrent: Bool) throws {
+                guard !arguments.isEmpty, !isCurrent || !store.has(name, of: node) else { return }
+                let script = RecordProgram.oldFiles.script(general + arguments)
+                // The files may have grown, and each has a header.
+                try store.replaceArchive(name, of: node) {
+                    try access.stream.run(script, limit: 2 * limits.bytes, seconds: Self.seconds, receive: $0)
+                }
+            }
+            return Result {
+                let survey: SystemSurvey = try RecordProgram.oldSurvey.ask(
+                    general + request,
+                    over: access.shell,
+                    waiting: Self.seconds,
+                    text: "the survey of the services' files"
+                )
+                let etc = ["tree=/etc"] + survey.oversized.map { "skip=\($0)" }
+                try fetch(RecordStore.etcArchive, etc, isCurrent: survey.etcVersion == earlier.survey.etcVersion)
+                let trees = survey.trees.map { "tree=\($0.path)" }.sorted()
+                try fetch(RecordStore.filesArchive, trees, isCurrent: survey.trees == earlier.survey.trees)
+                var record = earlier
+                record.update(with: survey, running: running, at: time)
+                try store.save(record, of: node)
+                return record
+            }
+        }
+    }
+
+    // MARK: The new systems
+
+    func lacks(of node: String, for names: [String]?) throws -> [String] {
+        let needs = needs(of: node, for: names, in: try store.records(of: plan.order))
+        let questions = needs.flatMap { need in need.requirements.map { (service: need.service.name, need: $0) } }
+        let unknown = needs.filter(\.surveys.isEmpty).map { "no node has a record of \($0.service.name)" }
+        guard !questions.isEmpty else { return unknown }
+        let lacks = try compare(node, with: questions.map(\.need)).lacks
+        return unknown + zip(questions, lacks).flatMap { each, lacks in lacks.map { "for \(each.service), \($0)" } }
+    }
+
+    func updateFiles(on node: String, for names: [String]?) throws -> FileUpdate {
+        let records = try store.records(of: plan.order)
+        let copies = needs(of: node, for: names, in: records).flatMap(\.copies)
+        let restored = copies.isEmpty ? [] : Set(try compare(node, with: []).restored)
+        var update = FileUpdate()
+        for (source, copies) in Dictionary(grouping: copies.filter { restored.contains($0.tree.path) }, by: \.source) {
+            guard let survey = records[source]?.survey else { continue }
+            let options = ["--stock=\(survey.stockList)", "--shared=\(mounts.joined(separator: "\n"))"]
+            let arguments = ["update"] + copies.map(\.tree.path) + options + (survey.hasBashAsShell ? ["--bash"] : [])
+            var reply: [UInt8] = []
+            try access(node).stream.run(
+                RecordProgram.newFiles.script(arguments),
+                input: "\(store.directory(of: source))/\(RecordStore.filesArchive)",
+                limit: Self.replyLimit,
+                seconds: Self.seconds
+            ) { reply += $0 }
+            let part = try JSON.read(FileUpdate.self, from: reply)
+            update.written += part.written
+            update.kept += part.kept
+        }
+        return update
+    }
+
+    private func needs(of node: String, for names: [String]?, in records: [String: SystemRecord]) -> [NodeNeeds] {
+        services.filter { $0.nodes.contains(node) && names?.contains($0.name) != false }.map {
+            NodeNeeds(of: $0, on: node, records: records)
+        }
+    }
+
+    private func compare(_ node: String, with requirements: [SystemSurvey.Requirement]) throws -> Comparison {
+        let comparison: Comparison = try RecordProgram.newSurvey.ask(
+            requirements.map { try JSON.line($0) },
+            over: access(node).shell,
+            waiting: Self.comparisonSeconds,
+            text: "the comparison with the record"
+        )
+        guard comparison.lacks.count == requirements.count else {
+            throw Obstacle(.stepFailed, "its answer is incomplete")
+        }
+        return comparison
+    }
+}

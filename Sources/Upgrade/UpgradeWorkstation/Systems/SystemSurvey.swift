@@ -1,0 +1,132 @@
+/// What the services need of an old node, as Scripts/old_survey.py prints it. It has names, but no file's content.
+struct SystemSurvey: Codable, Sendable {
+    /// A file, a link, or a directory with all that it holds.
+    struct Tree: Codable, Sendable, Hashable {
+        var path: String
+        var version: String
+        /// Whether it is the application's own, and so may replace what a new package has installed.
+        var replaces: Bool
+        /// Whether the service writes to it.
+        var isState: Bool
+    }
+
+    /// A directory or a file that is needed without its content.
+    struct Place: Codable, Sendable {
+        var path: String
+        var isFile: Bool
+        var mode: UInt16
+        var user: String
+        var group: String
+    }
+
+    struct User: Codable, Sendable {
+        var name: String
+        var id: UInt32
+        var group: String
+        var home: String
+        var shell: String
+        var isLocal: Bool
+        /// One on the shared storage that has the id.
+        var sharedFile: String?
+    }
+
+    struct Group: Codable, Sendable {
+        var name: String
+        var id: UInt32
+        var members: [String]
+        var isLocal: Bool
+        /// Whether a member needs it for a shared file.
+        var givesAccess: Bool
+        var sharedFile: String?
+    }
+
+    /// Something that no sound system can lack. Scripts/new_survey.py looks for it.
+    struct Requirement: Codable, Sendable {
+        enum Kind: String, Codable, Sendable {
+            case user, group, members, file, input, host, passwords
+        }
+
+        var kind: Kind
+        var subject: String
+        /// The file that names the subject.
+        var source: String?
+        var names: [String]?
+        var id: UInt32?
+        var digest: String?
+        /// Seconds since 1970.
+        var modified: Int?
+        /// `modified`, once two surveys have seen different contents.
+        var changed: Int?
+    }
+
+    struct Service: Codable, Sendable {
+        var trees: [Tree] = []
+        var places: [Place] = []
+        var users: [User] = []
+        var groups: [Group] = []
+        /// By name, whether the package has a daemon of the service.
+        var packages: [String: Bool] = [:]
+        /// The paths of the packaged programs that its files name, and the names of those that ran.
+        var programs: [String] = []
+        var servers: [String] = []
+        var locales: [String] = []
+        var requirements: [Requirement] = []
+        /// What only the running service shows. The next survey of the node gets these back.
+        var processFacts: [String] = []
+        var ownerFacts: [String] = []
+    }
+
+    /// Linux limits one argument to 128 KiB.
+    private static let stockLimit = 100_000
+
+    var services: [String: Service] = [:]
+    /// The version of each.
+    var packages: [String: String] = [:]
+    /// The saved files that are as their packages have installed them.
+    var stock: [String] = []
+    /// The lines of /etc/hosts.
+    var hosts: [[String]] = []
+    var hasBashAsShell = false
+    var etcVersion = ""
+    /// The files without which /etc fits.
+    var oversized: [String] = []
+    /// By path, the reason.
+    var leftOut: [String: String] = [:]
+
+    var trees: Set<Tree> { Set(services.values.flatMap(\.trees)) }
+    var stockList: String {
+        String(decoding: stock.joined(separator: "\n").utf8.prefix(Self.stockLimit), as: UTF8.self)
+    }
+}
+
+/// systems/NODE/record.json: the latest survey, with what the earlier ones have shown.
+struct SystemRecord: Codable, Sendable {
+    static let currentVersion = 1
+    private static let historyLimit = 20
+
+    var version = currentVersion
+    var survey = SystemSurvey()
+    /// By service, when it was last seen to run on the node.
+    var ranAt: [String: Double] = [:]
+    /// By path, the versions that a tree has had while its service ran here.
+    var history: [String: [String]] = [:]
+
+    mutating func update(with new: SystemSurvey, running: Set<String>, at time: Double) {
+        let former = survey.services.values.flatMap(\.requirements).filter { $0.kind == .passwords }
+        let passwords = Dictionary(former.map { ($0.subject, $0) }) { first, _ in first }
+        survey = new
+        for (name, service) in new.services {
+            survey.services[name]?.requirements = service.requirements.map { requirement in
+                guard let old = passwords[requirement.subject] else { return requirement }
+                var requirement = requirement
+                requirement.changed = old.digest == requirement.digest ? old.changed : requirement.modified
+                return requirement
+            }
+            guard running.contains(name) else { continue }
+            ranAt[name] = time
+            for tree in service.trees where history[tree.path]?.contains(tree.version) != true {
+                history[tree.path] = history[tree.path, default: []].prefix(Self.historyLimit) + [tree.version]
+            }
+        }
+    }
+}
