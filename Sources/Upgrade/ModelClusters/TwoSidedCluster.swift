@@ -50,6 +50,7 @@ final class TwoSidedCluster: UpgradeSite {
     /// Changes a new node's answer about a resource.
     var editProbe: (Node, String, inout ProbeResult) -> Void = { _, _, _ in }
     var facts = ServiceFacts()
+    var savedSystems: (any SystemRecords)?
     /// The result of the hook `convert-data`.
     var conversion: (Node, HookRun) -> HookResult = { _, _ in .succeeded(HookOutput()) }
     /// The resources that a target-role of their own keeps stopped.
@@ -172,6 +173,8 @@ final class TwoSidedCluster: UpgradeSite {
     }
 
     // MARK: UpgradeSite
+
+    func systemRecords() -> (any SystemRecords)? { savedSystems }
 
     func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
     func slowestQuery(since time: Double) -> NodeActivity? { slowest }

@@ -71,6 +71,13 @@ OF_DATA = [
 
 OF_SERVICES = [
     Hazard("validation/invalid", "shop handover", a.says("node2: .*IPaddr2 validate-all", "no interface\n", 6), STOP),
+    Hazard("prepared/other-uid", "mysql first/boot", a.edited("node2", "/etc/passwd", "501", "990"), JOIN),
+    Hazard(
+        "recorded/failing-tar",
+        "script first/publish",
+        a.both(a.written("node2", "/etc/shop.conf"), a.says("node2: tar ", "tar: write error\n", 2)),
+        LEAVE,
+    ),
     Hazard("tags/lost", "shop first/publish", a.state(tag=""), LEAVE),
     Hazard("lock-tables/no-tool", "gfs2 handover", a.removed("node2", "/usr/sbin/tunegfs2"), STOP),
     Hazard("standby/handover", "script handover", a.banned("shop", "node2"), STOP),

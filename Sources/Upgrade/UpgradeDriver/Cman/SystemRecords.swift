@@ -96,7 +96,7 @@ extension CmanMethod {
         let (nodes, services) = state.receivers(node: step.node, handover: step.stage)
         for node in nodes {
             func report(_ text: String) {
-                site.report(DriverEvent(event: .step, time: site.now, node: node, step: step.id, text: text.visible))
+                site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text.visible))
             }
             do {
                 let update = try records.updateFiles(on: node, for: services)

@@ -13,7 +13,7 @@ struct NodeNeeds {
     private static let standardAccounts = Set(
         """
         root bin daemon sys adm lp sync shutdown halt mail news uucp operator games gopher man nobody nogroup \
-        nfsnobody tty disk mem kmem wheel sudo users lock utmp shadow sshd dbus messagebus staff backup list proxy
+        nfsnobody tty disk mem kmem wheel sudo lock utmp shadow sshd dbus messagebus staff backup list proxy
         """.split(separator: " ").map(String.init)
     )
 

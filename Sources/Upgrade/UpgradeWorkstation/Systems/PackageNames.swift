@@ -20,9 +20,9 @@ enum PackageNames {
     /// The cluster, and the tools of its agents, the driver's probes and the test start.
     static let stack = Software(
         "",
-        apt: "corosync pacemaker pacemaker-cli-utils resource-agents pcs gawk psmisc procps iputils-arping "
+        apt: "corosync pacemaker pacemaker-cli-utils resource-agents gawk psmisc procps iputils-arping "
             + "libxml2-utils python3 util-linux iproute2 tar strace",
-        dnf: "corosync pacemaker resource-agents pcs psmisc procps-ng iputils libxml2 python3 util-linux iproute "
+        dnf: "corosync pacemaker resource-agents psmisc procps-ng iputils libxml2 python3 util-linux iproute "
             + "tar strace"
     )
 

@@ -156,7 +156,7 @@ struct PreparationScript {
         add("likely_packages", ["apt"], (fencing + guesses).flatMap(\.apt).distinct(by: \.self))
         add("likely_packages", ["dnf"], (fencing + guesses).flatMap(\.dnf).distinct(by: \.self))
         let scripts = plain(needs.flatMap(\.service.scripts)).filter { $0 != "libvirtd" }
-        add("disable", (servers.flatMap(\.units) + scripts).distinct(by: \.self))
+        add("disable", (known.flatMap(\.units) + scripts).distinct(by: \.self))
         add("disable_packages", guesses.flatMap(\.signs).filter { packages[$0] == true })
         addVolumeGroups()
         for name in plain(Set(surveys.flatMap(\.locales)).sorted()) {

@@ -50,6 +50,8 @@ struct SystemSurvey: Codable, Sendable {
         var subject: String
         /// The file that names the subject.
         var source: String?
+        /// Whether that is on the shared storage, and so names it on every system.
+        var isSourceShared: Bool?
         var names: [String]?
         var id: UInt32?
         var digest: String?

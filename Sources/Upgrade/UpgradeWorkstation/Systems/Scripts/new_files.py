@@ -212,7 +212,9 @@ class Restoration:
         """What root owns stays as the new system has it."""
         if not self.is_safe(path):
             self.refused.append(path)
-        elif not os.path.lexists(path) or (user != "root" and path not in self.ledger.files):
+        elif not os.path.lexists(path) or (
+            user != "root" and not os.path.islink(path) and path not in self.ledger.files
+        ):
             os.makedirs(path if kind == DIRECTORY else os.path.dirname(path), exist_ok=True)
             if not os.path.lexists(path):
                 open(path, "x").close()

@@ -89,7 +89,9 @@ def gets_update(path: str) -> bool:
 
 def still_applies(question: Question) -> bool:
     """The administrator may have rewritten or replaced the file that names it."""
-    return "source" not in question or question["subject"] in expanded(question["source"], {})
+    if "source" not in question or question.get("isSourceShared"):
+        return True
+    return question["subject"] in expanded(question["source"], {})
 
 
 LEDGER = Ledger()

@@ -15,7 +15,8 @@ from path_kinds import DISPOSABLE
 FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
 TAR_SAW_CHANGE = 1
-TAR = "tar -C / --no-recursion --null -T - -czf -"
+# A service may remove a file meanwhile. The survey has read each, and fails if it cannot.
+TAR = "tar -C / --ignore-failed-read --no-recursion --null -T - -czf -"
 OWNERS = {}  # type: dict[tuple[int, int], list[str]]
 
 

@@ -21,6 +21,7 @@ SHELL_COMMAND = re.compile(
     r"""(?m)(?:^|[;|&`()]|\b(?:then|do|if|exec|nohup|daemon|setsid) |-c ["'])[ \t]*([\w.-]+)\s"""
 )
 OTHER_COMMAND = re.compile(r"""(?:\[|(?:system|open|exec)\()\s*["']([\w.-]+)["' ]""")
+RELATIVE_INCLUDE = re.compile(r"""(?im)^[ \t]*!?include\w*[ \t=]+["']?(\w[^\s"';]*)""")
 IMPORT = re.compile(r"(?m)^[ \t]*(?:import|from|use|require) +([\w:, ]+)")
 LOCALE = re.compile(r"\b[a-z]{2,3}_[A-Z]{2}\.(?:UTF|utf|ISO|iso|EUC|euc)[\w-]+")
 SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
@@ -51,7 +52,7 @@ class Needs:
         # The same for the names in /etc/hosts.
         self.hosts = {}  # type: dict[str, str]
         self.known_hosts = tokens(re.sub(r"(?m)^[ \t]*(127\..*|::1.*|\S+)", "", re.sub("#.*", "", read("/etc/hosts"))))
-        self.seen = {}  # type: dict[tuple[str, bool], bool]
+        self.seen = {}  # type: dict[tuple[str, bool, bool], bool]
         self.scanned = {}  # type: dict[str, bool]
         self.pending = []  # type: list[str]
         self.variables = {}  # type: dict[str, str]
@@ -89,31 +90,36 @@ class Needs:
             return
         self.used[name] = is_server
         if is_server and not re.match("(python|perl|ruby|java|openjdk|sudo)", name):
-            for path in self.packages.configuration(name):
-                if not SYSTEM.match(path) and not self.packages.is_stock(path):
+            paths = self.packages.configuration(name)
+            for path in paths:
+                if not SYSTEM.match(path) and self.packages.is_customised(path):
                     self.name(path, True)
+                    if own_tree(path) in paths:
+                        self.name(own_tree(path), True)
 
     def name(self, given, is_own=False, source=None):
         # type: (str, bool, str | None) -> None
         """`source` is the file that names it, or "" for cluster.conf."""
-        if (given, is_own) in self.seen or "\0" in given or len(given) > LONGEST_PATH:
+        key = (given, is_own, source == "" or source in self.named_by)
+        if key in self.seen or "\0" in given or len(given) > LONGEST_PATH:
             return
         if len(self.seen) > PATH_LIMIT:
             self.is_cut_short = True
             return
-        self.seen[given, is_own] = True
+        self.seen[key] = True
         path = self.resolve(given)
         if COMMON.match(path):
             return
-        if source == "" or source in self.named_by:
-            self.named_by.setdefault(path, source or "")
+        if (source == "" or source in self.named_by) and path not in self.named_by:
+            self.named_by[path] = source or ""
+            self.scanned.pop(path, None)
         is_program = os.path.isfile(path) and os.access(path, os.X_OK)
         if is_within(path, self.shared):
             if is_program or is_own or SETTINGS.match(path):
                 self.pending.append(path)
         elif self.is_packaged(path):
             if os.path.isfile(path):
-                self.use_package(self.packages.owner(path))
+                self.use_package(self.packages.owner(given) or self.packages.owner(path))
             if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
                 self.programs[os.path.normpath(given)] = True
         elif RUNTIME.match(path) or DISPOSABLE.match(path) or not (os.path.isfile(path) or os.path.isdir(path)):
@@ -125,7 +131,11 @@ class Needs:
         # type: (str) -> None
         if path.endswith(".pid") and path in self.named_by:
             self.pids += read(path).split()[:1]
-        if DISTRIBUTION.match(path) or is_within(path, self.shared + ["/etc"]):
+        if (
+            DISTRIBUTION.match(path)
+            or is_within(path, self.shared)
+            or (path.startswith("/etc/") and not os.path.isdir(path))
+        ):
             return
         for above in ancestors(path):
             if os.path.isdir(above) and not COMMON.match(above):
@@ -176,10 +186,11 @@ class Needs:
                 self.locales += LOCALE.findall(value)
             elif kind == "program" and self.is_packaged(value):
                 self.servers.append(os.path.basename(value))
-                self.use_package(self.packages.owner(value), True)
+                for path in [value] + [path for path in self.programs if os.path.realpath(path) == value]:
+                    self.use_package(self.packages.owner(path), True)
             elif kind == "mapped" and self.is_packaged(value):
                 # A package brings its libraries, but not its plugins.
-                is_library = re.search(r"/lib[^/]*\.so\.", value)
+                is_library = re.search(r"/lib[^/]*\.so\.|/(lib|lib64|\w+-linux-gnu)/[^/]*$", value)
                 if not SYSTEM.match(value) and (has_own_binary or not is_library):
                     self.use_package(self.packages.owner(value))
             elif kind == "output":
@@ -246,11 +257,13 @@ class Needs:
         if source == "" or source in self.named_by:
             for word in [word for word in tokens(text) if word in self.known_hosts]:
                 self.hosts.setdefault(word, source)
-        for path in ordered(PATHS.findall(text) + PATHS_WITH_BLANKS.findall(text)):
+        bases = [above for above in ancestors(source)[-3:-1] if not COMMON.match(above)]
+        included = [base + "/" + name for base in bases for name in RELATIVE_INCLUDE.findall(text)]
+        for path in ordered(PATHS.findall(text) + PATHS_WITH_BLANKS.findall(text) + included):
             directory = os.path.dirname(path)
             if "*" in path and "*" not in directory and not COMMON.match(self.resolve(directory)):
                 self.name(directory)
                 for match in glob.glob(path)[:SCAN_LIMIT]:
-                    self.name(match)
+                    self.name(match, False, source)
             else:
                 self.name(path, source == "", source)

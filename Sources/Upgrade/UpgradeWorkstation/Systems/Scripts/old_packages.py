@@ -33,10 +33,10 @@ class Packages:
         self.owners = {}  # type: dict[str, str]
         self.digests = {}  # type: dict[str, str]
         self.settings = {}  # type: dict[str, list[str]]
+        self.sharers = {}  # type: dict[str, list[str]]
         self.modules = {}  # type: dict[str, str]
-        if os.path.isdir(DPKG + "/info"):
-            self.read_dpkg()
-        elif names_in("/var/lib/rpm"):
+        self.read_dpkg()
+        if not self.versions and names_in("/var/lib/rpm"):
             self.read_rpm()
 
     def read_rpm(self):
@@ -72,6 +72,7 @@ class Packages:
         self.owners[path] = name
         if path.startswith("/etc/"):
             self.settings.setdefault(name, []).append(path)
+            self.sharers.setdefault(path, []).append(name)
         elif "-packages/" in path or path.endswith(".pm"):
             module = re.search(r"-packages/(\w+)", path) or re.search(r"/([A-Z][\w/]*)\.pm$", path)
             if module:
@@ -99,9 +100,16 @@ class Packages:
 
     def configuration(self, name):
         # type: (str) -> list[str]
-        """The paths in /etc of a server's package, and of those that are split off from it."""
+        """The paths in /etc of a server's package, and of those split off from it. No other software has them."""
         stem = re.sub("-(server|bin|core|tools).*", "", name)
         paths = []  # type: list[str]
         for relative in ordered([name, stem, stem + "-common", stem + "-libs", stem + "-server"]):
             paths += self.settings.get(relative, [])
-        return paths
+        return [path for path in paths if stem in path or not [n for n in self.sharers[path] if stem not in n]]
+
+    def is_customised(self, path):
+        # type: (str) -> bool
+        """Whether the site has changed the file, or has added one to the directory."""
+        if os.path.isdir(path) and not os.path.islink(path):
+            return bool([name for name in names_in(path) if not self.owner(path + "/" + name)])
+        return not self.is_stock(path)

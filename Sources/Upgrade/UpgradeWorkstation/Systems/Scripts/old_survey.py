@@ -8,7 +8,7 @@ import re
 import stat
 import sys
 
-from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, ordered, read, sections
+from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, sections
 from old_accounts import owners_of
 from old_files import foreign_mounts, owner, size, version, walk, worth_saving
 from old_needs import Needs
@@ -88,7 +88,7 @@ class Survey:
             needs.is_cut_short = needs.is_cut_short or len(facts) > FACT_LIMIT
             service["process"] = facts or service.get("process", [])
             owners = []
-            for mount in [mount for mount in mounts if os.path.ismount(mount)]:
+            for mount in [mount for mount in mounts if names_in(mount)]:
                 owners += owners_of(mount)
             service["owner"] = owners or service.get("owner", [])
         needs.observe(service.get("process", []) + ["state " + path for path in service.get("state", [])])
@@ -114,6 +114,8 @@ class Survey:
                 self.left_out[tree] = "exceeds the limit"
             elif entries:
                 self.saved[tree] = entries
+                for path in [path for path, _ in further if "\\" in path]:
+                    self.left_out[path] = "has a backslash in its name, so an old tar may have skipped it"
                 self.entries_left -= len(further)
                 self.bytes_left -= size(further)
                 self.counted.update(dict([(path, True) for path, _ in further]))
@@ -144,6 +146,8 @@ class Survey:
                     needs.accounts.add(status.st_uid, status.st_gid)
                     if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
                         requirements += self.passwords(path, needs, tree in state)
+        for each in requirements:
+            each["isSourceShared"] = is_within(str(each.get("source")), self.shared)
         places = [path for path in ordered(list(needs.places)) if is_printable(path) and not is_in_tree(path)]
         places = [path for path in places if os.path.exists(path)]
         for path in places:

@@ -1,0 +1,89 @@
+import Testing
+
+@testable import ModelClusters
+@testable import UpgradeDriver
+
+@Suite struct RecordGateTests {
+    private final class Records: SystemRecords {
+        var failing: [String: String] = [:]
+        var missing: [String] = []
+        var canUpdate = true
+        var calls: [String] = []
+
+        func directory(of node: String) -> String { "/plan/systems/\(node)" }
+        func omissions(of node: String) -> [String]? { ["/opt/large"] }
+        func lacks(of node: String, for services: [String]?) -> [String] { missing }
+
+        func take(of nodes: [String], owners: [String: String]) -> [String: String] {
+            calls += nodes.map { "take \($0)" }
+            return failing.filter { nodes.contains($0.key) }
+        }
+
+        func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate {
+            calls.append("update \(node)")
+            guard canUpdate else { throw Obstacle(.stepFailed, "no room") }
+            return FileUpdate()
+        }
+    }
+
+    private let cluster = TwoSidedCluster(.cutover, size: 2)
+    private let records = Records()
+    private let all = Set(TwoSidedCluster.services)
+
+    init() {
+        cluster.plan.cman?.hasRecords = true
+        cluster.savedSystems = records
+    }
+
+    @Test func aNodeWithoutARecordLeavesOnlyWithAWaiver() throws {
+        records.failing = ["n1": "tar has failed"]
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.gate == .leave && cluster.nodes[0].hasCman)
+        let waiver = try #require(outcome.seen.first?.waiver)
+        #expect(try cluster.driver { $0.accepted = Waivers([waiver]) }.apply().reason == .firstNode)
+    }
+
+    @Test func allLacksAreNamedBeforeTheNodeJoinsAndBeforeAServiceStops() throws {
+        records.missing = ["one", "two"]
+        #expect(try cluster.driver().apply().seen.count { $0.check == .prepared } == 2)
+        #expect(!cluster.nodes[0].units.contains(.corosync))
+        records.missing = []
+        try #require(try cluster.driver().apply().reason == .firstNode)
+        records.missing = ["three"]
+        #expect(try cluster.driver().apply().gate == .handover && cluster.active(onNew: false) == all)
+    }
+
+    @Test func aServiceStopsOnlyOnceItsFilesAreUpToDate() throws {
+        try #require(try cluster.driver().apply().reason == .firstNode)
+        records.calls = []
+        records.canUpdate = false
+        #expect(try cluster.driver().apply().outcome == .failed && records.calls == ["take n2", "update n1"])
+        #expect(!cluster.journal.contains { $0.step == .disableService } && cluster.active(onNew: false) == all)
+        records.canUpdate = true
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
+    @Test func aFencedNodeIsNotAsked() throws {
+        try #require(try cluster.driver().apply().reason == .firstNode)
+        cluster.nodes[1].isOn = false
+        cluster.nodes[1].active = []
+        records.calls = []
+        _ = try cluster.driver(passing: true, fenced: "n2").apply()
+        #expect(cluster.active(onNew: true) == all && !records.calls.contains("take n2"))
+    }
+
+    @Test func anEarlierPlanNeedsNoRecord() throws {
+        cluster.plan.cman?.hasRecords = nil
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        #expect(cluster.active(onNew: true) == all && records.calls.isEmpty)
+    }
+
+    @Test func everyPromptSaysThatTheRecordIsNoBackup() throws {
+        cluster.hooks = []
+        let driver = cluster.driver()
+        for node in cluster.plan.nodes {
+            let text = driver.waitingOutcome(for: .upgradeSystem, node: node).remedy ?? ""
+            #expect(["no backup", "/opt/large", "/plan/systems/\(node.name)"].allSatisfy { text.contains($0) })
+        }
+    }
+}

@@ -1,0 +1,177 @@
+import Glibc
+import LinuxRuntime
+import Reporting
+import Testing
+import UpgradeDriver
+
+@testable import UpgradeWorkstation
+
+@Suite(.enabled(if: geteuid() == 0, "the mock systems need root")) struct PreparationTests {
+    private static let passwords = "/var/lib/till/passwords.db"
+
+    private func prepare(_ shop: RecordedShop, at place: SourceLocation = #_sourceLocation) throws {
+        let answer = try shop.prepare()
+        try #require(answer.status == 0, "\(answer.output)", sourceLocation: place)
+        #expect(!answer.output.contains(RecordedShop.secret))
+    }
+
+    @Test(arguments: ["apt", "dnf"]) func theScriptPreparesABareSystemAndCanBeRepeated(_ manager: String) throws {
+        let shop = try RecordedShop(manager: manager)
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        let new = shop.new
+        #expect(try shop.lacks() == [])
+        #expect(new["/tmp/found"] == "policy \(manager == "apt" ? 101 : 127), uid 27, 1 list\n")
+        #expect(new["/usr/sbin/policy-rc.d"] == nil)
+        let installed = Set(new["/tmp/installed"]?.split(separator: "\n") ?? [])
+        #expect(installed.isSuperset(of: ["pacemaker", "strace", "hylafax"]))
+        #expect(installed.contains(manager == "apt" ? "fence-agents-ipmilan" : "/usr/sbin/fence_ilo4"))
+        #expect(["disable -- till.service", "5405/udp"].allSatisfy { new["/tmp/calls"]?.contains($0) == true })
+        for path in ["/etc/sysconfig/till", "/etc/rc.d/init.d/functions", "/opt/till/prices", Self.passwords] {
+            #expect(try new.must("cat \(path)") == shop.oak[path])
+        }
+        #expect(new["/etc/fstab"] == "# the new one\n" && new["/opt/unused/file"] == nil)
+        #expect(new["/etc/hosts"] == "127.0.0.1 localhost\n10.0.0.2 elm\n10.0.0.9 bank\n")
+        #expect(new["/etc/tmpfiles.d/cluster-services.conf"] == "d /run/till 750 till till\n")
+        #expect(new["/etc/shadow"]?.contains("ann:$6$") == true && new["/etc/passwd"]?.contains("bob") == false)
+        // The holder of a fixed id has moved with its files, and nobody has joined the group sudo.
+        let owners = try new.must("id -u ann; id -Gn till; stat -c '%U %a %s' /opt/admins /var/log/till.log")
+        #expect(owners == "502\ntill\nadmin 4755 0\ntill 644 0\n")
+        try new.must("grep -q 127.0.1.1 /var/lib/cluster-preparation/replaced/*/etc/hosts")
+        #expect(try new.must("find /tmp/copy -perm /077; ! grep -rl \(RecordedShop.secret) /tmp/copy") == "")
+
+        let state = "find /etc /opt /var /tmp/installed -type f -exec cksum {} + | sort"
+        let before = try new.must("echo PORTED=yes >> /etc/sysconfig/till; \(state)")
+        try prepare(shop)
+        #expect(try new.must(state) == before)
+    }
+
+    @Test func aSystemFromOtherHandsIsHeldOnlyForWhatItLacks() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        try shop.new.must(
+            """
+            sed -i /^admin:/d /etc/passwd
+            useradd -u 1000 ann; groupadd -g 600 clerks
+            put /etc/init.d/till '. /etc/sysconfig/till'; put \(Self.passwords) empty
+            """
+        )
+        #expect(
+            try Set(shop.lacks()) == [
+                "/srv/shared/ann belongs to uid 502, but ann has uid 1000", "ann is not in the group clerks",
+                "/srv/shared/books belongs to uid 27, but there is no user till",
+                "/etc/sysconfig/till, which /etc/init.d/till names, is missing",
+                "\(Self.passwords) lacks the password of ann",
+            ]
+        )
+        try shop.new.must(
+            """
+            usermod -u 502 -G clerks ann; useradd -u 27 till
+            put /etc/init.d/till '. /etc/default/till'; put \(Self.passwords) ann; touch -d 2020-01-01 \(Self.passwords)
+            """
+        )
+        #expect(try shop.lacks() == [])
+        try shop.oak.must("echo changed >> \(Self.passwords)")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.later.updateFiles(on: "elm", for: nil).written == [])
+        #expect(try shop.lacks() == ["\(Self.passwords) is older than a change of the passwords on the old node"])
+    }
+
+    @Test func laterChangesFollowUnlessTheNewSystemHasItsOwn() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("put /var/lib/till/journal ''")
+        try shop.elm.must("echo NODE=elm >> /etc/sysconfig/till")
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        try shop.new.must("put /opt/till/prices 2")
+        try shop.oak.must("put /opt/till/prices 3; echo bob >> \(Self.passwords); rm /var/lib/till/journal; : > /boot.sh")
+        // The record remembers what the service had open.
+        try #require(try shop.recorder.take(of: ["oak"], owners: [:]) == [:])
+        #expect(try shop.lacks() == ["there is no user bob, who has a password in \(Self.passwords)"])
+        let update = try shop.later.updateFiles(on: "elm", for: ["service:till"])
+        #expect(Set(update.written) == [Self.passwords, "/var/lib/till/journal"] && update.kept == ["/opt/till/prices"])
+        #expect(shop.new[Self.passwords] == shop.oak[Self.passwords] && shop.new["/var/lib/till/journal"] == nil)
+        #expect(shop.new["/opt/till/prices"] == "2\n" && shop.new["/etc/sysconfig/till"]?.contains("elm") == true)
+    }
+
+    @Test func aRecordSaysWhatItLeftOutAndSurvivesAFailure() throws {
+        var shop = try RecordedShop()
+        shop.recorder.limits = .init(bytes: 100_000, entries: 100)
+        try shop.oak.must("truncate -s 1M /opt/till/big /etc/big; cd /var/lib/till; touch $(seq 200)")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.omissions(of: "oak") == ["/etc/big", "/opt/till", "/var/lib/till"])
+        let faults = ["put /usr/local/bin/tar '#!/bin/sh' 'cat; exit 1'", "rm /usr/local/bin/tar /etc/cluster/*"]
+        for fault in faults {
+            try shop.oak.must("echo lost >> \(Self.passwords); \(fault)")
+            #expect(try shop.record(["oak"])["oak"] != nil)
+        }
+        let output = try shop.prepare().output
+        #expect(output.contains("left out /etc/big, /opt/till and") && output.contains("elm has no record"))
+        #expect(shop.new["/opt/till/bin/tilld"] != nil && shop.new[Self.passwords]?.contains("lost") == false)
+    }
+
+    @Test func namesStayText() throws {
+        let shop = try RecordedShop()
+        let names = ["$(touch ran)", "`touch ran`", "'; touch ran; '", "-rf *", "a\ntouch ran\n\u{1B}[2J", "\\101 é"]
+        try shop.oak.must(#"cd /var/lib/till; touch -- \#(Shell.line(names)) "$(printf '\377')""#)
+        try #require(try shop.record(["oak"]) == [:])
+        var records = try shop.recorder.store.records(of: ["oak"])
+        var service = try #require(records["oak"]?.survey.services["service:till"])
+        for name in names + ["../run", "bash-"] {
+            service.packages[name] = true
+            service.locales.append("\(name).UTF-8")
+            service.programs.append("/opt/\(name)")
+            service.users.append(.init(name: name, id: 700, group: name, home: name, shell: name, isLocal: true))
+            service.places += ["/opt", "/run"].map {
+                .init(path: "\($0)/\(name)", isFile: false, mode: 0o755, user: "root", group: "root")
+            }
+            records["oak"]?.survey.hosts.append(["10.0.0.7", name])
+            records["oak"]?.survey.leftOut[name] = name
+        }
+        records["oak"]?.survey.services["service:till"] = service
+        try shop.recorder.store.save(try #require(records["oak"]), of: "oak")
+        try #require(try shop.record([]) == [:])
+        let answer = try shop.prepare()
+        #expect(answer.status == 0 && !answer.output.contains("\u{1B}"), "\(answer.output)")
+        #expect(answer.output.contains("unusual characters") && shop.new["/tmp/installed"]?.contains("bash") == false)
+        #expect(shop.new["/ran"] == nil)
+        let listing = "ls -b /var/lib/till"
+        #expect(try shop.oak.must(listing) == "Welcome\n" + shop.new.must(listing))
+        #expect(RecordStore.fileName(of: "../a b") == "%2e.%2fa%20b")
+    }
+
+    @Test func noMemberOfAnArchiveLeavesItsTree() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record([]) == [:])
+        try shop.new.receive(shop.recorder.directory(of: "elm"))
+        let output = try shop.new.must(
+            #"""
+            mkdir -p /var/lib/cluster-preparation /opt/other /opt/app /tmp/parts; cd /tmp/parts
+            ln -s /opt/other /opt/app/planted; chown -h admin /opt/app/planted
+            put ./file old; chmod 4755 file; ln -s /opt/other link; mkfifo pipe
+            add() { tar -rPf /tmp/a.tar --transform "s,.*,$2,S" "$1"; }
+            add link ./opt/app/link; add pipe ./opt/app/pipe
+            for name in ./opt/app/link/a ./opt/app/../other/b /opt/other/c ./opt/other/d ./opt/app/planted/e \
+                ./etc/fstab ./srv/shared/f ./opt/admins ./opt/app/good; do add file $name; done
+            gzip /tmp/a.tar
+            for tree in /opt/app /opt/app/link/a /etc/fstab /srv; do
+                python3 /tmp/copy/new_files.py restore /tmp/a.tar.gz --replace $tree --add /opt/admins \
+                    --shared /srv/shared > /dev/null && echo accepted $tree
+            done
+            find /opt /srv ! -type d ! -type l -printf '%p %m %s\n' | sort
+            """#
+        )
+        #expect(output == "/opt/admins 4755 0\n/opt/app/good 755 4\n" && shop.new["/etc/fstab"] == "# the new one\n")
+    }
+
+    @Test func theScriptTakesNeitherAnotherHostNorAnIdThatIsInUse() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record(["oak"]) == [:])
+        try shop.new.must("put /boot.sh 'hostname desk'; echo games:x:27:1::/:/bin/sh >> /etc/passwd")
+        #expect(try shop.prepare().status == 2 && shop.new["/etc/hostname"] == nil)
+        let answer = try shop.new.run("sh /tmp/copy/prepare.sh --anywhere")
+        #expect(answer.status == 1 && answer.output.contains("reserves it for games"), "\(answer.output)")
+        #expect(answer.output.contains("shared storage is mounted"))
+        #expect(try shop.new.must("id -u games admin; cut -d: -f3 /etc/passwd | sort | uniq -d") == "27\n502\n")
+    }
+}
