@@ -84,12 +84,16 @@ import UpgradeDriver
         try #require(try shop.record() == [:])
         try prepare(shop)
         try shop.new.must("put /opt/till/prices 2")
-        try shop.oak.must("put /opt/till/prices 3; echo bob >> \(Self.passwords); rm /var/lib/till/journal; : > /boot.sh")
+        try shop.oak.must(
+            "put /opt/till/prices 3; echo bob >> \(Self.passwords); rm /var/lib/till/journal; : > /boot.sh"
+        )
         // The record remembers what the service had open.
         try #require(try shop.recorder.take(of: ["oak"], owners: [:]) == [:])
         #expect(try shop.lacks() == ["there is no user bob, who has a password in \(Self.passwords)"])
         let update = try shop.later.updateFiles(on: "elm", for: ["service:till"])
-        #expect(Set(update.written) == [Self.passwords, "/var/lib/till/journal"] && update.kept == ["/opt/till/prices"])
+        #expect(
+            Set(update.written) == [Self.passwords, "/var/lib/till/journal"] && update.kept == ["/opt/till/prices"]
+        )
         #expect(shop.new[Self.passwords] == shop.oak[Self.passwords] && shop.new["/var/lib/till/journal"] == nil)
         #expect(shop.new["/opt/till/prices"] == "2\n" && shop.new["/etc/sysconfig/till"]?.contains("elm") == true)
     }

@@ -87,7 +87,7 @@ enum PackageNames {
     private static let serversOfTypes = ["mysql": "mysqld", "openldap": "slapd"]
     /// The agents that are in the package of another.
     private static let fenceFamilies = [
-        "idrac": "ipmilan", "ilo3": "ipmilan", "ilo4": "ipmilan", "ilo5": "ipmilan", "imm": "ipmilan", "ilo2": "ilo",
+        "idrac": "ipmilan", "ilo3": "ipmilan", "ilo4": "ipmilan", "ilo5": "ipmilan", "imm": "ipmilan", "ilo": "ilo2",
     ]
     private static let programs = [
         "httpd": "apache2", "httpd.worker": "apache2", "postmaster": "postgres", "mysqld": "mariadbd",

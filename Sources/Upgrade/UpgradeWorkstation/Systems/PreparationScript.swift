@@ -155,7 +155,7 @@ struct PreparationScript {
         add("packages", ["dnf"], known.flatMap(\.dnf).distinct(by: \.self))
         add("likely_packages", ["apt"], (fencing + guesses).flatMap(\.apt).distinct(by: \.self))
         add("likely_packages", ["dnf"], (fencing + guesses).flatMap(\.dnf).distinct(by: \.self))
-        let scripts = plain(needs.flatMap(\.service.scripts)).filter { $0 != "libvirtd" }
+        let scripts = plain(needs.flatMap(\.service.scripts)).filter { !["libvirtd", "sshd"].contains($0) }
         add("disable", (known.flatMap(\.units) + scripts).distinct(by: \.self))
         add("disable_packages", guesses.flatMap(\.signs).filter { packages[$0] == true })
         addVolumeGroups()

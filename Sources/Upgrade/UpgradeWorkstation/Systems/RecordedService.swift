@@ -106,6 +106,7 @@ struct RecordedService: Sendable {
             let root = resource["server_root"] ?? "/etc/httpd"
             let file = resource["config_file"] ?? "conf/httpd.conf"
             return [root, file.hasPrefix("/") ? file : "\(root)/\(file)"]
+        case "vm": return resource["xmlfile"] == nil ? ["/etc/libvirt/qemu/\(name).xml"] : []
         case "smb": return ["/etc/samba/smb.conf.\(name)"]
         case let type: return resource["config_file"] == nil ? [defaultFiles[type]].compactMap(\.self) : []
         }
