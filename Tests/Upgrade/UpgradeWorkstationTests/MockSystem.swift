@@ -66,7 +66,7 @@ final class MockSystem {
     @discardableResult func must(_ script: String, at place: SourceLocation = #_sourceLocation) throws -> String {
         let put = """
             put() {
-                file=$1; shift; mkdir -p "${file%/*}"; printf '%s\\n' "$@" > "$file"
+                file=$1; shift; mkdir -p "${file%/*}/"; printf '%s\\n' "$@" > "$file"
                 case $1 in '#!'*) chmod +x "$file" ;; esac
             }
             """
