@@ -38,7 +38,8 @@ import UpgradeDriver
         let owners = try new.must("id -u ann; id -Gn till; stat -c '%U %a %s' /opt/admins /var/log/till.log")
         #expect(owners == "502\ntill\nadmin 4755 0\ntill 644 0\n")
         try new.must("grep -q 127.0.1.1 /var/lib/cluster-preparation/replaced/*/etc/hosts")
-        #expect(try new.must("find /tmp/copy -perm /077; ! grep -rl \(RecordedShop.secret) /tmp/copy") == "")
+        #expect(try new.must("find /tmp/copy -perm /077") == "")
+        try new.must("! grep -rl --exclude=*.tar \(RecordedShop.secret) /tmp/copy")
 
         let state = "find /etc /opt /var /tmp/installed -type f -exec cksum {} + | sort"
         let before = try new.must("echo PORTED=yes >> /etc/sysconfig/till; \(state)")
@@ -157,9 +158,8 @@ import UpgradeDriver
             add link ./opt/app/link; add pipe ./opt/app/pipe
             for name in ./opt/app/link/a ./opt/app/../other/b /opt/other/c ./opt/other/d ./opt/app/planted/e \
                 ./etc/fstab ./srv/shared/f ./opt/admins ./opt/app/good; do add file $name; done
-            gzip /tmp/a.tar
             for tree in /opt/app /opt/app/link/a /etc/fstab /srv; do
-                python3 /tmp/copy/new_files.py restore /tmp/a.tar.gz --replace $tree --add /opt/admins \
+                python3 /tmp/copy/new_files.py restore /tmp/a.tar --replace $tree --add /opt/admins \
                     --shared /srv/shared > /dev/null && echo accepted $tree
             done
             find /opt /srv ! -type d ! -type l -printf '%p %m %s\n' | sort

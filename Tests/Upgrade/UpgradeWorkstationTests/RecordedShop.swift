@@ -23,7 +23,8 @@ struct RecordedShop {
         put /etc/cluster/cluster.conf ''
         put /var/lib/rpm/Packages ''
         put /usr/sbin/sendfax '#!/bin/sh'
-        put /usr/local/bin/rpm '#!/bin/sh' 'echo package bash 4.1.2-48; ls -d /bin/* | sed "s/^/file  /"' \
+        put /usr/local/bin/rpm '#!/bin/sh' 'echo package bash 4.1.2-48' \
+            'printf "file  %s\n" /bin/*sh /bin/cat /bin/sleep /lib/*/libc.so* /lib/*/ld-*' \
             'echo package hylafax 5.5-1; echo "file  /usr/sbin/sendfax"'
         printf '%s\n' till:x:27:27::/opt/till:/bin/sh ann:x:502:502::/:/bin/sh bob:x:503:503::/:/bin/sh >> /etc/passwd
         printf '%s\n' till:x:27: ann:x:502: bob:x:503: clerks:x:600:ann >> /etc/group

@@ -161,7 +161,7 @@ struct PreparationScript {
         addVolumeGroups()
         for name in plain(Set(surveys.flatMap(\.locales)).sorted()) {
             let parts = name.split(separator: ".").map(String.init)
-            guard parts.count == 2 else { continue }
+            guard parts.count == 2, plain(parts) == parts else { continue }
             add("language", [parts[0], parts[1].lowercased().hasPrefix("utf") ? "UTF-8" : parts[1]])
         }
 

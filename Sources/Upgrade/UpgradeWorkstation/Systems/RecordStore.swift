@@ -8,8 +8,8 @@ import UpgradeDriver
 /// The directory `systems` of a plan. Each node has one below it, which holds all that its prepare.sh needs.
 struct RecordStore: Sendable {
     static let name = "systems"
-    static let etcArchive = "etc.tar.gz"
-    static let filesArchive = "files.tar.gz"
+    static let etcArchive = "etc.tar"
+    static let filesArchive = "files.tar"
 
     let path: String
 
@@ -65,8 +65,8 @@ struct RecordStore: Sendable {
             let name = script.archive(of: source)
             try write(records[source]?.survey.stockList ?? "", as: "\(name).stock", of: node)
             let original = "\(directory(of: source))/\(Self.filesArchive)"
-            guard source != node, link(original, "\(own)/\(name).tar.gz") != 0 else { continue }
-            try FileManager.default.copyItem(atPath: original, toPath: "\(own)/\(name).tar.gz")
+            guard source != node, link(original, "\(own)/\(name).tar") != 0 else { continue }
+            try FileManager.default.copyItem(atPath: original, toPath: "\(own)/\(name).tar")
         }
         try write(script.text, as: "prepare.sh", of: node)
     }
@@ -87,7 +87,7 @@ struct RecordStore: Sendable {
             guard SmallFile.write(bytes, to: number) else { throw SystemCallError("write \(draft)", code: errno) }
         }
         let deadline = MonotonicClock.now() + .seconds(Int64(SystemRecorder.seconds))
-        let listing = try ClusterTool.run("tar", ["-tzf", draft], until: deadline)
+        let listing = try ClusterTool.run("tar", ["-tf", draft], until: deadline)
         guard listing.status == 0, !listing.output.isEmpty else {
             throw Obstacle(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
         }

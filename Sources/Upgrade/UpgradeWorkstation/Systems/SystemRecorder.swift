@@ -15,6 +15,9 @@ struct SystemRecorder: SystemRecords {
     struct Limits: Sendable {
         var bytes = 256 << 20
         var entries = 50_000
+
+        /// The files may have grown since the survey, and each has headers and padding.
+        var archive: Int { 2 * bytes + 2048 * entries }
     }
 
     private struct Comparison: Decodable {
@@ -76,9 +79,8 @@ struct SystemRecorder: SystemRecords {
             func fetch(_ name: String, _ arguments: [String], isCurrent: Bool) throws {
                 guard !arguments.isEmpty, !isCurrent || !store.has(name, of: node) else { return }
                 let script = RecordProgram.oldFiles.script(general + arguments)
-                // The files may have grown, and each has a header.
                 try store.replaceArchive(name, of: node) {
-                    try access.stream.run(script, limit: 2 * limits.bytes, seconds: Self.seconds, receive: $0)
+                    try access.stream.run(script, limit: limits.archive, seconds: Self.seconds, receive: $0)
                 }
             }
             return Result {

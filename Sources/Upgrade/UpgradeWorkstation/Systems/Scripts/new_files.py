@@ -11,7 +11,6 @@ name, and only through links that the system itself has. The ledger tells our ow
 import argparse
 import glob
 import grp
-import gzip
 import json
 import os
 import pwd
@@ -29,7 +28,6 @@ from path_kinds import COMMON, DISTRIBUTION, SYSTEM, ancestors, is_within
 
 STATE = "/var/lib/cluster-preparation"
 LEDGER = STATE + "/ledger.json"
-UNPACKED_LIMIT = 1 << 30
 LINK = "link "
 DIRECTORY = "directory"
 
@@ -121,12 +119,7 @@ class Restoration:
     def restore(self, packed: IO[bytes], trees: Dict[str, bool]) -> None:
         stock = set(self.options.stock)
         present = set()
-        with tempfile.TemporaryFile(dir=STATE) as plain, gzip.GzipFile(fileobj=packed, mode="rb") as source:
-            while plain.write(source.read(BLOCK)):
-                if plain.tell() > UNPACKED_LIMIT:
-                    sys.exit("the archive is larger than any record")
-            plain.seek(0)
-            archive = tarfile.open(fileobj=plain, mode="r:")
+        with tarfile.open(fileobj=packed, mode="r:") as archive:
             for member in archive:
                 path = member.name[1:] if member.name.startswith("./") else ""
                 above = [tree for tree in ancestors(path) if tree in trees]
@@ -136,7 +129,7 @@ class Restoration:
                 if not self.is_safe(path) or member.isdev() or member.issparse():
                     self.refused.append(path)
                     continue
-                replaces = trees[above[-1]] and path not in stock and not DISTRIBUTION.match(path)
+                replaces = trees[above[-1]] and path not in stock
                 if not (path in stock and self.has_unit(path)):
                     self.put(archive, member, path, replaces)
         self.refused += [tree for tree in trees if tree not in present]
@@ -150,6 +143,8 @@ class Restoration:
     def put(self, archive: tarfile.TarFile, member: tarfile.TarInfo, path: str, replaces: bool) -> None:
         current = fingerprint(path)
         ours = self.ledger.files.get(path)
+        if current and not ours and DISTRIBUTION.match(path):
+            return
         # The administrator may have removed it.
         if self.options.command == "update" and not current and (ours or not os.path.isdir(os.path.dirname(path))):
             return
@@ -244,7 +239,11 @@ def main(arguments: List[str]) -> None:
             work.make(*options.subjects)
         elif options.command == "update":
             known = work.ledger.trees
-            work.restore(sys.stdin.buffer, {tree: known[tree] for tree in options.subjects if tree in known})
+            # A hard link refers to an earlier member, so a pipe would not do.
+            with tempfile.TemporaryFile(dir=STATE) as received:
+                shutil.copyfileobj(sys.stdin.buffer, received)
+                received.seek(0)
+                work.restore(received, {tree: known[tree] for tree in options.subjects if tree in known})
         else:
             with open(options.subjects[0], "rb") as packed:
                 work.restore(packed, {**dict.fromkeys(options.add, False), **dict.fromkeys(options.replace, True)})

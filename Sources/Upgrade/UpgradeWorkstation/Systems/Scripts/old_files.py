@@ -16,7 +16,7 @@ FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
 TAR_SAW_CHANGE = 1
 # A service may remove a file meanwhile. The survey has read each, and fails if it cannot.
-TAR = "tar -C / --ignore-failed-read --no-recursion --null -T - -czf -"
+TAR = "tar -C / --ignore-failed-read --no-recursion --null -T - -cf -"
 OWNERS = {}  # type: dict[tuple[int, int], list[str]]
 
 
@@ -96,6 +96,8 @@ def main(arguments):
     signal.alarm(int(request["seconds"][0]))
     skipped = [os.path.realpath(path) for path in request.get("skip", [])] + foreign_mounts()
     say("\nringbridge-stream")
+    # If tar ends early, its own message stays the last one.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     pipe = os.popen(TAR, "w")
     packed = {}
     for tree in request["tree"]:

@@ -98,7 +98,7 @@ user() {
     local entry primary="$4"
     choose_id passwd "$1" "$2" "$3" fail || return 0
     [ -n "$(id_of group "$primary")" ] || primary=$(id -g nobody)
-    entry=$(tar -xzOf "$here/etc.tar.gz" ./etc/shadow 2> /dev/null |
+    entry=$(tar -xOf "$here/etc.tar" ./etc/shadow 2> /dev/null |
         name=$1 awk -F: '$1 == ENVIRON["name"] { print; exit }')
     try useradd -M -K UID_MIN=1 -K SUB_UID_COUNT=0 -K SUB_GID_COUNT=0 -u "$id" -g "$primary" -d "$5" -s "$6" \
         -e "$(printf %s "$entry" | cut -d: -f8)" -- "$1" || return 0

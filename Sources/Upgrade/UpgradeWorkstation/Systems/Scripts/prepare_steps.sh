@@ -106,7 +106,7 @@ host_keys() {
     local type key draft=$state/key is_changed=false
     for type in rsa ecdsa ed25519; do
         key=/etc/ssh/ssh_host_${type}_key
-        (umask 077 && tar -xzOf "$here/etc.tar.gz" ".$key" > $draft 2> /dev/null) || continue
+        (umask 077 && tar -xOf "$here/etc.tar" ".$key" > $draft 2> /dev/null) || continue
         [ "$(cat $draft)" != "$(cat $key 2> /dev/null)" ] || continue
         ssh-keygen -y -P '' -f $draft > $draft.pub ||
             { note "ssh rejects the old $key: update known_hosts" && continue; }
@@ -161,7 +161,7 @@ put() { python3 -B -E "$here/new_files.py" "$@" --shared="$shared" || fail "$1 $
 restore() {
     local source="$here/$1"
     shift
-    put restore "$source.tar.gz" "$@" --stock="$(cat "$source.stock")"
+    put restore "$source.tar" "$@" --stock="$(cat "$source.stock")"
     for source; do relabel "$source"; done
 }
 
