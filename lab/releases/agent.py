@@ -117,6 +117,10 @@ class Agent:
                 return {"drbd": {}}
             case "readPackages":
                 return {"packages": {"versions": {"base": model.system(self._name).release}, "sources": ""}}
+            case "readNeededPackages" | "readStaleDatabases":
+                return {"lists": {}}
+            case "readFilesSetAside":
+                return {"paths": []}
             case "readHostSetup":
                 return {"hostSetup": {"unsaved": []}}
             case "listen":

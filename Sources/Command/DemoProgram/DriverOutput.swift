@@ -5,7 +5,7 @@ extension DriverOutcome {
     var textWithoutTimes: String {
         var outcome = self
         outcome.report = []
-        outcome.interruptions = []
+        outcome.serviceInterruptions = []
         outcome.withoutRedundancy = []
         outcome.notes = []
         return outcome.text

@@ -45,7 +45,8 @@ struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The limit on a start in a handover, and on a silent port after any start. (default: as `plan` shows)",
+            "How long a resource may take to start in a handover, and a port to answer after any start. "
+                + "(default: as `plan` shows)",
             valueName: "seconds"
         )
     )
@@ -99,7 +100,7 @@ struct CheckOverrides: ParsableArguments {
 
     @OptionGroup var services: ServiceOptions
 
-    @OptionGroup var patience: QueryTimeout
+    @OptionGroup var queries: QueryTimeout
 
     var accepted: Waivers { Waivers(accept.compactMap(Waiver.init(parsing:))) }
 
@@ -175,7 +176,7 @@ struct DriverOptions: ParsableArguments {
                 rollout.system?.release = release
             }
             if release != nil || !overrides.services.isEmpty { try directory.save(rollout) }
-            rollout = overrides.patience.applied(to: rollout)
+            rollout = overrides.queries.applied(to: rollout)
             let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
             try display.start { [path = directory.path, hooks = site.hooks] in
                 let progress = try? PlanDirectory(path).progress()
@@ -194,14 +195,14 @@ struct DriverOptions: ParsableArguments {
                     outcome.notes.append("The report could not be written: \(error).")
                 }
             }
-            throw outcome
+            throw json ? outcome : driver.abridging(outcome)
         }
     }
 
     /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
     func dryRun(_ options: Driver.Options) throws {
         try withPlan(node: options.node) { directory, stored, _ in
-            let rollout = overrides.patience.applied(to: try overrides.services.applied(to: stored))
+            let rollout = overrides.queries.applied(to: try overrides.services.applied(to: stored))
             let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
             let listing = try Driver(rollout, progress: try directory.progress(), site: site, options: options).dryRun()
             print(json ? try JSON.line(listing) : listing.text, terminator: "")

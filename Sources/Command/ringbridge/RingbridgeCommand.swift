@@ -7,14 +7,17 @@ import Reporting
 struct RingbridgeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ringbridge",
-        abstract: "Rolling upgrades of corosync and Pacemaker clusters across incompatible wire protocols.",
+        abstract: "Rolling upgrades of cman, corosync and Pacemaker clusters, even across incompatible wire protocols.",
         discussion: """
-            Upgrades or patches a cluster one node at a time, decodes its packets, and diagnoses its outages. Exit \
+            Upgrades or patches a cluster one node at a time, or moves it from cman and rgmanager to Pacemaker. It \
+            also decodes cluster traffic, diagnoses outages and tests wire compatibility. Exit \
             status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on \
-            standard error. See \(Documentation.path("docs/README.md")).
+            standard error. See \(Documentation.path("docs/README.md")), and for a bug report \
+            \(Documentation.path("docs/troubleshooting.md#report-a-bug")).
 
             Examples:
               ringbridge demo
+              ringbridge upgrade plan --ssh root@node1 --release rhel-9 --output move/
               ringbridge upgrade plan --ssh root@node1 --patch --output december/
               ringbridge analyze sosreport-node1.tar.xz sosreport-node2.tar.xz
             """,

@@ -8,7 +8,7 @@ import Reporting
 struct RunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
-        abstract: "Run the bridge, which joins a cman cluster and a corosync ring into one cluster.",
+        abstract: "Run the bridge, which joins a kernel cman cluster and a corosync ring into one cluster.",
         discussion: """
             Runs on an upgraded node, or on another host that reaches both sides. Each node gets a proxy on the \
             other side, so that both sides see the same members and votes, and exchange messages. It does not carry \

@@ -11,17 +11,25 @@ import UpgradeWorkstation
 struct UpgradeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade",
-        abstract: "Plan a rolling upgrade or a patch run, and apply it to one node at a time over ssh.",
+        abstract: "Upgrade or patch a cluster, or move it from cman to Pacemaker, one node at a time over ssh.",
         discussion: """
-            Run it on a workstation outside the cluster. It installs patches, upgrades the operating system or the \
-            transport, or changes the ring's key or addresses. Every subcommand can be interrupted and repeated. Exit \
-            status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot \
-            be used, 3 a node waits for you to upgrade its system, 4 a former primary needs manual recovery. See \
-            \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
+            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated.
 
-            Example:
+            On a Pacemaker cluster, it installs patches, upgrades the operating system or the transport, or changes \
+            the ring's key or addresses. See \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
+
+            On a cman cluster (RHEL 4 to 6), it moves the nodes and rgmanager's services to Pacemaker. Each service \
+            is restarted at least once, and none fails over between old and new nodes. See \
+            \(Documentation.path("docs/upgrade/cman-to-pacemaker.md")).
+
+            Exit status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan \
+            cannot be used, 3 a node waits for you to upgrade its system, 4 a former primary needs manual recovery.
+
+            Examples:
               ringbridge upgrade plan --ssh root@node1 --patch --output december/
               ringbridge upgrade apply december/
+              ringbridge upgrade plan --ssh root@node1 --release rhel-9 --output move/
+              ringbridge upgrade apply move/
             """,
         subcommands: [
             UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self,
@@ -34,13 +42,14 @@ struct UpgradeCommand: ParsableCommand {
             discussion: """
                 For each node, it moves the resources away, stops the cluster stack, runs the hooks, and brings the \
                 node back. It holds before the point of no return and, except in a patch run, after the first node, so \
-                that you can test it.
+                that you can test it. In a move from cman, it also hands the services over from rgmanager to Pacemaker.
 
                 Examples:
                   ringbridge upgrade apply trixie/ --dry-run
                   ringbridge upgrade apply trixie/
                   ringbridge upgrade apply trixie/ --past-point-of-no-return
                   ringbridge upgrade apply december/ --deadline 04:00
+                  ringbridge upgrade apply move/ --test-failover
                 """
         )
 
@@ -79,8 +88,9 @@ struct UpgradeCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Confirm that you have switched this node off: one of two, or any in an upgrade from cman.",
-                discussion: "If it still runs, its services run twice. A rollback needs a lost cman node back.",
+                "Confirm that you have powered this lost node off. For a two-node cluster or a move from cman.",
+                discussion: "If the node is still running, its services run twice. "
+                    + "You cannot roll back until a lost cman node has returned.",
                 valueName: "node"
             )
         )
@@ -88,8 +98,8 @@ struct UpgradeCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Switch this lost node off with its fence device: one of two, or any in an upgrade from cman.",
-                discussion: "A rollback needs a lost cman node back.",
+                "Power this lost node off through its fence device. For a two-node cluster or a move from cman.",
+                discussion: "You cannot roll back until a lost cman node has returned.",
                 valueName: "node"
             )
         )
@@ -150,7 +160,8 @@ struct UpgradeCommand: ParsableCommand {
             abstract: "Roll back one node, or the whole cluster.",
             discussion: """
                 After the point of no return, it only prints the procedure, which needs downtime. See \
-                \(Documentation.path("docs/upgrade/rollback.md")).
+                \(Documentation.path("docs/upgrade/rollback.md")), and for a move from cman \
+                \(Documentation.path("docs/upgrade/cman-to-pacemaker.md#roll-back")).
 
                 Examples:
                   ringbridge upgrade rollback trixie/ node3
@@ -171,7 +182,7 @@ struct UpgradeCommand: ParsableCommand {
             abstract: "Remove the relays or the bridge, and undo the temporary changes of the upgrade.",
             discussion: """
                 Run it after an upgrade with the relay or from cman, when you no longer want a rollback. With the \
-                other methods, `apply` has already cleaned up.
+                other methods, `apply` has already cleaned up. It ends with a list of the work that remains for you.
 
                 Example:
                   ringbridge upgrade finish trixie/ --restart
@@ -199,14 +210,14 @@ struct UpgradeCommand: ParsableCommand {
 
         @OptionGroup var plan: PlanArgument
 
-        @OptionGroup var patience: QueryTimeout
+        @OptionGroup var queries: QueryTimeout
 
         @Flag(help: "Print one JSON object.")
         var json = false
 
         func run() throws {
             let directory = try PlanDirectory(plan.directory)
-            let rollout = patience.applied(to: try directory.plan())
+            let rollout = queries.applied(to: try directory.plan())
             try rollout.checkInputs()
             let site = Workstation(for: rollout, in: directory, version: Version.text) { event in
                 if event.event == .command { StandardError.write("\(event.line)\n") }
@@ -223,7 +234,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Pause: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pause a running `apply` once its node is back in the cluster.",
+            abstract: "Pause a running `apply` once the current node is back in the cluster.",
             discussion: """
                 Repeat `apply` to resume.
 

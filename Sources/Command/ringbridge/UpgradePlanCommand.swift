@@ -54,8 +54,8 @@ struct UpgradePlanCommand: ParsableCommand {
     @Option(
         help:
             """
-            By default relay from udp or udpu to corosync 3, reload for a new key or address, bridge or cutover \
-            from cman, else rolling.
+            The default is cutover from cman (bridge with --new-address), relay from udp or udpu to corosync 3, \
+            reload for a new key or address, and otherwise rolling.
             """
     )
     var method: UpgradePlan.Method?
@@ -218,7 +218,7 @@ struct UpgradePlanCommand: ParsableCommand {
         request.failsBack = failback
         request.expendable = overrides.allowStop
         request.accepted = overrides.accepted
-        request.queryTimeout = overrides.patience.queryTimeout
+        request.queryTimeout = overrides.queries.queryTimeout
         request.startTimeout = overrides.services.startTimeout
         request.ports = overrides.services.corrections
         request.encrypts = encrypt
@@ -241,9 +241,7 @@ struct UpgradePlanCommand: ParsableCommand {
         let next =
             "\nThe plan is in \(output.visible), with \(PlanDirectory.planPage) for the change ticket.\n"
             + "Start with \(apply); add --dry-run to read its steps first.\n"
-        let outlook = result.outlook.map { "\($0.visible)\n" }.joined() + (result.outlook.isEmpty ? "" : "\n")
-        let text = result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next)
-        print(json ? try JSON.line(result) : outlook + text, terminator: "")
+        print(json ? try JSON.line(result) : result.text(width: Terminal.width, next: next), terminator: "")
         throw ExitCode(result.report.hasFailed ? 1 : 0)
     }
 

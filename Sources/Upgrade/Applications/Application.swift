@@ -41,6 +41,8 @@ package protocol Application: Sendable {
     func findings(for service: ReplicatedService) -> [Finding]
     /// Asks the primary on `host` why a replica that is away for `seconds` might never catch up.
     func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws -> [Finding]
+    /// Asks the primary on `host` which databases need new indexes after a change of glibc.
+    func staleDatabases(of service: ReplicatedService, on host: ApplicationHost) throws -> [String]
 }
 
 extension Application {
@@ -59,6 +61,8 @@ extension Application {
     package func commitPause(of service: ReplicatedService) -> CommitPause? { nil }
     package func manualStep(for service: ReplicatedService, on host: ApplicationHost) -> ManualStep? { nil }
     package func findings(for service: ReplicatedService) -> [Finding] { [] }
+
+    package func staleDatabases(of service: ReplicatedService, on host: ApplicationHost) throws -> [String] { [] }
 
     package func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws
         -> [Finding]

@@ -104,6 +104,7 @@ public enum ApplicationOutput {
             var host = ApplicationHost(node: node) { _ in (0, output) }
             host.sleep = { _ in }
             _ = try? kind.application.risks(to: service, ofAbsence: 1800, on: host)
+            _ = try? kind.application.staleDatabases(of: service, on: host)
             _ = try? kind.application.manualStep(for: service, on: host)
             return (try? kind.application.ask(about: service, on: host))?.states["node2"] == .inSync
         }

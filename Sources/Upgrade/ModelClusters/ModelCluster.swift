@@ -294,6 +294,8 @@ package final class ModelCluster: UpgradeSite {
             return .probes(["database": ProbeResult(monitor: ProbeResult.notRunning, validation: ProbeResult.success)])
         case .readServices: return .services(services)
         case .askApplication: return .answer(ApplicationAnswer(replication?.states(at: now) ?? [:]))
+        case .readNeededPackages, .readStaleDatabases: return .lists([:])
+        case .readFilesSetAside: return .paths([])
         case .readRisks: return .findings([])
         case .readDRBD: return .drbd([:])
         case .readManualStep: return .manualStep(replication?.manualStep(on: node.name))

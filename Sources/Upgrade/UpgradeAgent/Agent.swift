@@ -1,4 +1,5 @@
 import Applications
+import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
@@ -133,16 +134,39 @@ package final class Agent {
             return .drbd(isAsked ? try DRBDResource.all(on: Self.host(named: envelope.node)) : [:])
         case .readManualStep(let service):
             return .manualStep(try service.application.manualStep(for: service, on: Self.host(named: envelope.node)))
-        case .readPackages:
-            guard let manager = NodeObserver.packageManager else {
-                throw Obstacle(.stepFailed, "/etc/os-release names no known distribution")
-            }
-            return .packages(try PackageInventory(of: manager))
+        case .readPackages: return .packages(try PackageInventory(of: Self.packageManager()))
+        case .readNeededPackages(let cib):
+            return .lists(
+                try PackageFiles.users(in: CIBElement(cib), on: envelope.node, manager: Self.packageManager())
+            )
+        case .readFilesSetAside(let seconds): return .paths(try PackageFiles.setAside(within: seconds))
+        case .readStaleDatabases(let resources):
+            return .lists(try Self.staleDatabases(of: resources, on: envelope.node))
         case .readHostSetup: return .hostSetup(try HostInspection.setup(ring: envelope.ring))
         case .probePort(let address, let port): return .flag(try HostInspection.isReachable(address, port: port))
         case .listen(let sources, let addresses):
             return .heard(try WireListener.listen(sources: sources, addresses: addresses))
         }
+    }
+
+    private static func packageManager() throws -> PackageManager {
+        guard let manager = NodeObserver.packageManager else {
+            throw Obstacle(.stepFailed, "/etc/os-release names no known distribution")
+        }
+        return manager
+    }
+
+    private static func staleDatabases(of resources: [String], on node: String) throws -> [String: [String]] {
+        let running = Set(resources)
+        var databases: [String: [String]] = [:]
+        for resource in ConfiguredResource.all(in: try CIBElement(CIBTools.query()), on: node)
+        where running.contains(resource.id) {
+            let kind = ApplicationKind(promotableAgent: resource.type)
+            var service = ReplicatedService(kind, resource: resource.id, topLevel: resource.id)
+            service.parameters = resource.parameters
+            databases[resource.id] = try kind.application.staleDatabases(of: service, on: host(named: node))
+        }
+        return databases
     }
 
     private static func host(named name: String) -> ApplicationHost {

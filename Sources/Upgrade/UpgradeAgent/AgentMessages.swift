@@ -17,7 +17,7 @@ public enum AgentMessages {
     /// From the XML of crm_mon, by the name that `PacemakerState` has for each failure.
     static func exitReasons(in status: CIBElement) -> [String: String] {
         let pairs = status.descendants("failure").map { failure in
-            let reason = failure["exitreason"].flatMap { $0.isEmpty ? nil : $0 }
+            let reason = failure["exitreason"].flatMap { $0.isEmpty ? nil : unescaped($0) }
             // Pacemaker 3 calls an action that has ended "Done".
             let hasEnded = ["complete", "done"].contains(failure["status"]?.lowercased())
             let result = hasEnded ? failure["exitstatus"] : failure["status"]
@@ -44,6 +44,13 @@ public enum AgentMessages {
         // pgsql waits for ever for a server that has exited, and by default discards its output.
         guard text?.hasSuffix("PostgreSQL is down") == true else { return text }
         return "the server has exited; to see its error, give the resource the parameter logfile"
+    }
+
+    /// crm_mon escapes an exit reason twice.
+    private static func unescaped(_ text: String) -> String {
+        [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")].reduce(text) {
+            $0.replacing($1.0, with: $1.1)
+        }
     }
 
     private static func rest(of line: Substring, after marker: String) -> Substring? {

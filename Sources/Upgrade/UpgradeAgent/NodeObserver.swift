@@ -46,7 +46,7 @@ final class NodeObserver {
                 guard name == "crmadmin" else {
                     return try ClusterTool.run(name, arguments, withErrors: withErrors, until: deadline)
                 }
-                return try Self.askDC(arguments, patience: .milliseconds(Int64(lifetime * 100)), until: deadline)
+                return try Self.askDC(arguments, timeout: .milliseconds(Int64(lifetime * 100)), until: deadline)
             }
             outputs.byTool.withLock { $0[name] = answer.output }
             return answer
@@ -86,13 +86,13 @@ final class NodeObserver {
 
     /// crmadmin goes on waiting for a DC that has left the ring, and the driver would learn of that loss too late.
     /// A DC that is still a member may only be slow, so each attempt gets twice as long.
-    private static func askDC(_ arguments: [String], patience: Interval, until deadline: Instant)
+    private static func askDC(_ arguments: [String], timeout: Interval, until deadline: Instant)
         throws(ClusterTool.Failure) -> ClusterTool.Answer
     {
-        var patience = patience
+        var timeout = timeout
         while true {
-            let end = min(deadline, MonotonicClock.now() + patience)
-            patience = patience + patience
+            let end = min(deadline, MonotonicClock.now() + timeout)
+            timeout = timeout + timeout
             do { return try ClusterTool.run("crmadmin", arguments, withErrors: true, until: end) } catch {
                 guard (end..<deadline).contains(MonotonicClock.now()) else { throw error }
                 let partition = try ClusterTool.run("crm_node", ["--partition"], withErrors: false, until: deadline)

@@ -64,7 +64,7 @@ import Testing
         let story = [
             "modelled in memory", "one stop and start for the move to Pacemaker", "rgmanager runs 3 services",
             "1 of 3 nodes are upgraded", "service:db: stop in rgmanager", "service:db: start in Pacemaker",
-            "its stop ends the rollback", "Pacemaker runs 3 services", "All 3 nodes are upgraded",
+            "you cannot roll back", "Pacemaker runs 3 services", "All 3 nodes are upgraded",
             "The upgrade is finished", "each service stopped once",
         ]
         try expect(story, inOrderIn: text)

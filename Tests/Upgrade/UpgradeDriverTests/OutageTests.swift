@@ -24,7 +24,10 @@ import UpgradeModel
         admin.cluster.listener = { if $0.event == .outage { events.append($0) } }
         let outcome = try admin.apply(noWayBack: true)
         let line = "database has had no primary since second \(Int(try #require(events.first).time))"
-        #expect(events.map(\.text) == [line] && outcome.text.hasPrefix("\n\(line)."), "\(outcome.text)")
+        #expect(
+            events.map(\.text) == [line] && outcome.text.contains("\n\(line).\n\(outcome.summary)"),
+            "\(outcome.text)"
+        )
         #expect(try admin.statusText().hasPrefix(line))
     }
 

@@ -19,7 +19,7 @@ from lab.patching.harm.cases import Accident, Harm
 
 FAILURE = re.compile(r"^(\w+ +\d+ [\d:]+)(\.\d+) .*cib_perform_op.*_last_failure_0", re.MULTILINE)
 """How the CIB manager logs that it has recorded a failed action."""
-WEB_LIMIT = re.compile(r"HTTP 200\), and must again within (\d+) s")
+WEB_LIMIT = re.compile(r"HTTP 200\), and must answer again within (\d+) s")
 
 
 def conduct(harm: Harm, installation: Installation, directory: Path, keeps_everything: bool) -> Result:

@@ -67,6 +67,7 @@ struct AgentTarget: FuzzTarget {
         _ = try? CmanReport(of: .kernel, answers: CmanReport.queries(for: .kernel).map { _ in answer }) { _ in nil }
         _ = SystemService.list(properties: text)
         _ = PackageInventory(listing: text)
+        _ = PackageFiles.owners(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }
         _ = ApplicationOutput.acceptances(of: text)
     }

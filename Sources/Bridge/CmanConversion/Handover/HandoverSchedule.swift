@@ -72,16 +72,22 @@ package struct HandoverSchedule {
             + [Finding(.notice, about: "downtime", unseen)]
     }
 
-    package var costs: [String] { costs(besides: []) }
-
     /// Sentences without their full stop. Services with the same cost share one.
-    package func costs(besides stopped: Set<String>) -> [String] {
+    package var costs: [String] {
         var predicates: [String] = []
         var subjects: [String: [String]] = [:]
-        for handover in handovers {
+        for (service, predicate) in costsByService {
+            if subjects[predicate] == nil { predicates.append(predicate) }
+            subjects[predicate, default: []].append(service)
+        }
+        return predicates.map { "\(Phrase.list(subjects[$0] ?? [])): \($0)" }
+    }
+
+    package var costsByService: [(service: String, cost: String)] {
+        handovers.flatMap { handover in
             let position = handover.position
-            let company = handover.services.count > 1 ? ", in one step with \(handover.services[0].name)" : ""
-            for service in handover.services where !stopped.contains(service.name) {
+            let company = handover.services.count > 1 ? "; \(handover.names) move together" : ""
+            return handover.services.flatMap { service -> [(service: String, cost: String)] in
                 let absence = absence(of: service, movingAt: position)
                 let move =
                     !absence.isEmpty
@@ -90,15 +96,10 @@ package struct HandoverSchedule {
                     : "one stop and start for the move to Pacemaker, once \(order[position - 1]) is upgraded\(company)"
                 let failback =
                     service.failsBack ? ["another move if a node that its domain prefers is upgraded later"] : []
-                for predicate in [move]
-                    + (service.nodes.count > 1 ? failback + exposure(of: service, movingAt: position) : [])
-                {
-                    if subjects[predicate] == nil { predicates.append(predicate) }
-                    subjects[predicate, default: []].append(service.name)
-                }
+                let others = service.nodes.count > 1 ? failback + exposure(of: service, movingAt: position) : []
+                return ([move] + others).map { (service.name, $0) }
             }
         }
-        return predicates.map { "\(Phrase.list(subjects[$0] ?? [])): \($0)" }
     }
 
     /// What cannot stay up.

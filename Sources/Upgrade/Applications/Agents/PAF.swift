@@ -45,6 +45,10 @@ struct PAF: Application {
         try withServer(of: service) { try $0.retentionRisks(to: service, ofAbsence: seconds, on: host) }
     }
 
+    func staleDatabases(of service: ReplicatedService, on host: ApplicationHost) throws -> [String] {
+        try withServer(of: service) { try $0.staleDatabases(on: host) }
+    }
+
     private func withServer<Answer>(of service: ReplicatedService, _ ask: (PostgreSQL) throws -> Answer) throws
         -> Answer
     {

@@ -31,6 +31,10 @@ struct PgsqlAgent: Application {
         )
     }
 
+    func staleDatabases(of service: ReplicatedService, on host: ApplicationHost) throws -> [String] {
+        try server(of: service).staleDatabases(on: host)
+    }
+
     func risks(to service: ReplicatedService, ofAbsence seconds: Double, on host: ApplicationHost) throws -> [Finding] {
         try server(of: service).retentionRisks(to: service, ofAbsence: seconds, on: host)
     }

@@ -8,6 +8,7 @@ struct PostgreSQL {
     private static let pollInterval = 0.25
     /// Version 10 renamed the functions and columns.
     private static let firstVersionWithLSN = 100_000
+    private static let firstWithCollationVersion = 150_000
     /// Distinguishes our rows from warnings.
     private static let marker = "row"
 
@@ -79,6 +80,18 @@ struct PostgreSQL {
             sleep(Self.pollInterval)
         }
         return behind.mapValues { _ in .catchingUp("its replay is more than \(Int(Self.replayLimit)) s behind") }
+    }
+
+    /// A server that does not record the version of a collation leaves every database with a locale in doubt.
+    func staleDatabases(on host: ApplicationHost) throws -> [String] {
+        let server = try select("current_setting('server_version_num')", columns: 1, on: host)
+        guard let version = server.first.flatMap({ Int($0[0]) }) else { throw QueryFailure.unreadable("psql") }
+        let condition =
+            version >= Self.firstWithCollationVersion
+            ? "datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid)"
+            : "datcollate NOT IN ('C', 'POSIX')"
+        let query = "datname FROM pg_database WHERE datallowconn AND \(condition) ORDER BY datname"
+        return try select(query, columns: 1, on: host).map { String($0[0]) }
     }
 
     private static func seconds(_ field: Substring) -> Double? { Double(field).flatMap { $0.isFinite ? $0 : nil } }

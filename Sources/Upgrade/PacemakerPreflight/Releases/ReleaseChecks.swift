@@ -28,6 +28,18 @@ extension PacemakerUpgrade {
 }
 
 extension SystemRelease {
+    package static let keepPostgreSQL =
+        "keep the same major version on all nodes: a physical replica cannot follow another"
+
+    /// By package, the resources whose agent this release has moved there, where an upgrade does not follow it.
+    package func separatePackages(for cib: PacemakerCIB) -> [String: [String]] {
+        var users: [String: [String]] = [:]
+        for resource in cib.resources {
+            if let package = movedAgents[resource.agent] { users[package, default: []].append(resource.id) }
+        }
+        return users
+    }
+
     func remedy(for resource: Resource) -> String? {
         var features: [Feature] = [.agent(resource.agent), .standard(resource.standard)]
         if let type = resource.fileSystem { features.append(.fileSystem(type)) }
@@ -37,7 +49,6 @@ extension SystemRelease {
 
     /// The effect of an upgrade from release `old` to `new` on PostgreSQL's physical replicas.
     package static func findings(forPostgreSQL resource: String, from old: String, to new: String) -> [Finding] {
-        let keepVersion = "keep the same major version on all nodes: a physical replica cannot follow another"
         guard let before = SystemRelease(named: old), let after = SystemRelease(named: new) else {
             let summary = "it is unknown whether \(new) changes PostgreSQL's major version or glibc's collation"
             return [
@@ -51,9 +62,9 @@ extension SystemRelease {
         var findings: [Finding] = []
         if let was = before.postgreSQL, let becomes = after.postgreSQL, was != becomes {
             let summary = "\(after.name) has PostgreSQL \(becomes) by default, and \(before.name) has \(was)"
-            findings.append(.warn(nil, "\(summary), which matters for \(resource)", remedy: keepVersion))
+            findings.append(.warn(nil, "\(summary), which matters for \(resource)", remedy: keepPostgreSQL))
         } else if before.postgreSQL == nil || after.postgreSQL == nil, before != after {
-            findings.append(.warn(nil, "\(new) may lack the PostgreSQL version of \(resource)", remedy: keepVersion))
+            findings.append(.warn(nil, "\(new) may lack the PostgreSQL version of \(resource)", remedy: keepPostgreSQL))
         }
         if before.hasNewCollation != after.hasNewCollation {
             let summary =
@@ -65,7 +76,7 @@ extension SystemRelease {
             findings.append(.warn(nil, summary, remedy: remedy))
         } else if before.glibc != after.glibc {
             let summary = "\(new) has another glibc, so \(resource) may report a collation version mismatch"
-            let remedy = "if it does, REINDEX, and run ALTER DATABASE with REFRESH COLLATION VERSION"
+            let remedy = "allow time for a REINDEX after the switchover; the last run names the databases"
             findings.append(.warn(nil, summary, remedy: remedy))
         }
         return findings

@@ -28,6 +28,7 @@ extension SystemRelease {
             pacemaker: "3",
             glibc: [2, 41],
             postgreSQL: "17",
+            movedAgents: ["stonith:fence_sbd": "fence-agents-sbd", "stonith:fence_zvmip": "fence-agents-zvm"],
             traits: [.optionalFSID]
         ),
         .init(.ubuntu, [16, 4], "xenial", corosync: 2, pacemaker: "1.1", glibc: [2, 23], postgreSQL: "9.5"),

@@ -49,6 +49,8 @@ package struct SystemRelease: Sendable, Equatable {
     let postgreSQL: String?
     /// The features that the release lacks, each with its remedy.
     let dropped: [Feature: String]
+    /// By agent, the package that has it now, and that an upgrade does not install.
+    let movedAgents: [String: String]
     let traits: Set<Trait>
 
     init(
@@ -60,6 +62,7 @@ package struct SystemRelease: Sendable, Equatable {
         glibc: [Int],
         postgreSQL: String? = nil,
         dropped: [Feature: String] = [:],
+        movedAgents: [String: String] = [:],
         traits: Set<Trait> = []
     ) {
         self.family = family
@@ -70,6 +73,7 @@ package struct SystemRelease: Sendable, Equatable {
         self.glibc = glibc
         self.postgreSQL = postgreSQL
         self.dropped = dropped
+        self.movedAgents = movedAgents
         self.traits = traits
     }
 

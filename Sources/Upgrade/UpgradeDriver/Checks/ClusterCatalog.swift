@@ -124,7 +124,7 @@ extension Check {
     package static let pacemakerVersion = Check(
         "pacemaker-version",
         requires: "the new Pacemaker can share a cluster with the DC",
-        remedy: "Install a release in between",
+        remedy: "Upgrade to an intermediate release first",
         phase: .probe
     ) { try $0.preflight() }
 

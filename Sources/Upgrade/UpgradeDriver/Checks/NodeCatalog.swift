@@ -85,7 +85,7 @@ extension Check {
 
     package static let capabilities = Check(
         "capabilities",
-        requires: "the node has its former links, units and instances, and can run what it could",
+        requires: "the node has its former links, units and instances, and can still run the same resources",
         remedy: "Restore what the update has removed",
         risk: "The node cannot take over, or lacks a link or a unit.",
         phase: .probe

@@ -87,7 +87,8 @@ extension Check {
         "replication",
         requires: "the applications report their replicas in sync",
         remedy: "Repair the replication",
-        risk: "Can lose writes: a primary moves without the application's word that its replica is in sync.",
+        risk:
+            "Can lose writes: a primary moves although the application has not confirmed that its replica is in sync.",
         phase: .probe
     ) { $0.hasNothingToHandOver ? [] : try $0.replication() }
 
@@ -101,25 +102,25 @@ extension Check {
 
     package static let primaryRuns = Check(
         "primary",
-        requires: "the returning copy has a primary to follow",
+        requires: "the returning replica has a primary to follow",
         remedy: "Recover the primary",
-        risk: "Gives up writes: a stale replica is promoted, without all that it has missed.",
+        risk: "Gives up writes: a stale replica is promoted, and the writes that it has missed are lost.",
         phase: .dependent
     ) { try $0.snapshot.missingPrimaries(for: $0.node, clock: $0.site.clock) }
 
     package static let caughtUp = Check(
         "caught-up",
-        requires: "the returning copy is known to have caught up",
-        remedy: "Verify that the copy is in sync",
-        risk: "Can lose writes: a copy that may be behind can be promoted.",
+        requires: "the returning replica is known to have caught up",
+        remedy: "Verify that the replica is in sync",
+        risk: "Can lose writes: a replica that may be behind can be promoted.",
         phase: .probe
     ) { $0.snapshot.unverifiableCopies() }
 
     package static let follow = Check(
         "follow",
-        requires: "no older copy would have to follow a primary on an updated node",
+        requires: "no older replica would have to follow a primary on an updated node",
         remedy: "Move the primary to an unchanged node",
-        risk: "Can destroy the unchanged copy, and with it the rollback."
+        risk: "Can destroy the unchanged replica, and with it the rollback."
     ) { $0.snapshot.endangeredCopies() }
 
     static let switchedOver = Check(
@@ -141,6 +142,6 @@ extension Check {
         "bundle-promotion",
         requires: "no bundle has a single primary",
         remedy: "Upgrade this cluster by hand",
-        risk: "Can lose writes: a returning copy in a bundle can be promoted before it has caught up."
+        risk: "Can lose writes: a returning replica in a bundle can be promoted before it has caught up."
     )
 }

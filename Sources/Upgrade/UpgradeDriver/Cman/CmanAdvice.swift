@@ -56,13 +56,14 @@ extension CmanMethod: MethodAdvice {
             return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
         }
         guard plan.nodes.count > 1 else {
-            let summary = "\(node.name) is the only node, so its stop ends the rollback, and stops every service."
+            let summary =
+                "\(node.name) is the only node. Once it stops, every service is down, and you cannot roll back."
             let remedy = "Back it up, then run \(DriverOutcome.commandOfConsent)."
             return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
         }
         let summary =
             "Pacemaker has all services\(exception). "
-            + "\(node.name) is the last node with cman, so its stop ends the rollback."
+            + "\(node.name) is the last cman node. Once it stops, you cannot roll back."
         let remedy = "Test every service, then run \(DriverOutcome.commandOfConsent)."
         return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
     }
@@ -101,7 +102,7 @@ extension CmanMethod: MethodAdvice {
     // MARK: The end of a run
 
     func addNotes(to outcome: inout DriverOutcome) {
-        if !outcome.interruptions.isEmpty { outcome.notes.append("Clients need their own time to reconnect.") }
+        if !outcome.interruptions.isEmpty { outcome.notes.append("\(Interruption.caveat).") }
         if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
     }
 
@@ -113,7 +114,8 @@ extension CmanMethod: MethodAdvice {
     }
 
     var remainingTasks: [String] {
-        unprovenPlacements.map { "\($0) Move it there as a test." } + tasksAfterBridge
+        cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Move it there as a test." }
+            + tasksAfterBridge
     }
 
     private var tasksAfterBridge: [String] {

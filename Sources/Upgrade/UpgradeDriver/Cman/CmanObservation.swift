@@ -69,6 +69,15 @@ extension CmanMethod: MethodObservation {
         Set(snapshot.survey.asksOnlyOldNodes ? state.services(of: state.journal.released).map(\.name) : [])
     }
 
+    func mayBeMoving(_ service: String) -> Bool {
+        if let move = state.journal.failover.openMove { return move.homes[service] != nil }
+        guard let handover = state.journal.handover else {
+            return driver.currentStep?.step == .stop && progress.visit?.hasStarted(.relocate) == true
+        }
+        return handover.isReturning == isRollingBack
+            && state.services(of: [handover.index]).contains { $0.name == service }
+    }
+
     func showsFailure(_ snapshot: ClusterSnapshot) -> Bool {
         let survey = snapshot.survey
         let state = state

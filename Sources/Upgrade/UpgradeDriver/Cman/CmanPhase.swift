@@ -91,7 +91,7 @@ extension CmanState {
         var changes = (cman.safeguards ?? []).map { NodeChange.set(CIBChange($0, nil)) }
         changes += (cman.temporarySettings ?? []).map { .cman(.withdraw($0)) } + [.cman(.removeHold)]
         let actions = changes.flatMap { Action.each($0, on: newNodes.suffix(1)) }
-        steps.append(Step(.restore, "remove the default that holds the resources", gates: [gate], actions: actions))
+        steps.append(Step(.restore, "remove the temporary settings from the CIB", gates: [gate], actions: actions))
         return steps + [release]
     }
 

@@ -19,7 +19,7 @@ extension Check {
     package static let inactive = Check(
         "inactive",
         requires: "nothing of a service is active on the node, or would start there at boot",
-        remedy: "Let the new system show it as stopped and disabled",
+        remedy: "Stop and disable it on the new system",
         risk: "Can destroy data: a service or its storage is active on two nodes.",
         phase: .probe
     )
@@ -45,7 +45,7 @@ extension Check {
     package static let data = Check(
         "data",
         requires: "the new system can use the data",
-        remedy: "Make the new system fit the data",
+        remedy: "Install the version and the accounts that the data needs",
         risk: "An application cannot read its data, or starts with an empty directory.",
         phase: .probe
     ) { try $0.handover.unusableData() }

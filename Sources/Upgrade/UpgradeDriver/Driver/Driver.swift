@@ -61,6 +61,7 @@ package final class Driver {
 
     let plan: UpgradePlan
     let site: any UpgradeSite
+    let startedAt: Double
     var options: Options
     var lastOpening: Opening?
     var currentStep: StepStatus?
@@ -72,6 +73,10 @@ package final class Driver {
     var clients: ClientHistory
     var outageRecord: OutageRecord
     var announcedOutages: Set<String> = []
+    /// The services whose interruption was announced as a part of their move.
+    var announcedMoves: Set<String> = []
+    /// Pacemaker's history can reveal later ones that were over before this run, too.
+    private(set) var endOfKnownInterruptions = 0.0
     /// The latest survey's view of the services, and the nodes whose silence has been announced since they answered.
     var lastSnapshot: ClusterSnapshot?
     var silentNodes: Set<String> = []
@@ -91,6 +96,7 @@ package final class Driver {
         self.progress = progress
         self.progress.expireDownloads(at: site.now)
         self.site = site
+        startedAt = site.now
         self.options = options
         self.options.accepted = plan.accepted ?? []
         self.options.expendable += plan.expendable ?? []
@@ -106,6 +112,7 @@ package final class Driver {
     /// directory cannot be written.
     func drive(_ body: () throws -> DriverOutcome) throws -> DriverOutcome {
         isDriving = true
+        endOfKnownInterruptions = interruptions.compactMap(\.end).max() ?? 0
         site.watchSilence(announceSilence)
         defer { site.watchSilence(nil) }
         let wasOpen = !progress.hasEnded

@@ -47,7 +47,11 @@ extension Driver {
                 try method.record(preliminary, for: node, in: &entry, observed: observed)
             }
         }
-        if !step.actions.isEmpty || step.node == nil { try record(entry, step.title) }
+        // A resumed run repeats these, in case the node has rebooted.
+        let starts: [UpgradeStep] = [.startCorosync, .startPacemaker, .startBridge, .startCman, .startRgmanager]
+        let isRepeated = starts.contains(step.id) && progress.visit?.hasDone(step.id) == true
+        let title = isRepeated ? "\(step.title), unless it is still running" : step.title
+        if !step.actions.isEmpty || step.node == nil { try record(entry, title) }
         hookOutput = nil
         for action in step.actions {
             try perform(action, of: step, observed: observed)

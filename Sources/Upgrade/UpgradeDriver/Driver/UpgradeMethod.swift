@@ -92,6 +92,8 @@ protocol MethodObservation {
     )]
     /// The services about which the survey has not asked.
     func unaskedServices(in snapshot: ClusterSnapshot) -> Set<String>
+    /// Whether the current step interrupts `service` by design.
+    func mayBeMoving(_ service: String) -> Bool
     /// Whether something else than a planned move explains a missing service.
     func showsFailure(_ snapshot: ClusterSnapshot) -> Bool
 

@@ -63,13 +63,13 @@ struct FailoverRoute {
     func cost(pause: Double?) -> [String] {
         guard !targets.isEmpty else { return omissions }
         let way = isSimulated ? "\(Phrase.list(targets)), and back to \(home)" : "each of its nodes"
-        var lines = ["\(service.name): \(targets.count + 1) stops and starts, to move it to \(way)."]
-        if let pause { lines.append("  Its latest interruption took \(elapsedTime(pause)).") }
+        var text = "\(service.name): \(targets.count + 1) stops and starts, to move it to \(way)."
+        if let pause { text += " Its latest interruption took \(elapsedTime(pause))." }
         if !interrupted.isEmpty {
             let verb = isSimulated ? "also interrupt" : "may also interrupt"
-            lines.append("  These moves \(verb) \(Phrase.list(interrupted.sorted())).")
+            text += " These moves \(verb) \(Phrase.list(interrupted.sorted()))."
         }
-        return lines + omissions
+        return [text] + omissions
     }
 }
 

@@ -17,7 +17,7 @@ extension GateEvaluation {
                 ? snapshot.progress.visit?.hasStarted(.standby) == true
                 : departed.contains { [service.resource, service.replicaResource].contains($0.resource) }
             return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy).map {
-                refusalToPromote($0, service) ?? obstacle($0)
+                refusalToPromote($0, service) ?? obstacle(inCIB: $0, of: service)
             }
         }
         guard faults.isEmpty else { return faults }
@@ -130,6 +130,15 @@ extension GateEvaluation {
             let primary = snapshot.cutOffPrimary(of: service.resource), fault.node == primary.successor
         else { return obstacle(fault) }
         return Obstacle(Problem(.replica, fault.summary), node: fault.node).lasting(CutOffPrimary.timeout)
+    }
+
+    /// An agent rates a replica that has just started as unfit until its next monitor.
+    private func obstacle(inCIB fault: ReplicaFault, of service: ReplicatedService) -> Obstacle {
+        var obstacle = obstacle(fault)
+        if let node = fault.node, node == snapshot.progress.visit?.node, !fault.isCatchingUp {
+            obstacle.passingState = "the agent of \(service.resource) has yet to confirm the replica on \(node)"
+        }
+        return obstacle
     }
 
     private func refusalToPromote(_ fault: ReplicaFault, _ service: ReplicatedService) -> Obstacle? {

@@ -32,6 +32,8 @@ package enum AgentReply: Codable, Sendable {
     case drbd([String: DRBDResource])
     case manualStep(ManualStep?)
     case packages(PackageInventory)
+    case paths([String])
+    case lists([String: [String]])
     case hostSetup(HostSetup)
     /// By resource.
     case probes([String: ProbeResult])
@@ -64,6 +66,8 @@ package enum AgentReply: Codable, Sendable {
     package var asDRBD: [String: DRBDResource]? { if case .drbd(let value) = self { value } else { nil } }
     package var asRisks: [Finding]? { if case .findings(let value) = self { value.map(\.finding) } else { nil } }
     var asPackages: PackageInventory? { if case .packages(let value) = self { value } else { nil } }
+    var asPaths: [String]? { if case .paths(let value) = self { value } else { nil } }
+    package var asLists: [String: [String]]? { if case .lists(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
     var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }

@@ -73,6 +73,12 @@ package enum NodeQuery: Codable, Sendable {
     case readDRBD(isExpected: Bool)
     case readManualStep(ReplicatedService)
     case readPackages
+    /// By package, the resources whose agent or program it contains.
+    case readNeededPackages(cib: String)
+    /// The configuration files that the package manager has set aside within that time.
+    case readFilesSetAside(seconds: Double)
+    /// For each PostgreSQL server among `resources`, the databases whose indexes may have another glibc's sort order.
+    case readStaleDatabases(resources: [String])
     case readHostSetup
     case probePort(address: String, port: UInt16)
     /// Captures corosync's packets until `sources` addresses were heard, among them `addresses`.

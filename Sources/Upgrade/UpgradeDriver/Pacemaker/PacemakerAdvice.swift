@@ -85,9 +85,9 @@ extension PacemakerMethod: MethodAdvice {
         if !outcome.interruptions.isEmpty {
             let grace = plan.servesNFS == true ? ", and NFS clients also wait for the server's grace period" : ""
             let origin =
-                outcome.interruptions.contains { $0.source == .ports }
+                outcome.serviceInterruptions.contains { $0.source == .ports }
                 ? "The other times are Pacemaker's" : "These are Pacemaker's times"
-            outcome.notes.append("\(origin). Clients need their own time to reconnect\(grace).")
+            outcome.notes.append("\(origin). \(Interruption.caveat)\(grace).")
         }
         outcome.notes += notesOnSystems + remainingBans.map { "\($0.sentence)." }
         guard outcome.outcome == .finished || outcome.outcome == .upgraded else { return }
@@ -119,13 +119,14 @@ extension PacemakerMethod: MethodAdvice {
             let lead =
                 "The copies on \(visit.node) stay protected, so they cannot take over, and may be stopped. "
                 + "Once they can follow their primaries, run:"
-            if !commands.isEmpty { lines += [lead] + commands }
+            if !commands.isEmpty { lines.append(([lead] + commands).joined(separator: "\n")) }
             let units = progress.originals[visit.node]?.enabled.map(\.rawValue) ?? []
             if visit.hasDone(.stop), !visit.hasDone(.enable), !units.isEmpty {
                 let command = Shell.line(["systemctl", "enable"] + units)
                 lines.append("\(visit.node) does not start the cluster stack at boot until you run `\(command)` there.")
             }
         }
+        lines += (site.load() as RemainingWork).tasks.map(\.visible)
         if plan.method == .relay, !progress.upgraded.isEmpty, progress.restarted.count < plan.clusterNodes.count {
             lines.append(
                 "Each node keeps the relay's smaller netmtu until corosync restarts there, "

@@ -102,6 +102,7 @@ final class PacemakerMethod: MethodProcedure {
         guard plan.method != .reload, !progress.hasStarted(.detach) else { return }
         try driver.run(procedure.verification)
         try driver.recordPackages(of: plan.order)
+        try recordRemainingWork()
     }
 
     var finishingSteps: [UpgradeStep] { [.detach] }

@@ -117,6 +117,12 @@ extension PacemakerMethod: MethodObservation {
 
     func unaskedServices(in snapshot: ClusterSnapshot) -> Set<String> { [] }
 
+    func mayBeMoving(_ service: String) -> Bool {
+        // The trial begins once the services have arrived.
+        let isArranging = progress.nodeInStandby != nil || !progress.constraints.isEmpty
+        return isArranging && !progress.isRetreating && driver.currentStep?.step != .trial
+    }
+
     func showsFailure(_ snapshot: ClusterSnapshot) -> Bool {
         let views = snapshot.survey.reports.values.compactMap(\.observed.pacemaker.value)
         return views.isEmpty || views.contains { !$0.failures.isEmpty } || !snapshot.uncleanNodes.isEmpty

@@ -176,6 +176,8 @@ package struct UpgradePlan: Codable, Sendable {
     package var homes: [ResourceInstance]?
     /// By node.
     package var setups: [String: HostSetup]?
+    /// By package, the resources that need it.
+    package var neededPackages: [String: [String]]?
     /// `--allow-stop` and `--accept` of `plan`.
     package var expendable: [String]?
     package var accepted: Waivers?

@@ -68,6 +68,16 @@ package enum UpgradeStep: String, Codable, Sendable {
     // The end.
     case failback, detach, retire, restore, release
 
+    /// For `status` and the report, which have only the step's name.
+    package func title(in method: UpgradePlan.Method?) -> String {
+        switch self {
+        case .restore: "undo the temporary settings"
+        case .retire where method == .bridge: UpgradeStep.stopBridge.title
+        case .fence, .confirmFencing: "go on without the lost node"
+        default: title
+        }
+    }
+
     package var title: String {
         switch self {
         case .remember, .hold: ""

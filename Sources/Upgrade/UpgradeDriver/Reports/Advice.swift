@@ -67,7 +67,7 @@ extension Driver {
             ? "is finished"
             : "has ended with \(rest.count) of \(plan.nodes.count) nodes left out (\(Phrase.shortList(rest)))"
         let tasks = method.remainingTasks
-        let remedy = tasks.isEmpty ? nil : tasks.joined(separator: "\n")
+        let remedy = tasks.isEmpty ? nil : (["This work remains:"] + tasks.map { "  - \($0)" }).joined(separator: "\n")
         return DriverOutcome(
             .finished,
             "The \(plan.isPatchRun ? "patch run" : "upgrade") \(state), \(removed)",

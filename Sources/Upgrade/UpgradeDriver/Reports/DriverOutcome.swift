@@ -41,7 +41,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
         package var abandoned: Bool
 
         package var cells: [String] {
-            let observed = interruption > 0 ? "at most \(elapsedTime(interruption))" : "none"
+            // The table of the interruptions has their lengths.
+            let observed = interruption > 0 ? "yes" : "none"
             let times: [String] = [total, outOfRing, hooks].map(elapsedTime)
             let step = purpose.rawValue + (abandoned ? " (abandoned)" : "")
             return [node, step] + times + [isObserved ? observed : "unknown"]
@@ -70,6 +71,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var commands: [Command]?
     package var outages: [Outage] = []
     package var interruptions: [Interruption] = []
+    /// The same, with one entry for the resources that were down together.
+    package var serviceInterruptions: [Interruption] = []
     package var withoutRedundancy: [RedundancyGap] = []
     /// The nodes that had nothing to install.
     package var skipped: [String] = []
@@ -99,7 +102,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var text: String {
         let tables = [
             [Row.heading] + report.map(\.cells),
-            [Interruption.heading] + interruptions.map(\.cells),
+            [Interruption.heading] + serviceInterruptions.map(\.cells),
             [RedundancyGap.heading] + withoutRedundancy.map(\.cells),
         ]
         var remarks = notes
@@ -110,9 +113,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
         }
         let ending =
             [summary] + seen.map { "  \($0.sentence)" } + (remedy?.split(separator: "\n").map(String.init) ?? [])
-        var blocks = [outages.map { "\($0.text).".visible }]
-        blocks += tables.filter { $0.count > 1 }.map { TextTable.lines($0) }
-        blocks += [remarks, ending].map { $0.map(\.visible) }
+        var blocks = tables.filter { $0.count > 1 }.map { TextTable.lines($0) }
+        blocks += [remarks, outages.map { "\($0.text)." } + ending].map { $0.map(\.visible) }
         return blocks.filter { !$0.isEmpty }.map { "\n\($0.joined(separator: "\n"))\n" }.joined()
     }
 }
@@ -238,5 +240,6 @@ package struct DriverEvent: Encodable, Sendable {
 /// For example `45 s` or `3 min 20 s`.
 package func elapsedTime(_ seconds: Double) -> String {
     let whole = Int(min(max(seconds, 0), 1e9).rounded(.up))
-    return whole < 120 ? "\(whole) s" : "\(whole / 60) min \(whole % 60) s"
+    guard whole >= 120 else { return "\(whole) s" }
+    return "\(whole / 60) min" + (whole.isMultiple(of: 60) ? "" : " \(whole % 60) s")
 }

@@ -98,12 +98,23 @@ extension Driver {
         let hasCause = method.showsFailure(snapshot)
         let current = outageRecord.outages
         let ended = announcedOutages.subtracting(current.map(\.resource))
-        let begun = current.filter {
-            !announcedOutages.contains($0.resource) && (hasCause || site.now - $0.since >= Self.ordinaryInterruption)
+        func isPlanned(_ outage: Outage) -> Bool {
+            !hasCause && outage.state != .unknown && outage.since >= startedAt && method.mayBeMoving(outage.resource)
+        }
+        let begun = current.filter { outage in
+            guard !announcedMoves.contains(outage.resource) else { return !isPlanned(outage) }
+            let isDue = hasCause || site.now - outage.since >= Self.ordinaryInterruption
+            return isDue && !announcedOutages.contains(outage.resource)
         }
         guard !begun.isEmpty || !ended.isEmpty else { return }
         announcedOutages = announcedOutages.subtracting(ended).union(begun.map(\.resource))
-        var texts = begun.map(\.text) + ended.sorted().map { "the outage of \($0) is over" }
+        var texts = begun.map {
+            isPlanned($0)
+                ? "\($0.resource) is moving, and its clients have waited since \(site.clock($0.since))" : $0.text
+        }
+        texts += ended.sorted().map { announcedMoves.contains($0) ? "\($0) runs again" : "the outage of \($0) is over" }
+        announcedMoves.subtract(ended.union(begun.map(\.resource)))
+        announcedMoves.formUnion(begun.filter(isPlanned).map(\.resource))
         let silent = Array(snapshot.survey.failures.values)
         if let advice = method.adviceForLostNode(among: silent, on: snapshot), options.fencedNode == nil {
             texts.append(options.completingCommands(in: advice))

@@ -3,9 +3,9 @@ import Applications
 /// The figures that every outcome includes.
 extension Driver {
     func addSummary(to outcome: inout DriverOutcome) {
-        let visits = (progress.completed + progress.abandoned).sorted { $0.number < $1.number }
-        outcome.report = visits.map(method.row)
+        outcome.report = pastVisits.map(method.row)
         outcome.interruptions = interruptions.sorted { ($0.start, $0.resource) < ($1.start, $1.resource) }
+        outcome.serviceInterruptions = outcome.interruptions.merged(by: plan.serviceAddresses.map(\.names))
         outcome.outages = outageRecord.outages
         outcome.withoutRedundancy = availability.gaps
         outcome.skipped = plan.order.filter(progress.skipped.contains)
@@ -14,6 +14,19 @@ extension Driver {
         outcome.notes += warnings + fencingProofs.notes + notesOnWaivers
         if !progress.waivers.isEmpty { outcome.waivers = progress.waivers }
     }
+
+    /// Without the rows that were complete before this run. JSON and the report for the change ticket keep them.
+    package func abridging(_ outcome: DriverOutcome) -> DriverOutcome {
+        func isOld(_ end: Double?) -> Bool { end.map { $0 <= startedAt } == true }
+        var outcome = outcome
+        outcome.report = zip(pastVisits, outcome.report).filter { !isOld($0.0.period.upperBound) }.map(\.1)
+        outcome.serviceInterruptions.removeAll { isOld($0.end) && $0.start < endOfKnownInterruptions }
+        outcome.withoutRedundancy.removeAll { isOld($0.end) }
+        if outcome.serviceInterruptions.isEmpty { outcome.notes.removeAll { $0.contains(Interruption.caveat) } }
+        return outcome
+    }
+
+    private var pastVisits: [Visit] { (progress.completed + progress.abandoned).sorted { $0.number < $1.number } }
 
     /// A rollback withdraws the reminder to keep a node's new address, and a node that is back needs no keeping off.
     private var warnings: [String] {

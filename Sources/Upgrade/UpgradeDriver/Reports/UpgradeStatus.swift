@@ -38,7 +38,7 @@ package struct UpgradeStatus: Encodable, Sendable {
     /// `clock` formats seconds since 1970.
     package func text(clock: (Double) -> String) -> String {
         let nodeRows = nodes.map { node in
-            let state = node.state + (node.step.map { " (\($0.rawValue))" } ?? "")
+            let state = node.state + (node.step.map { " (\($0.title(in: method)))" } ?? "")
             return [node.name, state] + [node.release, node.corosync, node.pacemaker].map { $0 ?? "-" }
         }
         // The nodes of a plan that has ended are not asked for their versions.
@@ -92,7 +92,7 @@ package struct UpgradeStatus: Encodable, Sendable {
         let current = steps.firstIndex { $0.state != .done } ?? steps.count
         let shown = max(0, current - Self.shownSteps.before)..<min(steps.count, current + 1 + Self.shownSteps.after)
         let rows = steps[shown].map { step in
-            let columns = [step.node ?? "cluster", step.step.rawValue, step.state.rawValue]
+            let columns = [step.node ?? "cluster", step.step.title(in: method), step.state.rawValue]
             let isProblem = step.state == .failed && problems.contains { step.reason.map($0.text.contains) == true }
             let details = [step.time.map(clock), isProblem ? nil : step.reason].compactMap(\.self)
             return details.isEmpty ? columns : columns + [details.joined(separator: "  ")]
@@ -136,9 +136,8 @@ extension Driver {
         if let snapshot { problems += method.problems(in: snapshot, isRunning: isRunning) }
         if progress.visit != nil || !method.undoesFailures, let failed = steps.first(where: { $0.state == .failed }) {
             let reason = failed.reason.map { " (\($0))" } ?? ""
-            problems.append(
-                Obstacle(.stepFailed, node: failed.node, "the step \(failed.step.rawValue) failed\(reason)")
-            )
+            let text = "the step \"\(failed.step.title(in: plan.method))\" failed\(reason)"
+            problems.append(Obstacle(.stepFailed, node: failed.node, text))
         }
         let lead = problems.isEmpty ? "Next:" : "Next: fix these problems, then run"
         let command = [

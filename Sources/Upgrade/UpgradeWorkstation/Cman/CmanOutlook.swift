@@ -19,13 +19,14 @@ extension CmanPlanner {
                 lines.append("\(service.name): one stop and start when rgmanager moves it off \(owner)")
             }
         }
-        lines += schedule.costs(besides: Set(cman.services.filter { !$0.wasRunning }.map(\.name)))
+        let stopped = Set(cman.services.filter { !$0.wasRunning }.map(\.name))
+        lines += schedule.costsByService.filter { !stopped.contains($0.service) }.map { "\($0.service): \($0.cost)" }
         lines += dependenceOnBridge
         lines += storageOutlook
         if cman.services.isEmpty {
             lines.append("rgmanager has no service to hand over")
         } else {
-            lines.append("Nothing fails over between the sides, also while `apply` holds")
+            lines.append("No service fails over between old and new nodes, even while `apply` holds")
         }
         return lines.map { "\($0)." } + planner.portOutlook + measurementOutlook
     }
@@ -35,11 +36,10 @@ extension CmanPlanner {
         let tipping = (plan.order.count - 1) / 2
         guard let host = cman.bridgeHosts.first, plan.order.indices.contains(tipping) else { return [] }
         let exposed = cman.handovers.filter { $0.position > tipping }.flatMap(\.services).filter(\.wasRunning)
-        guard !exposed.isEmpty else { return [] }
-        return [
-            "\(Phrase.list(exposed.map(\.name))): stopped by rgmanager if the bridge on \(host.name) fails between "
+        return exposed.map {
+            "\($0.name): stopped by rgmanager if the bridge on \(host.name) fails between "
                 + "the stop of \(plan.order[tipping]) and the move to Pacemaker"
-        ]
+        }
     }
 
     var scheduleText: String {

@@ -20,6 +20,7 @@ extension Planner {
         try consultHooks()
         if method == .relay { try planRelay() } else { planRolling() }
         recordHostSetups()
+        try checkNeededPackages()
         checkReplicas()
         try measureResourcePorts()
         simulateSteps()

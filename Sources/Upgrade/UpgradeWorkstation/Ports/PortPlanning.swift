@@ -80,7 +80,7 @@ extension Planner {
             }
             return Dictionary(grouping: ports, by: \.delay).sorted { $0.key < $1.key }.map { delay, ports in
                 "\(service): answers on \(Phrase.list(ports.map(\.text))), "
-                    + "and must again within \(elapsedTime(delay)) of a start."
+                    + "and must answer again within \(elapsedTime(delay)) of a start."
             }
         }
     }

@@ -18,7 +18,7 @@ final class PortWatcher: Sendable {
     /// For how many seconds one request probes.
     private static let window = 2
     /// After so many seconds without an answer, an observer no longer holds up the rounds of the others.
-    private static let patience = 5.0
+    private static let silenceTimeout = 5.0
     private static let retryMicroseconds: UInt32 = 3_000_000
     private static let pollMicroseconds: UInt32 = 50_000
     /// That is several hours without a survey. The history calls what it has not got unknown.
@@ -53,7 +53,7 @@ final class PortWatcher: Sendable {
 
     /// Up to this time, every observer that answers has reported.
     private var horizon: Double? {
-        state.withLock { $0.horizons.values.filter { Self.now - $0 < Self.patience }.min() }
+        state.withLock { $0.horizons.values.filter { Self.now - $0 < Self.silenceTimeout }.min() }
     }
 
     private func observe(from node: String, _ shell: NodeShell) {

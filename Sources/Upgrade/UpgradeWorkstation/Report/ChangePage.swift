@@ -41,10 +41,10 @@ enum ChangePage {
         let lines =
             [result.summary] + result.seen.map(\.sentence)
             + (result.remedy?.split(separator: "\n").map(String.init) ?? [])
-        let interruptions = result.interruptions.map { [clock($0.start)] + $0.cells }
+        let interruptions = result.serviceInterruptions.map { [clock($0.start)] + $0.cells }
         let gaps = result.withoutRedundancy.map { [clock($0.start)] + $0.cells }
         let differences = (result.packageDifferences ?? []).map { [$0.text] }
-        let timeline = run.timeline.map { [clock($0.time), $0.node ?? "cluster", $0.step.rawValue] }
+        let timeline = run.timeline.map { [clock($0.time), $0.node ?? "cluster", $0.step.title(in: run.plan.method)] }
         let isObserved = result.outages.isEmpty && result.report.allSatisfy(\.isObserved)
         let noInterruption = isObserved ? "None was recorded." : "Unknown: the services were not always observed."
         let skipped = result.skipped.map { "\($0) had nothing to install, and stayed in service." }

@@ -3,7 +3,7 @@ import UpgradeDriver
 /// Follows what one node is doing for a request, so that the driver can name what is slow.
 struct ActivityLog: Sendable {
     /// For how many seconds a command runs before it is shown.
-    private static let patience = 10.0
+    private static let noticeDelay = 10.0
     /// How many of the latest activities are kept. Those under a second are not.
     private static let capacity = 32
 
@@ -20,7 +20,7 @@ struct ActivityLog: Sendable {
         let next = text.map { NodeActivity(node: node, text: $0, start: now, end: now) }
         current?.end = now
         if let current, current.text == next?.text {
-            guard !isShown, current.seconds >= Self.patience else { return }
+            guard !isShown, current.seconds >= Self.noticeDelay else { return }
             isShown = true
             return events.append(.command(current, hasEnded: false))
         }

@@ -104,7 +104,9 @@ package final class DriverDisplay: Sendable {
     package func show(_ outcome: DriverOutcome) {
         state.withLock { state in
             state.wait = nil
-            put(json ? (try? JSON.line(outcome)) ?? "" : outcome.text, &state)
+            // A log keeps each message on one line, for grep.
+            let text = isTerminal ? TextWrap.paragraphs(outcome.text, width: width()) : outcome.text
+            put(json ? (try? JSON.line(outcome)) ?? "" : text, &state)
         }
     }
 
