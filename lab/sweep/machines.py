@@ -29,7 +29,9 @@ DISK = "/dev/sdb"
 DISK_SIZE = 1 << 20
 LIBRARY = "usr/lib/interpose.so"
 ORIGINALS = "/usr/lib/originals/"
-PYTHON_MODULES = "encodings.ascii, encodings.idna, glob, re, socket, struct, subprocess"
+PYTHON_MODULES = (
+    "argparse, encodings.ascii, encodings.idna, glob, hashlib, json, re, socket, struct, subprocess, tarfile, tempfile"
+)
 STAND_IN = "#!/bin/sh\n# The laboratory answers before the shell gets here.\nexit 125\n"
 NEW_MOUNTS = 0x20000
 NEW_NETWORK = 0x40000000

@@ -115,6 +115,15 @@ import UpgradeDriver
         #expect(shop.new["/opt/till/bin/tilld"] != nil && shop.new[Self.passwords]?.contains("lost") == false)
     }
 
+    @Test func aDiskThatAScriptMountsGetsNoCopy() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("sed -i '1i mount -t tmpfs /dev/san /var/lib/till' /boot.sh")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.omissions(of: "oak") == ["/var/lib/till"])
+        try shop.new.receive(shop.recorder.directory(of: "oak"))
+        #expect(try !shop.new.must("tar -tf /tmp/copy/files.tar").contains("passwords"))
+    }
+
     @Test func namesStayText() throws {
         let shop = try RecordedShop()
         let names = ["$(touch ran)", "`touch ran`", "'; touch ran; '", "-rf *", "a\ntouch ran\n\u{1B}[2J", "\\101 é"]

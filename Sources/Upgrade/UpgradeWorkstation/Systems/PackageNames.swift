@@ -123,6 +123,8 @@ enum PackageNames {
         if let module = rest(after: "perl-"), module.first?.isUppercase == true {
             apt = "lib\(module.lowercased())-perl"
         }
+        // Debian 13 has renamed many libraries for a time_t of 64 bits.
+        if name.hasPrefix("lib"), name.last?.isNumber == true { apt = "\(apt)t64,\(apt)" }
         if name.hasPrefix("mod_") { apt = "libapache2-\(apt)" }
         return Software(name, apt: apt, dnf: name)
     }

@@ -10,7 +10,7 @@ import sys
 import zlib
 
 from node_text import digest, encode, names_in, read, say, sections
-from path_kinds import DISPOSABLE
+from path_kinds import COMMON, DISPOSABLE
 
 FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
@@ -25,6 +25,16 @@ def foreign_mounts():
     """Their files outlast the node, and an access may hang."""
     rows = [line.split() for line in read("/proc/mounts").splitlines()]
     return [row[1].replace("\\040", " ") for row in rows if row[1] != "/" and FOREIGN_TYPES.match(row[2])]
+
+
+def loose_mounts():
+    # type: () -> list[str]
+    """The disks that no boot mounts. A service's script may do that with a shared one, whose data must have no copy."""
+    rows = [line.split() for line in read("/etc/fstab").splitlines() if not re.search(r"^\s*#|\bnoauto\b", line)]
+    listed = [os.path.normpath(row[1]) for row in rows if row[1:]]
+    paths = re.findall(r"(?m)^/dev/\S+ (\S+)", read("/proc/mounts"))
+    paths = [path.replace("\\040", " ") for path in paths if path not in listed and not COMMON.match(path)]
+    return [path for path in paths if os.path.isdir(path)]
 
 
 def walk(top, skipped, limit):
@@ -94,7 +104,7 @@ def main(arguments):
     # type: (list[str]) -> None
     request = sections(arguments)[0]
     signal.alarm(int(request["seconds"][0]))
-    skipped = [os.path.realpath(path) for path in request.get("skip", [])] + foreign_mounts()
+    skipped = [os.path.realpath(path) for path in request.get("skip", [])] + foreign_mounts() + loose_mounts()
     say("\nringbridge-stream")
     # If tar ends early, its own message stays the last one.
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)

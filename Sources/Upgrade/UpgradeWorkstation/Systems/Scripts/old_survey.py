@@ -10,7 +10,7 @@ import sys
 
 from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, sections
 from old_accounts import owners_of
-from old_files import foreign_mounts, owner, size, version, walk, worth_saving
+from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
 from old_needs import Needs
 from old_packages import Packages
 from old_processes import Processes
@@ -40,6 +40,7 @@ class Survey:
         self.processes = Processes()
         self.foreign = foreign_mounts()
         self.shared = [self.real(path) for path in request.get("skip", [])]
+        self.loose = [path for path in loose_mounts() if not is_within(path, self.shared + self.foreign)]
         self.bytes_left = int(request["bytes"][0])
         self.entries_left = int(request["entries"][0])
         self.saved = {}  # type: dict[str, list[tuple[str, os.stat_result]]]
@@ -100,7 +101,11 @@ class Survey:
     def choose(self, trees):
         # type: (list[str]) -> None
         """The smallest come first, so that no large tree takes the room of a configuration file."""
-        skipped = self.shared + self.foreign
+        for path in self.loose:
+            if [tree for tree in trees if is_within(tree, [path]) or is_within(path, [tree])]:
+                self.left_out[path] = "is mounted, but not by /etc/fstab, and so may be shared"
+        trees = [tree for tree in trees if not is_within(tree, self.loose)]
+        skipped = self.shared + self.foreign + self.loose
         limit = self.entries_left
         by_size = [(size(worth_saving(walk(tree, skipped, limit))), tree) for tree in trees]
         by_size.sort()
@@ -149,7 +154,7 @@ class Survey:
         for each in requirements:
             each["isSourceShared"] = is_within(str(each.get("source")), self.shared)
         places = [path for path in ordered(list(needs.places)) if is_printable(path) and not is_in_tree(path)]
-        places = [path for path in places if os.path.exists(path)]
+        places = [path for path in places if os.path.exists(path) and not is_within(os.path.dirname(path), self.loose)]
         for path in places:
             needs.accounts.add(os.stat(path).st_uid, os.stat(path).st_gid)
         if needs.is_cut_short:
@@ -176,10 +181,16 @@ class Survey:
         found = []  # type: list[dict[str, object]]
         for path in ordered(list(needs.named_by)):
             source = needs.named_by[path]
-            if source and path in needs.trees and os.path.isfile(path) and not self.packages.is_stock(path):
+            if (
+                source
+                and path in needs.trees
+                and not is_within(path, self.loose)
+                and os.path.isfile(path)
+                and not self.packages.is_stock(path)
+            ):
                 if (path.startswith("/etc/") or path in needs.own_programs) and not path.endswith("/functions"):
                     found.append({"kind": "file", "subject": path, "source": source})
-        for path in needs.inputs:
+        for path in [path for path in needs.inputs if not is_within(path, self.loose)]:
             # A package's next version may keep other files.
             if path in needs.trees and not DISTRIBUTION.match(path) and not is_within(path, service.get("state", [])):
                 if self.packages.versions and not self.packages.owner(own_tree(path)):

@@ -72,13 +72,15 @@ claim() {
     [ -z "$(id_of "$1" "$2")" ] || renumber "$@"
 }
 
-# Usage: choose_id passwd|group NAME ID fixed|preferred REPORT. Sets `id`, and fails if the account exists.
+# Usage: choose_id passwd|group NAME ID fixed|preferred. Sets `id`, and fails if the account exists.
 choose_id() {
     if [ "$4" = fixed ]; then
         if claim "$1" "$2" "$3"; then
             claimed="$claimed $1:$3 "
+        elif [ "$1" = passwd ]; then
+            fail "$2 cannot have uid $3, which its shared files have, because $obstacle"
         else
-            $5 "$2 cannot have the id $3 in /etc/$1, which its shared files have, because $obstacle"
+            note "the group $2 cannot have gid $3, because $obstacle. Act on this only if \`apply\` asks for that gid"
         fi
     fi
     [ -z "$(id_of "$1" "$2")" ] || return
@@ -87,16 +89,16 @@ choose_id() {
     keep /etc/passwd /etc/shadow /etc/group /etc/gshadow
 }
 
-# Usage: group NAME GID fixed|preferred. Another gid is often harmless, and the driver tells when it is not.
+# Usage: group NAME GID fixed|preferred
 group() {
-    choose_id group "$1" "$2" "$3" note || return 0
+    choose_id group "$1" "$2" "$3" || return 0
     try groupadd -g "$id" -- "$1"
 }
 
 # Usage: user NAME UID fixed|preferred GROUP HOME SHELL. A new account gets its old password and expiry.
 user() {
     local entry primary="$4"
-    choose_id passwd "$1" "$2" "$3" fail || return 0
+    choose_id passwd "$1" "$2" "$3" || return 0
     [ -n "$(id_of group "$primary")" ] || primary=$(id -g nobody)
     entry=$(tar -xOf "$here/etc.tar" ./etc/shadow 2> /dev/null |
         name=$1 awk -F: '$1 == ENVIRON["name"] { print; exit }')

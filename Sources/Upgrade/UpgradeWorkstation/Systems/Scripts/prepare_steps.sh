@@ -3,7 +3,7 @@
 # The steps of prepare.sh. Each can be repeated. After a failure the others still run, and `finish` lists what is left.
 
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
-export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 NEEDRESTART_SUSPEND=1
+export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 NEEDRESTART_SUSPEND=1 LVM_SUPPRESS_FD_WARNINGS=1
 umask 022
 state=/var/lib/cluster-preparation
 copies=$state/replaced/$(date +%Y%m%d-%H%M%S)-$$
@@ -63,6 +63,8 @@ begin() {
     exec < /dev/null
     trap allow_starts EXIT
     trap 'exit 1' HUP INT TERM
+    # A minimal RHEL lacks it, and the accounts need it.
+    has tar || packages $manager tar
 }
 
 finish() {
