@@ -71,18 +71,21 @@ import UpgradeDriver
     @Test func aSilentNodeIsNotWaitedFor() throws {
         let connection = try AgentConnection("/bin/sleep", ["600"])
         #expect(throws: AgentConnection.Silence.self) {
-            try connection.receive(until: MonotonicClock.now() + .seconds(600), patience: .zero)
+            try connection.receive(until: MonotonicClock.now() + .seconds(600), silenceLimit: .zero)
         }
         #expect(connection.isOpen)
     }
 
     @Test func aNodeThatTurnsOutToBeLostIsNoLongerWaitedFor() throws {
         let connection = try AgentConnection("/bin/sleep", ["600"])
-        var patience: [Interval] = [.seconds(600), .zero]
+        var silenceLimit: [Interval] = [.seconds(600), .zero]
         #expect(throws: AgentConnection.Silence.self) {
-            try connection.receive(until: MonotonicClock.now() + .seconds(600), patience: patience.removeFirst())
+            try connection.receive(
+                until: MonotonicClock.now() + .seconds(600),
+                silenceLimit: silenceLimit.removeFirst()
+            )
         }
-        #expect(patience.isEmpty)
+        #expect(silenceLimit.isEmpty)
     }
 
     @Test func aNodeThatDoesNotReadTimesOut() throws {

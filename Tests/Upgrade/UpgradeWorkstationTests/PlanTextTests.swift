@@ -2,6 +2,7 @@ import DaemonQueries
 import EngineKit
 import PreflightKit
 import Reporting
+import TestSupport
 import Testing
 
 @testable import UpgradeAgent
@@ -71,6 +72,12 @@ import Testing
         ]
         let drawn = lines.shuffled(using: &random).prefix(4)
         #expect(PackageFiles.owners(listing: drawn.map(\.text).joined(separator: "\n")) == Set(drawn.flatMap(\.owners)))
+    }
+
+    @Test func findsTheFilesThatWereSetAside() throws {
+        let folder = try TemporaryFolder()
+        let paths = try ["a b.dpkg-dist", "c.rpmnew", "d.conf"].map { try folder.write($0, "") }
+        #expect(try PackageFiles.setAside(within: 3600, below: folder.path) == Array(paths.prefix(2)))
     }
 
     @Test func anExitReasonHasNoEntities() throws {

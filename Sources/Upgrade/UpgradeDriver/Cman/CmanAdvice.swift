@@ -115,7 +115,17 @@ extension CmanMethod: MethodAdvice {
 
     var remainingTasks: [String] {
         cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Move it there as a test." }
-            + tasksAfterBridge
+            + tasksAfterBridge + tasksAfterRecords
+    }
+
+    private var tasksAfterRecords: [String] {
+        guard cman.hasRecords == true else { return [] }
+        return [
+            "On each node, review the files that the preparation has set aside in "
+                + "/var/lib/cluster-preparation/replaced.",
+            "Once you no longer need the old systems' files, delete /var/lib/cluster-preparation on each node, "
+                + "and the records in the plan's directory. Both contain secrets.",
+        ]
     }
 
     private var tasksAfterBridge: [String] {

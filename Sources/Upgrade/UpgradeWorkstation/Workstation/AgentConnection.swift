@@ -65,11 +65,11 @@ final class AgentConnection {
     }
 
     /// Nil when the output has ended. About once a second, `progress` gets the time without any output, and the
-    /// command that the node has named. Throws `Silence` once that time has reached `patience`, which may change
+    /// command that the node has named. Throws `Silence` once that time has reached `silenceLimit`, which may change
     /// during the wait.
     func receive(
         until deadline: Instant,
-        patience: @autoclosure () -> Interval? = nil,
+        silenceLimit: @autoclosure () -> Interval? = nil,
         progress: (Interval, String?) -> Void = { _, _ in }
     ) throws -> AgentOutput.Message? {
         defer { errorCount = 0 }
@@ -79,7 +79,9 @@ final class AgentConnection {
             guard !hasEnded else { return nil }
             progress(MonotonicClock.now() - heardAt, output.activity)
             try wait(toWrite: false, until: deadline)
-            if let patience = patience(), !hasEnded, MonotonicClock.now() - heardAt >= patience { throw Silence() }
+            if let silenceLimit = silenceLimit(), !hasEnded, MonotonicClock.now() - heardAt >= silenceLimit {
+                throw Silence()
+            }
         }
     }
 

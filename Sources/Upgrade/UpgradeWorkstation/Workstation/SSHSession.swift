@@ -22,10 +22,10 @@ final class SSHSession: @unchecked Sendable {
 
     private static let uploadTimeout = Interval.seconds(600)
     /// How long a query that must not wait does so for a node that has answered before, and for one that is down.
-    private static let patience = Interval.seconds(5)
-    private static let patienceWhileDown = Interval.milliseconds(900)
+    private static let silenceLimit = Interval.seconds(5)
+    private static let silenceLimitWhileDown = Interval.milliseconds(900)
     /// The same for a node that another has lost. Its own sign of life comes every second.
-    private static let patienceOnceLost = Interval.seconds(2)
+    private static let silenceLimitOnceLost = Interval.seconds(2)
 
     private let destination: String
     private let settings: Settings
@@ -75,7 +75,7 @@ final class SSHSession: @unchecked Sendable {
             var current = try connection ?? connect(launcher)
             var message: AgentOutput.Message?
             do {
-                message = try exchange(line, over: current, timeout: timeout, patience: currentPatience)
+                message = try exchange(line, over: current, timeout: timeout, silenceLimit: currentSilenceLimit)
             } catch is AgentConnection.Silence {
                 return giveUp(current)
             }
@@ -97,11 +97,11 @@ final class SSHSession: @unchecked Sendable {
     }
 
     /// Nil for a first login, which may be slow.
-    private var currentPatience: Interval? {
+    private var currentSilenceLimit: Interval? {
         guard isUrgent else { return nil }
-        guard connection != nil else { return outage == nil ? nil : Self.patienceWhileDown }
-        let patience = isReportedLost.withLock { $0 } ? Self.patienceOnceLost : Self.patience
-        return patience * Int64(settings.slowness.rounded(.up))
+        guard connection != nil else { return outage == nil ? nil : Self.silenceLimitWhileDown }
+        let silenceLimit = isReportedLost.withLock { $0 } ? Self.silenceLimitOnceLost : Self.silenceLimit
+        return silenceLimit * Int64(settings.slowness.rounded(.up))
     }
 
     private func giveUp(_ silent: AgentConnection) -> AgentProtocol.Response {
@@ -119,7 +119,10 @@ final class SSHSession: @unchecked Sendable {
         straggler = nil
         guard isUrgent else { return nil }
         do {
-            let message = try late.receive(until: MonotonicClock.now() + timeout, patience: Self.patienceWhileDown)
+            let message = try late.receive(
+                until: MonotonicClock.now() + timeout,
+                silenceLimit: Self.silenceLimitWhileDown
+            )
             if case .response = message { connection = late }
             outage = message == nil ? failure(nil, over: late) : nil
         } catch is AgentConnection.Silence {
@@ -135,11 +138,11 @@ final class SSHSession: @unchecked Sendable {
         _ line: [UInt8],
         over connection: AgentConnection,
         timeout: Interval,
-        patience: @autoclosure () -> Interval? = nil
+        silenceLimit: @autoclosure () -> Interval? = nil
     ) throws -> AgentOutput.Message? {
         let deadline = MonotonicClock.now() + timeout
         try line.withUnsafeBytes { try connection.send($0, until: deadline) }
-        return try connection.receive(until: deadline, patience: patience()) { silence, command in
+        return try connection.receive(until: deadline, silenceLimit: silenceLimit()) { silence, command in
             let isKnown = connection === self.connection
             if isKnown { currentSilence.withLock { $0 = silence } }
             note(command.map { "`\($0)`" } ?? (isKnown ? "the request over ssh" : "the login over ssh"))
