@@ -521,7 +521,7 @@ Part.upgrade.tests(
     "UpgradeWorkstation",
     [
         "Applications", "CmanConversion", "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-        "ModelClusters", "PacemakerPreflight", "Preflight", "Reporting", "TestSupport",
+        "ModelClusters", "PacemakerPreflight", "Preflight", "PreflightKit", "Reporting", "TestSupport",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
     ]
 )
