@@ -97,7 +97,7 @@ struct CmanState {
     /// What a new system needs before the driver installs anything on it.
     var checksOfNewHost: [Check] {
         [.systemOfItsSide, .stackInstalled, .clusterPortsOpen, .ringAddress]
-            + (cman.replicas.isEmpty ? [] : [.disksHidden])
+            + (cman.replicas.isEmpty ? [] : [.disksHidden]) + prepared
     }
 
     /// rgmanager stops a service at its next status check if a volume has lost its tag.

@@ -2,7 +2,7 @@
 extension CmanMethod {
     private static let ofNewSystems: [Check?] = [
         .system, .prerequisites, .firewall, .disksHidden, .ringAddress, .inactive, .stopKnown, .validation, .data,
-        .devicesKnown, .testStart, .fencing,
+        .devicesKnown, .testStart, .fencing, .prepared,
     ]
 
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) -> DriverOutcome {
@@ -29,7 +29,8 @@ extension CmanMethod {
 
     private func lacksOfUpgradedNodes() -> [Obstacle] {
         let fitness = Check.validation.variant(parts: Check.fitToTakeOver.parts) { try $0.handover.invalidOnNewNodes() }
-        let gates = pendingHandovers.map { GateDefinition(.handover, [fitness, .testStart], subject: .stage($0)) }
+        let checks = state.prepared + [fitness, .testStart]
+        let gates = pendingHandovers.map { GateDefinition(.handover, checks, subject: .stage($0)) }
         return allFindings(at: [GateDefinition(.handover, [.newSideFences])] + gates, on: driver.surveyCluster())
     }
 

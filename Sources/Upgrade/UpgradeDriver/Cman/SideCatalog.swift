@@ -4,7 +4,8 @@ import UpgradeModel
 extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
-        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .ringAddress,
+        .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .recorded, .prepared,
+        .ringAddress,
     ]
 
     static let cmanAnswers = Check(

@@ -72,6 +72,7 @@ struct TestStartChecks {
             for node in nodes { known.results[key(service, node)] = .init(.unsuited, "it does not run anywhere") }
             return []
         }
+        let began = site.now
         var groups: [TestStart.Group] = []
         for each in withPrerequisites(service) {
             guard let holder = holder(of: each, in: handover, owners) else { continue }
@@ -82,7 +83,11 @@ struct TestStartChecks {
         var silence: [Obstacle] = []
         for answer in site.ask(.testStart(request), on: nodes, for: \.asTestStart) {
             switch answer.result {
-            case .success(let result): known.results[key(service, answer.node)] = result
+            case .success(let result):
+                known.results[key(service, answer.node)] = result
+                guard result.verdict == .passed else { continue }
+                let text = "the test start of \(service.name) took \(elapsedTime(site.now - began)); \(result.summary)"
+                site.report(DriverEvent(event: .notice, time: site.now, node: answer.node, text: text))
             case .failure(let error): silence.append(untested(service, on: answer.node, because: error))
             }
         }

@@ -92,6 +92,8 @@ protocol MethodObservation {
     )]
     /// The services about which the survey has not asked.
     func unaskedServices(in snapshot: ClusterSnapshot) -> Set<String>
+    /// Whether the current step interrupts `service` by design.
+    func mayBeMoving(_ service: String) -> Bool
     /// Whether something else than a planned move explains a missing service.
     func showsFailure(_ snapshot: ClusterSnapshot) -> Bool
 
@@ -130,6 +132,8 @@ protocol MethodAdvice {
     var oldStack: String { get }
     /// How the new system's addresses differ; nil if they stay.
     func addressChange(of node: UpgradePlan.Node) -> String?
+    /// The lines around the request to reinstall a node, if the driver has a script for that.
+    func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)?
 
     /// Adds the remarks that go with the figures.
     func addNotes(to outcome: inout DriverOutcome)

@@ -20,6 +20,9 @@ final class AgentConnection {
     private var errorTail: [UInt8] = []
     private var errorCount = 0
     private var output = AgentOutput()
+    /// Whether the output is for `drain`, and has no messages.
+    var isRaw = false
+    private var rawOutput: [UInt8] = []
     private var hasEnded = false
     private var heardAt = MonotonicClock.now()
     private var buffer = [UInt8](repeating: 0, count: 65_536)
@@ -62,11 +65,11 @@ final class AgentConnection {
     }
 
     /// Nil when the output has ended. About once a second, `progress` gets the time without any output, and the
-    /// command that the node has named. Throws `Silence` once that time has reached `patience`, which may change
+    /// command that the node has named. Throws `Silence` once that time has reached `silenceLimit`, which may change
     /// during the wait.
     func receive(
         until deadline: Instant,
-        patience: @autoclosure () -> Interval? = nil,
+        silenceLimit: @autoclosure () -> Interval? = nil,
         progress: (Interval, String?) -> Void = { _, _ in }
     ) throws -> AgentOutput.Message? {
         defer { errorCount = 0 }
@@ -76,7 +79,23 @@ final class AgentConnection {
             guard !hasEnded else { return nil }
             progress(MonotonicClock.now() - heardAt, output.activity)
             try wait(toWrite: false, until: deadline)
-            if let patience = patience(), !hasEnded, MonotonicClock.now() - heardAt >= patience { throw Silence() }
+            if let silenceLimit = silenceLimit(), !hasEnded, MonotonicClock.now() - heardAt >= silenceLimit {
+                throw Silence()
+            }
+        }
+    }
+
+    /// Ends the input, passes all output to `receive`, and returns the exit status.
+    func drain(until deadline: Instant, receive: ([UInt8]) throws -> Void) throws -> Int32 {
+        process.closeInput()
+        while true {
+            try receive(rawOutput)
+            rawOutput = []
+            if hasEnded {
+                if let status = process.exitStatus() { return status }
+                usleep(10_000)
+            }
+            try wait(toWrite: false, until: deadline)
         }
     }
 
@@ -114,7 +133,10 @@ final class AgentConnection {
         let count = read(descriptors[0].fd, &buffer, buffer.count)
         hasEnded = count == 0
         guard count > 0 else { return }
-        try buffer[..<count].withUnsafeBytes { try output.append($0) }
+        guard rawOutput.count <= AgentOutput.noiseLimit else {
+            throw Obstacle(.stepFailed, "it keeps printing: check the user's login scripts")
+        }
+        try buffer[..<count].withUnsafeBytes { if isRaw { rawOutput += $0 } else { try output.append($0) } }
         heardAt = MonotonicClock.now()
     }
 
