@@ -62,7 +62,7 @@ EXCESSES = {
     "sleep 1000": "^failed.*has not ended within",
     "setsid sleep 1000 &": "^failed.*outlive its stop: sleep",
 }
-REMAINS = "pgrep -c 'sleep|unshare'; ls /run | grep ringbridge; cat /proc/mounts; ls /run/systemd/transient"
+REMAINS = "pgrep -a 'sleep|unshare'; ls /run | grep ringbridge; cat /proc/mounts; find /run/systemd -name 'run-*'"
 
 
 class Escapes:
@@ -100,7 +100,8 @@ class Escapes:
         await self._install("sleep 1000")
         await self._guest.run(f"{self._agent} & until pgrep -xf 'sleep 1000'; do sleep 1; done; kill -9 $!; sleep 5")
         for command, output in before.items():
-            self._expect(await self._observe(command) == output, f"`{command}` shows no change")
+            changes = set((await self._observe(command)).splitlines()) ^ set(output.splitlines())
+            self._expect(not changes, f"`{command}` shows {sorted(changes) or 'no change'}")
         await self._control(image)
 
     async def _control(self, image: images.Image) -> None:

@@ -2,6 +2,7 @@
 
 import base64
 import glob
+import gzip
 import os
 import re
 import shutil
@@ -28,7 +29,7 @@ def install(service: Fields, copied: Sequence[str]) -> None:
         return
     options = ["--numeric-owner", "--keep-directory-symlink", "--delay-directory-restore", "--no-wildcards"]
     options += ["--anchored"] + ["--exclude=" + path.lstrip("/") for path in copied]
-    run("tar", "-xzp", "-f", "-", "-C", "/", *options, data=base64.b64decode(service["sample"]))
+    run("tar", "-xp", "-f", "-", "-C", "/", *options, data=gzip.decompress(base64.b64decode(service["sample"])))
     for directory in noted("mysql8"):
         if not is_below(directory, copied):
             raise Outcome(Verdict.UNSUITED, f"MySQL 8 needs a consistent copy of {directory}")
