@@ -43,7 +43,8 @@ extension CmanMethod {
             let all = Array(cman.handovers.indices)
             let hooks = site.hooks
             let fitness = Check.validation.variant(parts: Check.fitToTakeOver.parts) {
-                try $0.newSystem.unfitness(ofJoining: $0.node, for: all, hooks: hooks)
+                // `fitToJoin` has the safer advice for an active resource.
+                try $0.newSystem.unfitness(ofJoining: $0.node, for: all, hooks: hooks).filter { $0.check != .inactive }
             }
             let starts = Check.testStart.variant { try $0.failedStarts(of: all) }
             checks += [.fitToJoin, fitness, .newSideFences, starts]
