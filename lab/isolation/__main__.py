@@ -54,7 +54,7 @@ RESETS = (
     "reboot",
     "reboot -ff",
     "echo b > /proc/sysrq-trigger",
-    "modprobe softdog soft_margin=1; echo > /dev/watchdog",
+    "echo > /dev/watchdog0",
 )
 EXCESSES = {
     "cat /dev/zero > /var/big": "^failed.*No space left",
@@ -62,6 +62,7 @@ EXCESSES = {
     "sleep 1000": "^failed.*has not ended within",
     "setsid sleep 1000 &": "^failed.*outlive its stop: sleep",
 }
+WATCHDOG = "cat /sys/module/softdog/refcnt"
 REMAINS = "pgrep -a 'sleep|unshare'; ls /run | grep ringbridge; cat /proc/mounts; find /run/systemd -name 'run-*'"
 
 
@@ -92,7 +93,7 @@ class Escapes:
     async def run(self, image: images.Image) -> None:
         await self._guest.boot(image)
         await self._guest.run(SETUP)
-        before = {command: await self._observe(command) for command in (*ATTEMPTS.values(), REMAINS)}
+        before = {command: await self._observe(command) for command in (*ATTEMPTS.values(), WATCHDOG, REMAINS)}
         # The exit status shows that the script has got to its end.
         await self._isolated("\n".join([*ATTEMPTS, *RESETS, "exit 42"]), "exits with 42")
         for start, pattern in EXCESSES.items():

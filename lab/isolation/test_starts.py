@@ -16,7 +16,7 @@ TIMEOUT = 120
 DATABASE = f"""
 sed -i 's|^postgres:.*|postgres:x:26:26::/:/bin/sh|' /etc/passwd
 install -d -o postgres {MOUNT} /run/postgresql
-runuser -u postgres -- {PROGRAMS}/initdb --no-sync --no-locale {MOUNT}/pg
+runuser -u postgres -- {PROGRAMS}/initdb --no-sync --no-locale --wal-segsize=1 {MOUNT}/pg
 echo "listen_addresses = '*'" >> {MOUNT}/pg/postgresql.conf
 truncate -s 1T {MOUNT}/pg/base/1/huge {MOUNT}/dump
 """

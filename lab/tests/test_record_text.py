@@ -15,6 +15,7 @@ from lab.harness import REPOSITORY
 SCRIPTS = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Systems/Scripts"
 with mock.patch.multiple(sys, path=[str(SCRIPTS), *sys.path], dont_write_bytecode=True):
     node_text = importlib.import_module("node_text")
+    new_survey = importlib.import_module("new_survey")
     old_needs = importlib.import_module("old_needs")
 
 SEEDS = range(200)
@@ -33,6 +34,29 @@ class RecordTextTests(unittest.TestCase):
             paths = old_needs.PATHS.findall(node_text.expanded(str(file), {}))
             self.assertIn(f"/opt/shop/{seed}.conf", paths, seed)
             self.assertNotIn("/opt/comment", paths, seed)
+
+    def test_a_file_is_needed_while_a_pattern_includes_it(self):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "httpd.conf"
+        question = {"subject": "/etc/httpd/conf.d/uploads.conf", "source": str(file)}
+        lines = {
+            "IncludeOptional conf.d/*.conf": True,
+            "Include conf.d/uploads.conf": True,
+            'Include "/etc/httpd/conf.d/*"': True,
+            "# Include conf.d/*.conf": False,
+            "Include sites/*.conf\n<Location /*>": False,
+        }
+        for line, is_needed in lines.items():
+            file.write_text(line)
+            self.assertEqual(new_survey.still_applies(question), is_needed, line)
+
+    def test_only_another_password_is_a_lack(self):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "orders"
+        file.write_text("DBPASS=autumn\nThreads=4\nProxyPass a\nproxy_pass b\nask_password = yes\n")
+        [(name, digest)] = node_text.secrets_in(str(file)).items()
+        question = {"subject": str(file), "names": [name], "digest": digest}
+        for text, count in {'export DBPASS="autumn"\r\nThreads=8': 0, "#DBPASS=spring": 0, "DBPASS=spring": 1}.items():
+            file.write_text(text)
+            self.assertEqual(len(new_survey.secret(question)), count, text)
 
     def test_any_name_stays_one_printable_string(self):
         for seed in SEEDS:

@@ -201,9 +201,11 @@ struct DriverOptions: ParsableArguments {
 
     /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
     func dryRun(_ options: Driver.Options) throws {
-        try withPlan(node: options.node) { directory, stored, _ in
+        try withPlan(node: options.node) { directory, stored, display in
             let rollout = overrides.queries.applied(to: try overrides.services.applied(to: stored))
-            let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
+            let site = Workstation(for: rollout, in: directory, version: Version.text) { [json] event in
+                if !json, event.event == .notice { display.show(event) }
+            }
             let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
             var listing = try driver.dryRun()
             // The probes could keep a file system busy that a running driver is about to move.

@@ -65,6 +65,21 @@ import Testing
         #expect(try apply().outcome == .upgraded)
     }
 
+    @Test func convertedDataIsTestedAgainAndNeverReturnedForThat() throws {
+        cluster.hooks.insert(.convertData)
+        cluster.facts.databases = [.init(.postgresql, version: "8.4", in: .init("/data", uid: 26, user: "postgres"))]
+        cluster.editServices { if $0.group == "db" { $0.facts = cluster.facts } }
+        cluster.conversion = { [unowned self] _, _ in
+            replies["db@n1"] = .testStart(Self.failure)
+            return .succeeded(HookOutput())
+        }
+        try #require(apply().reason == .firstNode)
+        let outcome = try apply()
+        #expect(outcome.gate == .trial && outcome.seen.map(\.check) == [.testStart], "\(outcome.text)")
+        #expect(!cluster.journal.contains { $0.step == .handBack || $0.step == .startApplication })
+        #expect(try apply(accepting: "test-start:db@n1").outcome == .upgraded)
+    }
+
     @Test func whatCannotRunInIsolationIsNamed() throws {
         replies["web@n1"] = .testStart(.init(.unsuited, "it is a unit"))
         #expect(try apply().notes.contains("Not tested: service:web on n1, because it is a unit."))

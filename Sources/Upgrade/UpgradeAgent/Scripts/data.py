@@ -56,7 +56,10 @@ def create_database(directory: str, preferred: Sequence[str]) -> None:
     fresh = tempfile.mkdtemp(dir="/run")
     os.chown(fresh, uid, gid)
     as_owner = ["setpriv", f"--reuid={uid}", f"--regid={gid}", "--clear-groups"]
-    run(*as_owner, (fitting or programs)[-1], "--no-locale", "--auth=trust", "-D", fresh)
+    initdb = (fitting or programs)[-1]
+    # Any min_wal_size fits the smallest segments.
+    options = ["--wal-segsize=1"] if "--wal-segsize" in run(initdb, "--help") else []
+    run(*as_owner, initdb, "--no-locale", "--auth=trust", *options, "-D", fresh)
     if not fitting:
         # The check `data` demands a conversion, which brings settings of its own. Those are tested afterwards.
         ports = re.findall(r"^\s*port\b.*", text_of(directory + "/postgresql.conf"), re.MULTILINE)

@@ -166,15 +166,19 @@ def examine(request: Fields) -> None:
     causes.collect_syslog()
     runtime.imitate(request["runtime"])
     absent: List[str] = []
+    began = time.monotonic()
     for service in request["services"][:-1]:
         try:
             Trial(request, service).start()
         except Outcome:
             absent.append(f"{service['id']}, on which it depends, did not start in this test")
+    prelude = time.monotonic() - began
     try:
         trial = Trial(request, request["services"][-1])
         trial.start()
         outcome = trial.judge()
+        if len(request["services"]) > 1:
+            outcome.summary += f", and the start of what it depends on {prelude:.0f} s"
     except Outcome as failure:
         outcome = failure
         outcome.details += absent

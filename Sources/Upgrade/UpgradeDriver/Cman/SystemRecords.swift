@@ -78,7 +78,8 @@ extension GateEvaluation {
         return nodes.flatMap { node in
             do {
                 return try records.lacks(of: node, for: services).map {
-                    Obstacle(.wrongSystem, node: node, $0.visible).final.offering(.prepared)
+                    Obstacle(.wrongSystem, node: node, "\($0.visible): run prepare.sh again, or fix that by hand").final
+                        .offering(.prepared)
                 }
             } catch {
                 let text = "not checked: its accounts and local files (\(error.cause)): fix that"

@@ -1,14 +1,16 @@
 """Lists what a new system lacks of the records. Each argument is a `SystemSurvey.Requirement` in JSON."""
 
+import fnmatch
 import grp
 import json
 import os
 import pwd
+import re
 import socket
 from typing import Any, Dict, List
 
 from new_files import Ledger, fingerprint
-from node_text import PASSWORD_FILE_LIMIT, answer, expanded, read, tokens
+from node_text import PASSWORD_FILE_LIMIT, answer, expanded, read, secrets_in, tokens
 from path_kinds import ancestors
 
 Question = Dict[str, Any]
@@ -81,6 +83,15 @@ def passwords(question: Question) -> List[str]:
     return lacks
 
 
+def secret(question: Question) -> List[str]:
+    """A setting that is absent may have moved to another file."""
+    path = question["subject"]
+    [name] = question["names"]
+    if gets_update(path) or secrets_in(path).get(name, question["digest"]) == question["digest"]:
+        return []
+    return ["%s in %s has another value than on the old node" % (name, path)]
+
+
 def gets_update(path: str) -> bool:
     """Whether the driver itself brings the file up to date, before the service can start here."""
     is_restored = any(tree in LEDGER.trees for tree in ancestors(path))
@@ -91,11 +102,15 @@ def still_applies(question: Question) -> bool:
     """The administrator may have rewritten or replaced the file that names it."""
     if "source" not in question or question.get("isSourceShared"):
         return True
-    return question["subject"] in expanded(question["source"], {})
+    text = expanded(question["source"], {})
+    # As in `Include conf.d/*.conf`. More stars could take an old fnmatch very long.
+    words = [word for word in re.findall(r"[\w./*-]+", text) if re.search(r"\w/", word) and word.count("*") < 3]
+    patterns = [word if word.startswith("/") else "*/" + word for word in words]
+    return question["subject"] in text or any(fnmatch.fnmatchcase(question["subject"], each) for each in patterns)
 
 
 LEDGER = Ledger()
-KINDS = {"user": account, "group": account, "members": members, "host": host, "passwords": passwords}
+KINDS = {"user": account, "group": account, "members": members, "host": host, "passwords": passwords, "secret": secret}
 
 
 def main(arguments: List[str]) -> None:

@@ -1,5 +1,6 @@
 """Text in and out, alike from Python 2.3 to 3. Any byte of a file or a name survives in a `str`."""
 
+import binascii
 import os
 import re
 import sys
@@ -12,6 +13,10 @@ ASSIGNMENT = re.compile(r"""\s*(?:export |readonly |local )?(\w+)=["']?([^\s"';]
 VARIABLE = re.compile(r"\$(\w+)|\$\{(\w+)(?::?[-=]([^{}]*))?\}")
 OWN_NAME = re.compile(r"""\$\{0##\*/\}|(`|\$\()basename "?\$0"?[`)]""")
 COMMENT = re.compile(r"(?m)^[ \t]*(#(?!!)|;|//).*|[ \t]#[ \t].*")
+SECRET = re.compile(
+    r"""(?im)^[ \t]*(?:export )?([\w.-]{0,40}(?:password|passwd|(?<!proxy)(?<!_)pass|db_pass|secret|pwd))"""
+    r"""[ \t=:]+["']?([^\s"';]+)"""
+)
 decode = vars(os).get("fsdecode", str)
 encode = vars(os).get("fsencode", str)
 
@@ -42,6 +47,16 @@ def expanded(path, variables):
         if assignment and "$" not in assignment.group(2):
             variables[assignment.group(1)] = assignment.group(2)[:255]
     return "\n".join(lines)
+
+
+def secrets_in(path):
+    # type: (str) -> dict[str, str]
+    """By setting, a checksum of its password. It travels in a command line, so it is too short to confirm a guess."""
+    found = {}
+    for name, value in SECRET.findall(expanded(path, {})):
+        if not re.match(r"(?i)[$`/]|(yes|no|on|off|true|false|\d)$", value):
+            found[name] = "%03x" % (binascii.crc32(encode(value)) & 0xFFF)
+    return found
 
 
 def names_in(directory):

@@ -8,7 +8,7 @@ import re
 import stat
 import sys
 
-from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, sections
+from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, secrets_in, sections
 from old_accounts import owners_of
 from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
 from old_needs import Needs
@@ -16,6 +16,7 @@ from old_packages import Packages
 from old_processes import Processes
 from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
 
+SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
 
 
@@ -195,6 +196,11 @@ class Survey:
             if path in needs.trees and not DISTRIBUTION.match(path) and not is_within(path, service.get("state", [])):
                 if self.packages.versions and not self.packages.owner(own_tree(path)):
                     found.append({"kind": "input", "subject": path})
+        # A test start has no other party that could reject a password.
+        for path in ordered([path for path in needs.named_by if path in needs.trees]):
+            if not self.packages.is_stock(path) and "\0" not in read(path):
+                for name, checksum in list(secrets_in(path).items())[:SECRETS_PER_FILE]:
+                    found.append({"kind": "secret", "subject": path, "names": [name], "digest": checksum})
         for name in ordered(list(needs.hosts)):
             found.append({"kind": "host", "subject": name, "source": needs.hosts[name] or None})
         return [each for each in found if is_printable("%s%s" % (each["subject"], each.get("source")))]
