@@ -58,6 +58,16 @@ class RecordTextTests(unittest.TestCase):
             file.write_text(text)
             self.assertEqual(len(new_survey.secret(question)), count, text)
 
+    def test_settings_must_still_lead_to_the_storage(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "shares").mkdir()
+        (directory / "shares/scans.conf").write_text("path = /srv/share/scans")
+        question = {"subject": str(directory / "smb.conf"), "names": ["/srv/share"]}
+        sound = ('path="/srv/share"', "include = shares/*.conf", f"!includedir {directory}/shares")
+        for text in (*sound, "; path = /srv/share", "path = /srv/shared", "include = smb.conf"):
+            (directory / "smb.conf").write_text(text)
+            self.assertEqual(new_survey.storage(question) == [], text in sound, text)
+
     def test_any_name_stays_one_printable_string(self):
         for seed in SEEDS:
             name = os.fsdecode(bytes(random.Random(seed).choices(b'a/"\\\n\x1b\x00\xc3\xa9\xff,]', k=6)))

@@ -57,7 +57,10 @@ extension Demonstration {
         for event in model.events.dropFirst(earlierEvents) where event.announcesStep {
             console.quote(event.line, event.step.map(Self.milestones.contains) == true ? .summary : .detail)
         }
-        console.quote(outcome.textWithoutTimes)
+        for line in outcome.textWithoutTimes.split(separator: "\n") {
+            let isOfList = line.hasPrefix(" ") || line.hasSuffix(":")
+            console.quote(String(line), isOfList ? .detail : .summary)
+        }
         try check(stage, endedWith: outcome, on: model)
         if stage.command != .finish { showSides(of: model) }
         return outcome

@@ -141,6 +141,13 @@ class Trial:
 
         return {pid: status.get("Name", "?") for pid, status in table.items() if is_own(pid)}
 
+    def _end_processes(self) -> bool:
+        """After SIGKILL, a server's next start would complain of damaged data."""
+        for pid in self._processes():
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGTERM)
+        return wait_until(lambda: not self._processes(), EXIT_SECONDS)
+
     def _failure(self, summary: str, suspect: Optional[Fields] = None) -> Outcome:
         """`suspect` starts again under strace, because a daemon that cannot open its log leaves no message."""
         output = causes.tail(self._output)
@@ -149,10 +156,8 @@ class Trial:
         has_own_log = any(not line.startswith(AGENT_LOGS) for line in logged)
         needs = [line for line in output + details if causes.NEEDS_NODE.search(line) and not causes.NOISE.search(line)]
         traced = []
-        if suspect and not has_own_log and self._service is self._request["services"][-1] and shutil.which("strace"):
-            for pid in self._processes():
-                with contextlib.suppress(OSError):
-                    os.kill(pid, signal.SIGKILL)
+        is_subject = self._service is self._request["services"][-1]
+        if suspect and is_subject and not has_own_log and shutil.which("strace") and self._end_processes():
             self._call(suspect, "start", TRACE_SECONDS, causes.TRACER)
             traced = causes.in_trace()
         details = causes.distinct(causes.distinct(details)[: max(3, DETAILS - len(traced))] + traced)

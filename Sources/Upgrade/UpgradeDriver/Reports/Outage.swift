@@ -110,7 +110,7 @@ extension Driver {
         announcedOutages = announcedOutages.subtracting(ended).union(begun.map(\.resource))
         var texts = begun.map {
             isPlanned($0)
-                ? "\($0.resource) is moving, and its clients have waited since \(site.clock($0.since))" : $0.text
+                ? "\($0.resource) is moving, and its clients are waiting" : $0.text
         }
         texts += ended.sorted().map { announcedMoves.contains($0) ? "\($0) runs again" : "the outage of \($0) is over" }
         announcedMoves.subtract(ended.union(begun.map(\.resource)))

@@ -1,6 +1,7 @@
 """Lists what a new system lacks of the records. Each argument is a `SystemSurvey.Requirement` in JSON."""
 
 import fnmatch
+import glob
 import grp
 import json
 import os
@@ -10,10 +11,12 @@ import socket
 from typing import Any, Dict, List
 
 from new_files import Ledger, fingerprint
-from node_text import PASSWORD_FILE_LIMIT, answer, expanded, read, secrets_in, tokens
+from node_text import PASSWORD_FILE_LIMIT, answer, expanded, mentions, read, secrets_in, tokens
 from path_kinds import ancestors
 
 Question = Dict[str, Any]
+INCLUDE = re.compile(r"""(?im)^[ \t]*(?:!?include\w*|source|\.)[ \t=]+["']?([^\s"';]+)""")
+INCLUDE_LIMIT = 500
 
 
 def account(question: Question) -> List[str]:
@@ -92,6 +95,22 @@ def secret(question: Question) -> List[str]:
     return ["%s in %s has another value than on the old node" % (name, path)]
 
 
+def storage(question: Question) -> List[str]:
+    """With its package's settings, a server starts and answers, but has none of the data."""
+    subject = question["subject"]
+    if not os.path.exists(subject) or gets_update(subject):
+        return []
+    paths = [subject]
+    for path in paths:
+        text = expanded(path, {})
+        if any(mentions(text, mount) for mount in question["names"]):
+            return []
+        names = [os.path.join(base, name) for name in INCLUDE.findall(text) for base in ancestors(subject)[-3:-1]]
+        found = {match for name in names for match in glob.glob(name) + glob.glob(name + "/*")}
+        paths += sorted(found - set(paths))[: INCLUDE_LIMIT - len(paths)]
+    return ["%s named %s on the old node, and no longer does" % (subject, question["names"][0])]
+
+
 def gets_update(path: str) -> bool:
     """Whether the driver itself brings the file up to date, before the service can start here."""
     is_restored = any(tree in LEDGER.trees for tree in ancestors(path))
@@ -110,7 +129,15 @@ def still_applies(question: Question) -> bool:
 
 
 LEDGER = Ledger()
-KINDS = {"user": account, "group": account, "members": members, "host": host, "passwords": passwords, "secret": secret}
+KINDS = {
+    "user": account,
+    "group": account,
+    "members": members,
+    "host": host,
+    "passwords": passwords,
+    "secret": secret,
+    "storage": storage,
+}
 
 
 def main(arguments: List[str]) -> None:

@@ -59,6 +59,11 @@ def secrets_in(path):
     return found
 
 
+def mentions(text, directory):
+    # type: (str, str) -> bool
+    return bool(re.search(r"(?<![\w./-])%s(?![\w.-])" % re.escape(directory), text))
+
+
 def names_in(directory):
     # type: (str) -> list[str]
     try:

@@ -8,7 +8,10 @@ import re
 import stat
 import sys
 
-from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, secrets_in, sections
+from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, sections
+
+# Python 2.3 has no imports in parentheses.
+from node_text import expanded, mentions, secrets_in  # isort: skip
 from old_accounts import owners_of
 from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
 from old_needs import Needs
@@ -196,11 +199,15 @@ class Survey:
             if path in needs.trees and not DISTRIBUTION.match(path) and not is_within(path, service.get("state", [])):
                 if self.packages.versions and not self.packages.owner(own_tree(path)):
                     found.append({"kind": "input", "subject": path})
-        # A test start has no other party that could reject a password.
+        # A test start has no other party that could reject a password, and no client that would miss the data.
         for path in ordered([path for path in needs.named_by if path in needs.trees]):
             if not self.packages.is_stock(path) and "\0" not in read(path):
                 for name, checksum in list(secrets_in(path).items())[:SECRETS_PER_FILE]:
                     found.append({"kind": "secret", "subject": path, "names": [name], "digest": checksum})
+                text = expanded(path, {})
+                mounts = [mount for mount in self.shared if mentions(text, mount)]
+                if mounts and not text.startswith("#!"):
+                    found.append({"kind": "storage", "subject": path, "names": mounts})
         for name in ordered(list(needs.hosts)):
             found.append({"kind": "host", "subject": name, "source": needs.hosts[name] or None})
         return [each for each in found if is_printable("%s%s" % (each["subject"], each.get("source")))]
