@@ -24,7 +24,9 @@ COMPLAINT = re.compile(
     r"|unknown|\bbad\b|refused|unreachable|read-only|no space|missing",
     re.IGNORECASE,
 )
-NOISE = re.compile(r"\[(Note|Warning)\]|warning:|WARNING|\b(INFO|DEBUG):|<debug>|pam_\w+\(|reliably determine|^crm_\w+: ")
+NOISE = re.compile(
+    r"\[(Note|Warning)\]|warning:|WARNING|\b(INFO|DEBUG):|<debug>|pam_\w+\(|reliably determine|^crm_\w+: "
+)
 NEEDS_NODE = re.compile(
     r"not been booted with systemd|Failed to connect to .*bus|Running in chroot"
     r"|not connect to (the )?(CIB|cluster|controller|attrd|pacemaker)",
