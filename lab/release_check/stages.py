@@ -68,6 +68,9 @@ def _named_cases() -> Iterator[Stage]:
         yield Stage(f"recovery-{seed}", f"{PREPARE}python3 -m lab.conversion.recovery --live {seed}")
     applications = 'python3 -m lab.conversion.applications "$RINGBRIDGE_AGENTS"'
     yield Stage("applications", PREPARE + applications, needs="RINGBRIDGE_AGENTS")
+    newcomer = 'python3 -m lab.newcomer --daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS" --output "$OUTPUT"'
+    for case in ("course", "mistakes"):
+        yield Stage(f"newcomer-{case}", f"{PREPARE}{newcomer} {case}", needs="RINGBRIDGE_RHEL6")
     yield Stage("playbook", PREPARE + "scripts/setup playbook && python3 -m lab.playbook")
     yield Stage(
         "schedulers", PREPARE + 'python3 -m lab.schedulers --count 100 "$RINGBRIDGE_CIBS"', needs="RINGBRIDGE_CIBS"

@@ -1,0 +1,79 @@
+"""Follows the manual on the workstation, and keeps a transcript."""
+
+import json
+import os
+import shlex
+import time
+from typing import Any, NamedTuple
+
+from lab.conversion.simulation import require
+from lab.machines.images import NEW_RELEASE
+from lab.newcomer.site import DOMAIN, NODES, PROGRAM, Site
+
+PLAN = "move"
+Event = dict[str, Any]
+
+
+class HandStep(NamedTuple):
+    service: str
+    command: str
+
+
+BY_HAND: tuple[HandStep, ...] = ()
+"""What each new system needs after the generated script."""
+
+
+def steps_by_hand(site: Site) -> list[str]:
+    return [step.command for step in BY_HAND if any(step.service == service.name for service in site.services)]
+
+
+def type_in(site: Site, command: str) -> tuple[int, str]:
+    """Returns the exit status, and all that the command has printed."""
+    with (site.shared / "transcript").open("a") as transcript:
+        print(f"### {time.strftime('%T')} load {os.getloadavg()[0]:.1f} $ {command}", file=transcript)
+    output = site.workstation.attempt(f"cd /mnt; set -o pipefail; ({command}) 2>&1 | tee -a transcript")
+    return output.code, output.text
+
+
+def succeed(site: Site, command: str) -> str:
+    code, text = type_in(site, command)
+    require(code == 0, f"`{command}` exits with {code}:\n{text[-3000:]}")
+    return text
+
+
+def upgrade(site: Site, command: str) -> Event:
+    """Runs a command on the plan, and returns its result."""
+    _, text = type_in(site, f"ringbridge upgrade {command} {PLAN} --json")
+    results = [event for event in events(text) if event["event"] in ("result", "dry-run")]
+    require(bool(results), f"`{command}` has no result:\n{text}")
+    return results[-1]
+
+
+def events(text: str) -> list[Event]:
+    return [json.loads(line) for line in text.splitlines() if line.startswith('{"')]
+
+
+def plan(site: Site) -> None:
+    order = ",".join(f"{name}.{DOMAIN}" for name in reversed(NODES))
+    options = f"--release {NEW_RELEASE} --order {order} --program {PROGRAM}/launch"
+    succeed(site, f"ringbridge upgrade plan --ssh root@{NODES[0]} {options} --output {PLAN}")
+
+
+def prepare(site: Site, name: str) -> None:
+    # Until the script has restored the host keys, the node has the installer's.
+    unknown = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=error"
+    succeed(site, f"scp -r {unknown} {PLAN}/systems/{name}.{DOMAIN} root@{name}:preparation")
+    succeed(site, f"ssh {unknown} root@{name} sh preparation/prepare.sh")
+    for command in steps_by_hand(site):
+        succeed(site, f"ssh root@{name} {shlex.quote(command)}")
+
+
+def apply(site: Site, outcome: str, options: str = "") -> None:
+    """Reinstalls each node that the driver waits for. Nothing gets a second attempt."""
+    result = upgrade(site, f"apply {options}")
+    while result["outcome"] == "waiting":
+        name = result["node"].partition(".")[0]
+        site.reinstall(site.nodes[name])
+        prepare(site, name)
+        result = upgrade(site, f"apply {options} --system-done")
+    require(result["outcome"] == outcome, f"`apply {options}` ends with {json.dumps(result, indent=1)}")

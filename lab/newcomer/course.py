@@ -1,0 +1,57 @@
+"""The move from the first hold to its end, and a power cut of each node. The clients' logs are the judge."""
+
+import itertools
+import time
+
+from lab.cluster.waiting import wait_until
+from lab.conversion.simulation import require
+from lab.newcomer import administrator
+from lab.newcomer.container import Container
+from lab.newcomer.site import RECOVERY_TIME, Site
+
+
+def longest_pause(site: Site, service: str, start: float, end: float) -> float:
+    moments = [start, *(moment for moment in site.acknowledged(service).values() if start < moment < end), end]
+    return max(later - earlier for earlier, later in itertools.pairwise(moments))
+
+
+def complete(site: Site) -> None:
+    for title, outcome, options in (
+        ("the handovers", "held", ""),
+        ("the last node", "upgraded", "--past-point-of-no-return"),
+        ("the failover test", "upgraded", "--test-failover"),
+    ):
+        start = time.time()
+        administrator.apply(site, outcome, options)
+        _check_clients(site, title, start)
+    require(administrator.upgrade(site, "finish")["outcome"] == "finished", "`finish` fails")
+
+
+def cut_power(site: Site, node: Container) -> None:
+    """The other nodes fence it, which switches it on again."""
+    start = time.time()
+    node.host.power_off()
+
+    def has_rejoined() -> bool:
+        return node.attempt("crmadmin --quiet --status $(crm_node --name) 2>&1 | grep -E 'S_(NOT_DC|IDLE)'").code == 0
+
+    require(wait_until(has_rejoined, RECOVERY_TIME, period=5), f"{node.name} does not return")
+    node.run("crm_resource --wait")
+    _check_clients(site, f"the power cut of {node.name}", start)
+    require("<failure " not in node.run("crm_mon --output-as xml"), "a resource has failed")
+
+
+def check_writes(site: Site) -> None:
+    for service in site.services:
+        acknowledged = site.acknowledged(service.name).keys()
+        lost = acknowledged - site.stored(service)
+        require(not lost, f"{service.name} has lost the writes {sorted(lost)}")
+        print(f"{service.name} has all {len(acknowledged)} acknowledged writes", flush=True)
+
+
+def _check_clients(site: Site, title: str, start: float) -> None:
+    silent = site.unserved()
+    require(not silent, f"after {title}, the clients of {', '.join(silent)} are not served")
+    require(not site.wrongly_fenced, f"running nodes were fenced: {site.wrongly_fenced}")
+    pauses = (f"{name} {longest_pause(site, name, start, time.time()):.0f} s" for name, *_ in site.services)
+    print(f"longest pauses during {title}: {', '.join(pauses)}", flush=True)

@@ -1,0 +1,88 @@
+"""The old system, the bare new one, and the packages that apt finds on a new one. All are cached."""
+
+import hashlib
+import shutil
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from lab.cluster.installation import must
+from lab.harness import REPOSITORY, run
+from lab.machines.images import EXCLUDED_PATHS, NEW_SUITE, OLD_SUITE
+
+CACHE = REPOSITORY / ".build/newcomer"
+SERVERS = ("mariadb-server", "samba", "apache2", "postgresql-15", "slapd", "redis-server")
+OLD = (
+    *SERVERS,
+    *("openssh-server", "iproute2", "procps", "psmisc", "lsof", "gawk", "e2fsprogs", "ethtool", "locales", "busybox"),
+    "mount",
+    *("iputils-ping", "iputils-arping", "libxml2-utils", "xsltproc", "libnss3", "fence-agents", "ipmitool", "netbase"),
+    *("python3-pymysql", "python3-psycopg2", "python3-smbc", "python3-ldap3", "python3-redis", "python3-pyghmi"),
+)
+BARE = (
+    *("systemd-sysv", "dbus", "openssh-server", "iproute2", "procps", "nftables", "e2fsprogs", "netbase", "locales"),
+    "kmod",
+)
+OFFERED = (
+    *SERVERS,
+    *("corosync", "pacemaker", "pacemaker-cli-utils", "pacemaker-resource-agents", "resource-agents", "pcs", "lvm2"),
+    *("fence-agents", "fence-agents-ipmilan", "ipmitool", "python3"),
+    *("postgresql", "default-mysql-server", "smbclient", "ldap-utils", "python3-pymysql", "libxml2-utils", "psmisc"),
+    *("gawk", "lsof", "curl", "wget", "ethtool", "iputils-ping", "iputils-arping", "iptables", "strace", "net-tools"),
+)
+"""A mirror has every package. Add any that a script asks for and Debian has."""
+_DPKG_OPTIONS = ("force-unsafe-io", *(f"path-exclude={path}" for path in EXCLUDED_PATHS))
+# The old release supplies PostgreSQL 15, as the PostgreSQL project's repository would.
+_DOWNLOAD = """
+cd "$1"; mirror=$2 new=$3 old=$4; shift 4
+mkdir -p lists/partial partial
+for suite in "$new" "$old"; do
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main"
+done > sources.list
+get() {
+    apt-get -qy -o Dir::Etc::sourcelist="$PWD/sources.list" -o Dir::Etc::sourceparts=/dev/null \
+        -o Dir::State::lists="$PWD/lists" -o Dir::State::status=/dev/null -o Dir::Cache="$PWD/lists" \
+        -o Dir::Cache::archives="$PWD" -o APT::Sandbox::User=root -o APT::Default-Release="$new" "$@"
+}
+get update
+get install --no-install-recommends --download-only "$@"
+rm -r lists partial sources.list
+dpkg-scanpackages . > Packages
+"""
+
+
+def old() -> Path:
+    """Debian 12 with the applications and their clients, and without systemd."""
+    return _cached("old", OLD, lambda target: _bootstrap(OLD_SUITE, OLD, target))
+
+
+def bare() -> Path:
+    return _cached("bare", BARE, lambda target: _bootstrap(NEW_SUITE, BARE, target))
+
+
+def packages() -> Path:
+    def download(target: Path) -> None:
+        must("sh", "-ec", _DOWNLOAD, "sh", target, _mirror(), NEW_SUITE, OLD_SUITE, *BARE, *OFFERED)
+
+    return _cached("packages", (*BARE, *OFFERED), download)
+
+
+def _mirror() -> str:
+    return run([str(REPOSITORY / "scripts/debian-mirror")]).text.strip()
+
+
+def _bootstrap(suite: str, names: Sequence[str], target: Path) -> None:
+    options = ["--mode=root", "--variant=apt", "--format=directory", f"--include={','.join(names)}"]
+    options += [f"--dpkgopt={option}" for option in _DPKG_OPTIONS]
+    must("unshare", "--mount", "mmdebstrap", *options, suite, target, _mirror())
+
+
+def _cached(name: str, names: Sequence[str], build: Callable[[Path], None]) -> Path:
+    entry = CACHE / f"{name}.{hashlib.sha256(' '.join(names).encode()).hexdigest()[:12]}"
+    if not entry.exists():
+        print(f"building {entry}", flush=True)
+        work = CACHE / f"{name}-partial"
+        shutil.rmtree(work, ignore_errors=True)
+        work.mkdir(parents=True)
+        build(work)
+        work.rename(entry)
+    return entry
