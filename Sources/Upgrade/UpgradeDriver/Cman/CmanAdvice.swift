@@ -31,14 +31,7 @@ extension CmanMethod: MethodAdvice {
             )
         }
         // What the first new system lacks, the others will lack too.
-        let sides = sides(of: driver.surveyCluster())
-        let fencing = GateEvaluation(GateDefinition(.handover, []), on: sides.cluster, site: site, options: options)
-        var obstacles = fencing.obstacles(to: [.newSideFences])
-        driver.fencingProofs = fencing.fencingProofs
-        obstacles += cman.handovers.indices.flatMap {
-            HandoverChecks(of: $0, on: sides, site: site, accepted: options.accepted).invalidOnNewNodes()
-        }.filter { !options.accepted.covers($0) }
-        return (advice, tasks + obstacles.map { "This will stop a handover. \($0.sentence)." })
+        return (advice, tasks + notesOnUpgradedNodes())
     }
 
     // MARK: The point of no return
@@ -115,7 +108,17 @@ extension CmanMethod: MethodAdvice {
 
     var remainingTasks: [String] {
         cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Move it there as a test." }
-            + tasksAfterBridge
+            + tasksAfterBridge + tasksAfterRecords
+    }
+
+    private var tasksAfterRecords: [String] {
+        guard cman.hasRecords == true else { return [] }
+        return [
+            "On each node, review the files that the preparation has set aside in "
+                + "/var/lib/cluster-preparation/replaced.",
+            "Once you no longer need the old systems' files, delete /var/lib/cluster-preparation on each node, "
+                + "and the records in the plan's directory. Both contain secrets.",
+        ]
     }
 
     private var tasksAfterBridge: [String] {
