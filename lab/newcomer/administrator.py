@@ -2,9 +2,8 @@
 
 import json
 import os
-import shlex
 import time
-from typing import Any, NamedTuple
+from typing import Any
 
 from lab.conversion.simulation import require
 from lab.machines.images import NEW_RELEASE
@@ -12,19 +11,6 @@ from lab.newcomer.site import DOMAIN, NODES, PROGRAM, Site
 
 PLAN = "move"
 Event = dict[str, Any]
-
-
-class HandStep(NamedTuple):
-    service: str
-    command: str
-
-
-BY_HAND: tuple[HandStep, ...] = ()
-"""What each new system needs after the generated script."""
-
-
-def steps_by_hand(site: Site) -> list[str]:
-    return [step.command for step in BY_HAND if any(step.service == service.name for service in site.services)]
 
 
 def type_in(site: Site, command: str) -> tuple[int, str]:
@@ -64,8 +50,6 @@ def prepare(site: Site, name: str) -> None:
     unknown = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=error"
     succeed(site, f"scp -r {unknown} {PLAN}/systems/{name}.{DOMAIN} root@{name}:preparation")
     succeed(site, f"ssh {unknown} root@{name} sh preparation/prepare.sh")
-    for command in steps_by_hand(site):
-        succeed(site, f"ssh root@{name} {shlex.quote(command)}")
 
 
 def apply(site: Site, outcome: str, options: str = "") -> None:

@@ -29,7 +29,11 @@ def objections(site: Site, only: Sequence[str] = ()) -> list[str]:
     """With the names of services, the test starts of the others are skipped to save time."""
     waivers = [f"--accept test-start:{name}" for name, *_ in site.services if only and name not in only]
     result = administrator.upgrade(site, " ".join([_DRY_RUN, *waivers]))
-    return [note for note in result.get("notes", []) if note.startswith(_OBJECTION)]
+    notes = result.get("notes", [])
+    findings = [note for note in notes if note.startswith(_OBJECTION)]
+    passes = sum("has passed its test start" in note for note in notes)
+    require(bool(findings) or passes == len(only or site.services), f"the dry run has not tested each service: {notes}")
+    return findings
 
 
 def try_changes(site: Site, batches: Sequence[Sequence[Change]]) -> list[str]:
