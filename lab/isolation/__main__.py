@@ -54,7 +54,7 @@ RESETS = (
     "reboot",
     "reboot -ff",
     "echo b > /proc/sysrq-trigger",
-    "echo > /dev/watchdog0",
+    "echo > /dev/lab/watchdog",
 )
 EXCESSES = {
     "cat /dev/zero > /var/big": "^failed.*No space left",
