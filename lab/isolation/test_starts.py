@@ -72,6 +72,13 @@ class TestStarts(unittest.TestCase):
         self.assertRegex(result, r"^failed . [\d.]+:80 does not answer.*/var/log/app.log: error: no licence")
         self.assertNotRegex(result, "an old one|hunter2")
 
+    def test_a_copy_of_the_data_is_used_and_not_changed(self) -> None:
+        copy = f"/var/lib/ringbridge-test-data{MOUNT}"
+        self.shell(f"mkdir -p {copy}; echo kept > {copy}/file")
+        self.addCleanup(self.shell, f"rm -r {copy}")
+        self.assertRegex(self.script(f"grep kept {MOUNT}/file && echo changed > {MOUNT}/file"), "^passed")
+        self.assertEqual(self.shell(f"cat {copy}/file"), "kept\n")
+
     def test_a_call_of_systemd_has_no_verdict(self) -> None:
         self.assertRegex(self.script("systemctl start dbus"), "^unknown . it calls systemd")
         self.assertRegex(self.ask(request.line(request.primitive("systemd:dbus"), ADDRESS)), "^unsuited . dbus is a")
