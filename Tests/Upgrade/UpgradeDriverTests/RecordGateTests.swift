@@ -8,6 +8,7 @@ import Testing
         var failing: [String: String] = [:]
         var missing: [String] = []
         var canUpdate = true
+        var update = FileUpdate()
         var calls: [String] = []
 
         func directory(of node: String) -> String { "/plan/systems/\(node)" }
@@ -22,7 +23,7 @@ import Testing
         func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate {
             calls.append("update \(node)")
             guard canUpdate else { throw Obstacle(.stepFailed, "no room") }
-            return FileUpdate()
+            return update
         }
     }
 
@@ -60,6 +61,21 @@ import Testing
         #expect(try cluster.driver().apply().outcome == .failed && records.calls == ["take n2", "update n1"])
         #expect(!cluster.journal.contains { $0.step == .disableService } && cluster.active(onNew: false) == all)
         records.canUpdate = true
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
+    }
+
+    @Test func anUpdatedFileGetsAnotherTestStart() throws {
+        try #require(try cluster.driver().apply().reason == .firstNode)
+        records.calls = []
+        records.update.written = ["/etc/my.cnf"]
+        cluster.interceptor = { [records] _, request in
+            guard case .query(.testStart) = request, records.calls.contains("update n1") else { return nil }
+            return .testStart(.init(.failed, "my.cnf has an unknown variable"))
+        }
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.seen.first?.check == .testStart, "\(outcome.text)")
+        #expect(!cluster.journal.contains { $0.step == .disableService } && cluster.active(onNew: false) == all)
+        cluster.interceptor = { _, _ in nil }
         #expect(try cluster.driver().apply().reason == .pointOfNoReturn)
     }
 

@@ -95,13 +95,18 @@ extension CmanMethod {
     func updateFiles(in step: Step) throws {
         guard let records = try site.systemRecords() else { return }
         let (nodes, services) = state.receivers(node: step.node, handover: step.stage)
+        var hasChanged = false
         for node in nodes {
             func report(_ text: String) {
                 site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text.visible))
             }
             do {
                 let update = try records.updateFiles(on: node, for: services)
-                if !update.written.isEmpty { report("updated \(Phrase.shortList(update.written)) from the record") }
+                if !update.written.isEmpty {
+                    report("updated \(Phrase.shortList(update.written)) from the record")
+                    driver.testStarts.forget(node)
+                    hasChanged = true
+                }
                 guard !update.kept.isEmpty else { continue }
                 report("kept \(Phrase.shortList(update.kept)), changed on both systems: compare it with the record")
             } catch {
@@ -115,6 +120,10 @@ extension CmanMethod {
                 try driver.recordWaivers(of: [obstacle])
             }
         }
+        // A handover's gate has judged the former files. A node that joins has its test starts still ahead.
+        guard hasChanged, step.stage != nil else { return }
+        driver.lastOpening = nil
+        for gate in step.gates { try driver.waitForGate(gate, of: step) }
     }
 
     func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)? {

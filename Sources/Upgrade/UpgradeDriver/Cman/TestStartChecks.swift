@@ -14,6 +14,8 @@ final class TestStartResults {
 
     fileprivate var results: [Key: TestStart.Result] = [:]
 
+    func forget(_ node: String) { results = results.filter { $0.key.node != node } }
+
     /// The failures are among the gate's findings instead.
     var notes: [String] {
         var nodes: [[String]: Set<String>] = [:]
