@@ -29,7 +29,7 @@ extension Demonstration {
         console.introduce(
             "The driver moves a cman cluster and its services to Pacemaker",
             """
-            The driver and the calculation of costs are real. The cluster and its plan are modelled in memory: three
+            The driver and the calculation of costs are real. The cluster and its plan are simulated in memory: three
             nodes of RHEL 6, which need no bridge. Lines with | are excerpts of what the commands print.
             """
         )

@@ -7,7 +7,7 @@ extension Demonstration {
     func upgradeByPlan() throws {
         console.introduce(
             "The driver upgrades a Pacemaker cluster",
-            "The driver is real. The cluster is modelled in memory: three nodes with Pacemaker and a database.",
+            "The driver is real. The cluster is simulated in memory: three nodes with Pacemaker and a database.",
             .detail
         )
         let cluster = ModelCluster(size: 3)
@@ -25,7 +25,7 @@ extension Demonstration {
             let outcome = try command.run(driver)
             console.quote(outcome.textWithoutTimes, .detail)
             try check(outcome.outcome == expected ? nil : "the Pacemaker upgrade ended as \(outcome.outcome)")
-            try check(cluster.serviceNode == nil ? "the modelled database is down" : cluster.harm.first)
+            try check(cluster.serviceNode == nil ? "the simulated database is down" : cluster.harm.first)
         }
         try run(.apply, expecting: .held)
         try run(.apply, expecting: .held)

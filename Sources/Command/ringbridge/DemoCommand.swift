@@ -10,7 +10,7 @@ struct DemoCommand: ParsableCommand {
         discussion: """
             Upgrades a node from cman to corosync across the bridge, and a node from corosync 2 to 3 through the \
             relay. The nodes are emulated by `ringbridge node`, on the loopback interface. Then the driver of \
-            `ringbridge upgrade` moves a modelled cman cluster and its services to Pacemaker. Needs no root and no \
+            `ringbridge upgrade` moves a simulated cman cluster and its services to Pacemaker. Needs no root and no \
             configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed.
             """
     )
