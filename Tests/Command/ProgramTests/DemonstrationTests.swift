@@ -62,7 +62,7 @@ import Testing
 
     private func expectTheMoveFromCman(in text: String) throws {
         let story = [
-            "modelled in memory", "one stop and start for the move to Pacemaker", "rgmanager runs 3 services",
+            "simulated in memory", "one stop and start for the move to Pacemaker", "rgmanager runs 3 services",
             "1 of 3 nodes are upgraded", "service:db: stop in rgmanager", "service:db: start in Pacemaker",
             "you cannot roll back", "Pacemaker runs 3 services", "All 3 nodes are upgraded",
             "The upgrade is finished", "each service stopped once",
