@@ -14,6 +14,8 @@ public enum PackageFiles {
     ]
     /// dpkg, ucf and rpm give these to the version of a configuration file that is not in use.
     private static let asideSuffixes = ["dpkg-dist", "dpkg-old", "ucf-dist", "ucf-old", "rpmnew", "rpmsave"]
+    /// Every update of ca-certificates leaves this copy, and has already merged it.
+    private static let routineBackup = "ca-certificates.conf.dpkg-old"
 
     /// By package, the resources whose agent, unit or program it contains.
     static func users(in cib: CIBElement, on node: String, manager: PackageManager) throws -> [String: [String]] {
@@ -34,7 +36,7 @@ public enum PackageFiles {
         let names = asideSuffixes.flatMap { ["-o", "-name", "*.\($0)"] }.dropFirst()
         // A package's file keeps its mtime, so only the ctime dates its arrival.
         let age = ["-cmin", "-\(Int(min(max(seconds, 0), 1e9) / 60) + 1)"]
-        let arguments: [String] = [directory, "-xdev", "("] + names + [")"]
+        let arguments: [String] = [directory, "-xdev", "("] + names + [")", "!", "-name", routineBackup]
         let listing = try Tool.run("find", arguments + age + ["-print0"], isParsed: true)
         return listing.split(separator: "\0").map(String.init).sorted()
     }

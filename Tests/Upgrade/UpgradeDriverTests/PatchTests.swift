@@ -158,7 +158,10 @@ import Testing
             "Cluster and database packages on node2: postgresql-15 15.18 -> 15.20 (and 1 more), sbd 1 -> (removed).",
             "Cluster and database packages on node3: unknown, because no hook check lists them.",
             "Removed from node2: sbd.",
+            "Needed by the resources, and kept on node2: nginx and postgresql-15.",
         ]
-        #expect(administrator(idle: ["node1"]).plan.outlook(checks: ["node2": output], forecast: nil) == expected)
+        var plan = administrator(idle: ["node1"]).plan
+        plan.neededPackages = ["postgresql-15": ["db"], "nginx": ["web"], "sbd": ["fence"]]
+        #expect(plan.outlook(checks: ["node2": output], forecast: nil) == expected)
     }
 }

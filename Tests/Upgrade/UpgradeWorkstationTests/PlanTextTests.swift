@@ -43,6 +43,14 @@ import Testing
         #expect(result.text(width: 40, next: "") == expected)
     }
 
+    @Test func manyChangesOfVersionsGetALineEach() {
+        let sentence = "On a, b: pg 1:15 -> 1:17 (and 1 more), sbd 1 -> (removed)."
+        let expected = ["On a, b:", "  pg 1:15 -> 1:17 (and 1 more)", "  sbd 1 -> (removed)"]
+        #expect(Planner.Result.generalLines(sentence, width: 40) == expected)
+        #expect(Planner.Result.generalLines(sentence, width: 80) == [sentence])
+        #expect(Planner.Result.generalLines("Removed: aa, bb.", width: 12) == ["Removed: aa,", "  bb."])
+    }
+
     @Test func aNeededPackageStaysOnlyIfEveryNodeListsItsUpdates() {
         var needs = PackageNeeds(updates: ["a": []], users: ["a": ["pg": ["db"]], "b": ["pg": ["db"]]])
         #expect(needs.findings.map(\.severity) == [.notice])
@@ -76,7 +84,8 @@ import Testing
 
     @Test func findsTheFilesThatWereSetAside() throws {
         let folder = try TemporaryFolder()
-        let paths = try ["a b.dpkg-dist", "c.rpmnew", "d.conf"].map { try folder.write($0, "") }
+        let names = ["a b.dpkg-dist", "c.rpmnew", "d.conf", "ca-certificates.conf.dpkg-old"]
+        let paths = try names.map { try folder.write($0, "") }
         #expect(try PackageFiles.setAside(within: 3600, below: folder.path) == Array(paths.prefix(2)))
     }
 

@@ -76,7 +76,7 @@ extension SystemRelease {
             findings.append(.warn(nil, summary, remedy: remedy))
         } else if before.glibc != after.glibc {
             let summary = "\(new) has another glibc, so \(resource) may report a collation version mismatch"
-            let remedy = "allow time for a REINDEX after the switchover; the last run names the databases"
+            let remedy = "allow time for a REINDEX after the switchover; the databases are listed at the end"
             findings.append(.warn(nil, summary, remedy: remedy))
         }
         return findings

@@ -88,7 +88,7 @@ extension PacemakerMethod: MethodAdvice {
             let grace = plan.servesNFS == true ? ", and NFS clients also wait for the server's grace period" : ""
             let origin =
                 outcome.serviceInterruptions.contains { $0.source == .ports }
-                ? "The other times are Pacemaker's" : "These are Pacemaker's times"
+                ? "The times are Pacemaker's, unless measured at the ports" : "These are Pacemaker's times"
             outcome.notes.append("\(origin). \(Interruption.caveat)\(grace).")
         }
         outcome.notes += notesOnSystems + remainingBans.map { "\($0.sentence)." }

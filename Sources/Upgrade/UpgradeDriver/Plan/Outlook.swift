@@ -17,6 +17,7 @@ extension UpgradePlan {
                 let removed = checks[node]?.updates?.filter { $0.to == nil }.map(\.name) ?? []
                 return removed.isEmpty ? nil : Phrase.shortList(removed)
             }
+            lines += Self.lines("Needed by the resources, and kept on", visited) { keptPackages(given: checks[$0]) }
         }
         guard let forecast else { return lines }
         func resources(_ kinds: Move.Kind...) -> [String] {
@@ -28,6 +29,14 @@ extension UpgradePlan {
             ("Still down at the end", forecast.leftStopped),
         ]
         return lines + effects.filter { !$0.1.isEmpty }.map { "\($0.0): \(Phrase.shortList($0.1))." }
+    }
+
+    private func keptPackages(given check: HookOutput?) -> String? {
+        guard let needed = neededPackages, let updates = check?.updates else { return nil }
+        // dpkg adds the architecture to some names.
+        let removed: [String] = updates.filter { $0.to == nil }.map { String($0.name.prefix { $0 != ":" }) }
+        let kept = Set(needed.keys).subtracting(removed).sorted()
+        return kept.isEmpty ? nil : Phrase.list(kept)
     }
 
     private func reboot(given check: HookOutput?) -> String {

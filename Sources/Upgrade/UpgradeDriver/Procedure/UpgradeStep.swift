@@ -95,7 +95,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .skip: "nothing to install"
         case .switchover: "switch over"
         case .unban: "remove the bans"
-        case .follow: "let the node take over again"
+        case .follow: "allow a failover to the node again"
         case .moveServices: "move the other services"
         case .trial: "try the services while the node can take over"
         case .restoreID: "restore the node id"

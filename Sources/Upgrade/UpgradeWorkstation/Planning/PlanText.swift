@@ -19,7 +19,7 @@ extension Planner.Result {
         for sentence in outlook {
             guard let colon = sentence.firstRange(of: ": "), known.contains(String(sentence[..<colon.lowerBound]))
             else {
-                general += TextWrap.lines(sentence.visible, width: width, indent: 2)
+                general += Self.generalLines(sentence.visible, width: width)
                 continue
             }
             let item = "  - \(sentence[colon.upperBound...])".visible
@@ -31,6 +31,16 @@ extension Planner.Result {
         }
         let paragraphs = services.compactMap { name in byService.removeValue(forKey: name).map { [name.visible] + $0 } }
         return ([general] + paragraphs).filter { !$0.isEmpty }.flatMap { $0 + [""] }
+    }
+
+    /// Changes of versions that do not fit on one line get a line each.
+    static func generalLines(_ sentence: String, width: Int) -> [String] {
+        let wrapped = TextWrap.lines(sentence, width: width, indent: 2)
+        guard wrapped.count > 1, let colon = sentence.firstRange(of: ": ") else { return wrapped }
+        let changes: [Substring] = sentence[colon.upperBound...].dropLast().split(separator: ",")
+        guard changes.allSatisfy({ $0.contains(" -> ") }) else { return wrapped }
+        let items: [String] = changes.map { change in "  " + String(change.drop(while: \.isWhitespace)) }
+        return TextWrap.lines("\(sentence[..<colon.lowerBound]):", width: width, indent: 2) + items
     }
 
     /// The failed checks come last, where the reader is.
