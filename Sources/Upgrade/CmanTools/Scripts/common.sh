@@ -38,7 +38,8 @@ holds() {
     unknown "${result##*ringbridge-answer unknown }"
 }
 
-has() { command -v "$1" > /dev/null; }
+# bash 3.0 prints an error for a program that it does not find.
+has() { command -v "$1" > /dev/null 2>&1; }
 need() { has "$1" || unknown "$1 is not installed"; }
 
 # Runs a tool, and sets `status` and `output`, which includes its errors.

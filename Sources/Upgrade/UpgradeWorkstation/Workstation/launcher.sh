@@ -32,7 +32,7 @@ is_intact() { [ "$(sha256sum < "$1")" = "$2  -" ] && has_version "$1" "$3"; }
 # Usage: start_packaged VERSION
 start_packaged() {
     PATH=$PATH:/sbin:/usr/sbin cman_tool status > /dev/null 2>&1 < /dev/null && say cman && exit
-    program=$(command -v ringbridge)
+    program=$(command -v ringbridge 2> /dev/null)
     case $program in
         /*) trust "$program"; has_version "$program" "$1" && exec "$program" upgrade step "$program" ;;
     esac
