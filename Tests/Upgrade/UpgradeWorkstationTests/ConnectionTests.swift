@@ -53,6 +53,10 @@ import UpgradeDriver
         #expect(log.slowest(since: 0)?.text == "`slow`" && log.slowest(since: 33) == nil)
     }
 
+    @Test func onlyACommandLineIsQuoted() {
+        #expect(["clustat -x", "the probe"].map(ActivityLog.name) == ["`clustat -x`", "the probe"])
+    }
+
     /// sudo 1.6.7 answers -n with its usage, and a later one must never be asked for a password.
     @Test(arguments: [true, false], [true, false]) func sudoOfAnyAgeIsUsed(knowsOption: Bool, needsPassword: Bool)
         throws

@@ -46,9 +46,8 @@ struct NodeShell: Sendable {
             let command = commands.prefix(text.count(where: { $0 == "," })).last
         {
             let remedy = "check the node's load, or raise --query-timeout"
-            throw Obstacle(
-                Problem(.unknown, "`\(command.text)` has not ended within \(deadline) s, and was killed: \(remedy)")
-            )
+            let name = ActivityLog.name(of: command.text)
+            throw Obstacle(Problem(.unknown, "\(name) has not ended within \(deadline) s, and was killed: \(remedy)"))
         }
         guard !text.isEmpty, let answers = Self.answers(in: text), answers.count == commands.count else {
             let cause = MissingProgram.explaining(text) ?? "check its od, sed and tr"

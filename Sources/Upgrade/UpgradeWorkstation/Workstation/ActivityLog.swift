@@ -15,6 +15,9 @@ struct ActivityLog: Sendable {
 
     init(node: String) { self.node = node }
 
+    /// Quotes a command line, but not a description such as "the probe of the ports".
+    static func name(of command: String) -> String { command.hasPrefix("the ") ? command : "`\(command)`" }
+
     /// `text` is nil once the request has ended.
     mutating func note(_ text: String?, at now: Double) {
         let next = text.map { NodeActivity(node: node, text: $0, start: now, end: now) }

@@ -113,7 +113,8 @@ final class AgentConnection {
         guard MonotonicClock.now() < deadline else {
             // A node that gives signs of life is not lost.
             if let command = output.activity, MonotonicClock.now() - heardAt < Self.signOfLife {
-                let text = "`\(command)` has not ended in time: check the node's load, or raise --query-timeout"
+                let name = ActivityLog.name(of: command)
+                let text = "\(name) has not ended in time: check the node's load, or raise --query-timeout"
                 throw Obstacle(Problem(.unknown, text))
             }
             throw Obstacle(.unreachable, "did not answer over ssh in time: check the node")

@@ -113,7 +113,8 @@ package final class DriverDisplay: Sendable {
     private func showCommand(_ event: DriverEvent, _ state: inout State) {
         state.commands[event.node ?? ""] = event.since.map { Wait(text: event.line, since: $0, shownAt: event.time) }
         guard event.since != nil else { return put("\(Self.clock(event.time))  \(event.line)\n", &state) }
-        showWait(at: event.time, &state)
+        // A terminal's live line stays with the oldest command, but a log gets a line for each.
+        showWait(isTerminal ? nil : state.commands[event.node ?? ""], at: event.time, &state)
     }
 
     private func showOutput(_ event: DriverEvent, _ state: inout State) {
@@ -134,8 +135,8 @@ package final class DriverDisplay: Sendable {
         }
     }
 
-    private func showWait(at now: Double, _ state: inout State) {
-        guard let wait = state.shown else { return }
+    private func showWait(_ chosen: Wait? = nil, at now: Double, _ state: inout State) {
+        guard let wait = chosen ?? state.shown else { return }
         let line = "\(Self.clock(now))  \(wait.text)"
         let left = wait.until.map { ", \(elapsedTime($0 - now)) left" } ?? ""
         let elapsed = " (\(elapsedTime(now - wait.since))\(left))"

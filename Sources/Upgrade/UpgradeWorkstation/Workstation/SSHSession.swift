@@ -145,7 +145,7 @@ final class SSHSession: @unchecked Sendable {
         return try connection.receive(until: deadline, silenceLimit: silenceLimit()) { silence, command in
             let isKnown = connection === self.connection
             if isKnown { currentSilence.withLock { $0 = silence } }
-            note(command.map { "`\($0)`" } ?? (isKnown ? "the request over ssh" : "the login over ssh"))
+            note(command.map(ActivityLog.name) ?? (isKnown ? "the request over ssh" : "the login over ssh"))
         }
     }
 
