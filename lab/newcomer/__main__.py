@@ -4,14 +4,12 @@ import argparse
 import os
 import shutil
 import sys
-import tempfile
 from pathlib import Path
 
-from lab.cluster.installation import must
-from lab.conversion.simulation import Fault
-from lab.harness import BUILD, LaboratoryError
+from lab.harness import BUILD
 from lab.newcomer import administrator, changes, course, harm, services, systems, trial
-from lab.newcomer.site import Site
+from lab.newcomer.runner import run_case
+from lab.newcomer.site import CmanSite
 
 
 def _options() -> argparse.Namespace:
@@ -36,7 +34,7 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _run(site: Site, options: argparse.Namespace) -> list[str]:
+def _run(site: CmanSite, options: argparse.Namespace) -> list[str]:
     site.start(options.daemons, options.agents)
     administrator.plan(site)
     administrator.apply(site, "held")
@@ -55,25 +53,13 @@ def _run(site: Site, options: argparse.Namespace) -> list[str]:
 
 def main() -> int:
     options = _options()
-    options.output.mkdir(parents=True, exist_ok=True)
-    directory = Path(tempfile.mkdtemp(prefix=f"{options.case}-", dir=options.output.resolve()))
-    print(f"the transcript and the clients' logs are in {directory}/shared", flush=True)
     chosen = services.SHOP if options.case == "course" and not options.all else services.ALL
-    try:
-        with Site(directory, chosen, Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")) as site:
-            faults = _run(site, options)
-    except Fault as fault:
-        faults = [str(fault)]
-    except LaboratoryError as error:
-        print(f"the laboratory has failed: {error}", file=sys.stderr)
-        return 2
-    if faults:
-        print(*(f"FAIL: {fault}" for fault in faults), sep="\n")
-        return 1
-    # The systems and disks take several gigabytes.
-    must("rm", "-r", *(path for path in directory.iterdir() if path != site.shared))
-    print("pass")
-    return 0
+
+    def case(directory: Path) -> list[str]:
+        with CmanSite(directory, chosen, Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")) as site:
+            return _run(site, options)
+
+    return run_case(options.case, options.output, case)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ from typing import Any
 
 from lab.conversion.simulation import require
 from lab.machines.images import NEW_RELEASE
-from lab.newcomer.site import DOMAIN, NODES, PROGRAM, Site
+from lab.newcomer.site import DOMAIN, NODES, PROGRAM, CmanSite, Site
 
 PLAN = "move"
 Event = dict[str, Any]
@@ -52,7 +52,7 @@ def prepare(site: Site, name: str) -> None:
     succeed(site, f"ssh {unknown} root@{name} sh preparation/prepare.sh")
 
 
-def apply(site: Site, outcome: str, options: str = "") -> None:
+def apply(site: CmanSite, outcome: str, options: str = "") -> None:
     """Reinstalls each node that the driver waits for. Nothing gets a second attempt."""
     result = upgrade(site, f"apply {options}")
     while result["outcome"] == "waiting":

@@ -25,6 +25,12 @@ class Container:
         self.root = self.host.disk / "root"
         self.attached: dict[str, Path] = {}
         """The directories and disks of this machine, by their paths in the container."""
+        self._init: subprocess.Popen[bytes] | None = None
+
+    @property
+    def has_shut_down(self) -> bool:
+        """Its init has exited although the power is on, which is how systemd reboots a container."""
+        return self.host.is_on and self._init is not None and self._init.poll() is not None
 
     def install(self, system: Path, host_name: str) -> None:
         """Erases the container."""
@@ -44,11 +50,12 @@ class Container:
 
     def boot(self) -> None:
         """Returns once sshd listens. The script `enter` beside the root then runs a command in the container."""
+        self._init = None
         self.host.boot(System(binds=(self.root, GUEST, *filter(Path.is_dir, self.attached.values()))))
         pairs = [f"{source}={path}" for path, source in self.attached.items()]
         with (self.host.disk / "console.log").open("a") as console:
             # With its own session, it outlives an interrupted run for long enough to remove its control group.
-            subprocess.Popen(
+            self._init = subprocess.Popen(
                 [*IN_CONTROL_GROUP, *self.host.enter, *CONFINED, GUEST / "boot", self.root, *pairs],
                 stdin=subprocess.DEVNULL,
                 stdout=console,

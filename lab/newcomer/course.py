@@ -7,7 +7,7 @@ from lab.cluster.waiting import wait_until
 from lab.conversion.simulation import require
 from lab.newcomer import administrator
 from lab.newcomer.container import Container
-from lab.newcomer.site import RECOVERY_TIME, Site
+from lab.newcomer.site import RECOVERY_TIME, CmanSite, Site
 
 
 def longest_pause(site: Site, service: str, start: float, end: float) -> float:
@@ -15,7 +15,7 @@ def longest_pause(site: Site, service: str, start: float, end: float) -> float:
     return max(later - earlier for earlier, later in itertools.pairwise(moments))
 
 
-def complete(site: Site) -> None:
+def complete(site: CmanSite) -> None:
     for title, outcome, options in (
         ("the handovers", "held", ""),
         ("the last node", "upgraded", "--past-point-of-no-return"),
@@ -23,7 +23,7 @@ def complete(site: Site) -> None:
     ):
         start = time.time()
         administrator.apply(site, outcome, options)
-        _check_clients(site, title, start)
+        check_clients(site, title, start)
     require(administrator.upgrade(site, "finish")["outcome"] == "finished", "`finish` fails")
 
 
@@ -37,7 +37,7 @@ def cut_power(site: Site, node: Container) -> None:
 
     require(wait_until(has_rejoined, RECOVERY_TIME, period=5), f"{node.name} does not return")
     node.run("crm_resource --wait")
-    _check_clients(site, f"the power cut of {node.name}", start)
+    check_clients(site, f"the power cut of {node.name}", start)
     require("<failure " not in node.run("crm_mon --output-as xml"), "a resource has failed")
 
 
@@ -49,7 +49,7 @@ def check_writes(site: Site) -> None:
         print(f"{service.name} has all {len(acknowledged)} acknowledged writes", flush=True)
 
 
-def _check_clients(site: Site, title: str, start: float) -> None:
+def check_clients(site: Site, title: str, start: float) -> None:
     silent = site.unserved()
     require(not silent, f"after {title}, the clients of {', '.join(silent)} are not served")
     require(not site.wrongly_fenced, f"running nodes were fenced: {site.wrongly_fenced}")

@@ -1,4 +1,4 @@
-"""Three nodes with shared disks and IPMI, and a workstation with the clients."""
+"""Nodes with IPMI, and a workstation with the clients."""
 
 import contextlib
 import re
@@ -29,18 +29,22 @@ _DISK_SIZE = "1G"
 _AGENTS = ("mysql", "samba", "postgres-8", "apache", "openldap")
 
 
-def install_bare(node: Container) -> None:
+def install_debian(node: Container, system: Path) -> None:
     """Leaves what Debian's installer would: new host keys, a short host name, and 127.0.1.1 for that name."""
-    node.install(systems.bare(), node.name)
+    node.install(system, node.name)
     node.write("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {node.name}.{DOMAIN} {node.name}\n")
     node.write("/etc/resolv.conf", "")
     node.write("/etc/machine-id", f"{uuid.uuid4().hex}\n")
     node.write("/etc/systemd/journald.conf.d/lab.conf", "[Journal]\nReadKMsg=no\nAudit=\n")
-    node.write("/etc/apt/sources.list", "deb [trusted=yes] file:/media/packages ./\n")
-    node.attached["/media/packages"] = systems.packages()
     # The timers would trim and scrub this machine's disk.
     for unit in ("timers.target", "getty.target", "e2scrub_reap.service"):
         (node.root / "etc/systemd/system" / unit).symlink_to("/dev/null")
+
+
+def install_bare(node: Container) -> None:
+    install_debian(node, systems.bare())
+    node.write("/etc/apt/sources.list", "deb [trusted=yes] file:/media/packages ./\n")
+    node.attached["/media/packages"] = systems.packages()
 
 
 def install_program(container: Container, program: Path) -> None:
@@ -56,47 +60,18 @@ def install_program(container: Container, program: Path) -> None:
 
 
 class Site(contextlib.ExitStack):
-    def __init__(self, directory: Path, services: Sequence[Service], program: Path) -> None:
+    def __init__(self, directory: Path, names: Sequence[str], services: Sequence[Service]) -> None:
         super().__init__()
         self.directory = directory
         self.services = services
-        self.program = program
         self.wrongly_fenced: list[str] = []
         laboratory = self.enter_context(Laboratory(directory))
         self.shared = laboratory.shared
         """The workstation's /mnt, with the plan and the clients' logs."""
-        self.nodes = {name: Container(laboratory, name, [number]) for number, name in enumerate(NODES, 1)}
-        self.workstation = Container(laboratory, "desk", range(_WORKSTATION, _WORKSTATION + len(NODES) + 1))
+        self.nodes = {name: Container(laboratory, name, [number]) for number, name in enumerate(names, 1)}
+        self.workstation = Container(laboratory, "desk", range(_WORKSTATION, _WORKSTATION + len(names) + 1))
         self.workstation.attached = {"/mnt": self.shared, "/media/guest": GUEST}
         self.callback(PowerSwitch(self.shared, self._switch).close)
-
-    def start(self, daemons: Path, agents: Path) -> None:
-        """Installs and starts the old cluster, and returns once it serves all clients."""
-        self._install_old(daemons, agents)
-        for service in self.services:
-            if service.device:
-                self._attach_disk(service)
-        for number, node in enumerate(self.nodes.values(), _WORKSTATION + 1):
-            self._boot(node)
-            self._in_background(f"bmc {node.name} 10.77.0.{number}", f"{node.name}-ilo")
-            self.workstation.run(f"ssh-keyscan {node.name} {node.name}.{DOMAIN} >> /root/.ssh/known_hosts")
-        script = (GUEST / "create-data").read_text()
-        for service in self.services:
-            if service.device:
-                self.nodes[NODES[0]].run(f"set -- {service.name} {service.device} {service.mountpoint}\n{script}")
-        with ThreadPoolExecutor() as pool:
-            for name in ("cman", "rgmanager"):
-                command = f"/etc/init.d/{name} start &>> /var/log/boot.log"
-                list(pool.map(Container.run, self.nodes.values(), [command] * len(NODES)))
-        for service in self.services:
-            self._in_background(f"client write {service.name} {service.address}", service.name)
-        if silent := self.unserved():
-            raise LaboratoryError(f"the old cluster does not serve {', '.join(silent)}: see {self.shared}")
-
-    def reinstall(self, node: Container) -> None:
-        install_bare(node)
-        install_program(node, self.program)
-        self._boot(node)
 
     def acknowledged(self, service: str) -> dict[int, float]:
         """The time of each write that the service has acknowledged."""
@@ -117,6 +92,66 @@ class Site(contextlib.ExitStack):
 
         wait_until(lambda: not silent(), seconds, period=2)
         return silent()
+
+    def _boot_nodes(self) -> None:
+        for number, node in enumerate(self.nodes.values(), _WORKSTATION + 1):
+            self._boot(node)
+            self._in_background(f"bmc {node.name} 10.77.0.{number}", f"{node.name}-ilo")
+            self.workstation.run(f"ssh-keyscan {node.name} {node.name}.{DOMAIN} >> /root/.ssh/known_hosts")
+
+    def _start_clients(self) -> None:
+        for service in self.services:
+            self._in_background(f"client write {service.name} {service.address}", service.name)
+        if silent := self.unserved():
+            raise LaboratoryError(f"the old cluster does not serve {', '.join(silent)}: see {self.shared}")
+
+    def _boot(self, node: Container) -> None:
+        node.write("/root/.ssh/authorized_keys", (self.workstation.root / "root/.ssh/id_ed25519.pub").read_text())
+        (self.shared / f"{node.name}.on").touch()
+        node.boot()
+
+    def _in_background(self, command: str, log: str) -> None:
+        self.workstation.run(f"setsid --fork /media/guest/{command} > /mnt/{log}.log 2> /mnt/{log}.errors")
+
+    def _switch(self, _sender: str, name: str, is_on: bool) -> None:
+        node = self.nodes[name]
+        if not is_on:
+            if node.host.is_on:
+                self.wrongly_fenced.append(name)
+            node.host.power_off()
+            (self.shared / f"{name}.on").unlink(missing_ok=True)
+        elif not node.host.is_on:
+            threading.Thread(target=self._boot, args=[node]).start()
+
+
+class CmanSite(Site):
+    """Three nodes with RHEL 6's daemons and shared disks."""
+
+    def __init__(self, directory: Path, services: Sequence[Service], program: Path) -> None:
+        super().__init__(directory, NODES, services)
+        self.program = program
+
+    def start(self, daemons: Path, agents: Path) -> None:
+        """Installs and starts the old cluster, and returns once it serves all clients."""
+        self._install_old(daemons, agents)
+        for service in self.services:
+            if service.device:
+                self._attach_disk(service)
+        self._boot_nodes()
+        script = (GUEST / "create-data").read_text()
+        for service in self.services:
+            if service.device:
+                self.nodes[NODES[0]].run(f"set -- {service.name} {service.device} {service.mountpoint}\n{script}")
+        with ThreadPoolExecutor() as pool:
+            for name in ("cman", "rgmanager"):
+                command = f"/etc/init.d/{name} start &>> /var/log/boot.log"
+                list(pool.map(Container.run, self.nodes.values(), [command] * len(NODES)))
+        self._start_clients()
+
+    def reinstall(self, node: Container) -> None:
+        install_bare(node)
+        install_program(node, self.program)
+        self._boot(node)
 
     def _install_old(self, daemons: Path, agents: Path) -> None:
         """The nodes are copies of the workstation."""
@@ -150,21 +185,3 @@ class Site(contextlib.ExitStack):
             device = Path(output.text.strip())
             self.callback(must, "losetup", "--detach", device)
             node.attached[service.device] = device
-
-    def _boot(self, node: Container) -> None:
-        node.write("/root/.ssh/authorized_keys", (self.workstation.root / "root/.ssh/id_ed25519.pub").read_text())
-        (self.shared / f"{node.name}.on").touch()
-        node.boot()
-
-    def _in_background(self, command: str, log: str) -> None:
-        self.workstation.run(f"setsid --fork /media/guest/{command} > /mnt/{log}.log 2> /mnt/{log}.errors")
-
-    def _switch(self, _sender: str, name: str, is_on: bool) -> None:
-        node = self.nodes[name]
-        if not is_on:
-            if node.host.is_on:
-                self.wrongly_fenced.append(name)
-            node.host.power_off()
-            (self.shared / f"{name}.on").unlink(missing_ok=True)
-        elif not node.host.is_on:
-            threading.Thread(target=self._boot, args=[node]).start()

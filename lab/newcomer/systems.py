@@ -1,4 +1,4 @@
-"""The old system, the bare new one, and the packages that apt finds on a new one. All are cached."""
+"""The containers' systems, and the packages that apt finds on them. All are cached."""
 
 import hashlib
 import shutil
@@ -30,21 +30,26 @@ OFFERED = (
     *("gawk", "lsof", "curl", "wget", "ethtool", "iputils-ping", "iputils-arping", "iptables", "strace", "net-tools"),
 )
 """A mirror has every package. Add any that a script asks for and Debian has."""
+CLUSTERED = (
+    *BARE,
+    *("corosync", "pacemaker", "pacemaker-cli-utils", "resource-agents", "pcs", "fence-agents", "ipmitool"),
+    *("postgresql", "resource-agents-paf", "nginx"),
+)
 _DPKG_OPTIONS = ("force-unsafe-io", *(f"path-exclude={path}" for path in EXCLUDED_PATHS))
-# The old release supplies PostgreSQL 15, as the PostgreSQL project's repository would.
 _DOWNLOAD = """
-cd "$1"; mirror=$2 new=$3 old=$4; shift 4
+cd "$1"; mirror=$2 suites=$3 status=$4; shift 4
 mkdir -p lists/partial partial
-for suite in "$new" "$old"; do
+for suite in $suites; do
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main"
 done > sources.list
 get() {
     apt-get -qy -o Dir::Etc::sourcelist="$PWD/sources.list" -o Dir::Etc::sourceparts=/dev/null \
-        -o Dir::State::lists="$PWD/lists" -o Dir::State::status=/dev/null -o Dir::Cache="$PWD/lists" \
-        -o Dir::Cache::archives="$PWD" -o APT::Sandbox::User=root -o APT::Default-Release="$new" "$@"
+        -o Dir::State::lists="$PWD/lists" -o Dir::State::status="$status" -o Dir::Cache="$PWD/lists" \
+        -o Dir::State::extended_states="$PWD/lists/states" \
+        -o Dir::Cache::archives="$PWD" -o APT::Sandbox::User=root -o APT::Default-Release="${suites%% *}" "$@"
 }
 get update
-get install --no-install-recommends --download-only "$@"
+get --no-install-recommends --download-only "$@"
 rm -r lists partial sources.list
 dpkg-scanpackages . > Packages
 """
@@ -59,11 +64,35 @@ def bare() -> Path:
     return _cached("bare", BARE, lambda target: _bootstrap(NEW_SUITE, BARE, target))
 
 
+def clustered() -> Path:
+    """Debian 12 with systemd, Pacemaker, PostgreSQL and nginx."""
+    return _cached("clustered", CLUSTERED, lambda target: _bootstrap(OLD_SUITE, CLUSTERED, target))
+
+
 def packages() -> Path:
     def download(target: Path) -> None:
-        must("sh", "-ec", _DOWNLOAD, "sh", target, _mirror(), NEW_SUITE, OLD_SUITE, *BARE, *OFFERED)
+        # The old release supplies PostgreSQL 15, as the PostgreSQL project's repository would.
+        _download(target, [NEW_SUITE, OLD_SUITE], Path("/dev/null"), "install", *BARE, *OFFERED)
 
     return _cached("packages", (*BARE, *OFFERED), download)
+
+
+def upgrades() -> Path:
+    """A mirror of Debian 13 with only the packages that an upgrade of `clustered` installs."""
+
+    def download(target: Path) -> None:
+        _download(target, [NEW_SUITE], clustered() / "var/lib/dpkg/status", "full-upgrade")
+        architecture = run(["dpkg", "--print-architecture"]).text.strip()
+        index = target / f"dists/{NEW_SUITE}/main/binary-{architecture}"
+        index.mkdir(parents=True)
+        shutil.move(target / "Packages", index)
+
+    return _cached("upgrades", CLUSTERED, download)
+
+
+def _download(target: Path, suites: Sequence[str], installed: Path, *command: str) -> None:
+    """apt prefers the first suite, and reads `installed` as dpkg's status."""
+    must("sh", "-ec", _DOWNLOAD, "sh", target, _mirror(), " ".join(suites), installed, *command)
 
 
 def _mirror() -> str:

@@ -104,6 +104,8 @@ def _further_builds() -> Iterator[Stage]:
         yield Stage(f"sanitize-{kind}", f"make build-tests && scripts/sanitize {kind}")
     yield Stage("package", "make package")
     yield Stage("installation", "make test-package")
+    upgrade = 'python3 -m lab.full_upgrade --package dist/ringbridge_*.deb --output "$OUTPUT"'
+    yield Stage("full-upgrade", f"{PREPARE}make package && {upgrade}")
     yield Stage("reproducible", "make test-reproducible")
 
 
