@@ -15,6 +15,9 @@ package final class Workstation: UpgradeSite {
     private static let watchInterval = 5.0
     /// A node is reported as silent once it has missed three keepalives.
     private static let silenceLimit = Interval.seconds(3)
+    /// A shell sends no keepalive while it reads a request, which takes seconds on a busy node. cman's own default
+    /// timeouts are at least this long.
+    private static let shellSilenceLimit = Interval.seconds(10)
     private static let lifetimesPerQuery: Int64 = 4
 
     private let directory: PlanDirectory
@@ -171,7 +174,8 @@ package final class Workstation: UpgradeSite {
         for name in names {
             for session in [sessions[name], shells[name]].compactMap(\.self) {
                 session.activities.withLock { $0.takeEvents() }.forEach(listener)
-                guard let silence = session.silence, silence >= Self.silenceLimit else { continue }
+                let limit = session === shells[name] ? Self.shellSilenceLimit : Self.silenceLimit
+                guard let silence = session.silence, silence >= limit else { continue }
                 silenceListener?(name, now - Double(silence.milliseconds) / 1000)
             }
         }
