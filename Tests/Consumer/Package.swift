@@ -2,12 +2,11 @@
 
 import PackageDescription
 
-// A third-party program that uses the library products. scripts/test-consumer places a versioned copy of the repository
-// beside it.
+// A third-party program that uses the library products. scripts/test-consumer places a clone of Ringbridge beside it.
 let package = Package(
     name: "consumer",
     dependencies: [
-        .package(url: "file://\(Context.packageDirectory)/../ringbridge", from: "0.1.0")
+        .package(name: "ringbridge", path: "../ringbridge")
     ],
     targets: [
         .executableTarget(
