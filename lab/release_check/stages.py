@@ -75,7 +75,7 @@ def _named_cases() -> Iterator[Stage]:
     yield Stage(
         "schedulers", PREPARE + 'python3 -m lab.schedulers --count 100 "$RINGBRIDGE_CIBS"', needs="RINGBRIDGE_CIBS"
     )
-    for case, point in (("relay", 4), ("bridge", 3)):
+    for case, point in (("relay", 4), ("relay-rollback", 2), ("bridge", 3), ("cutover-rollback", 4)):
         command = 'dpkg-deb -x "$RINGBRIDGE_RELEASE" "$OUTPUT" && '
         command += f'python3 -m lab.releases "$OUTPUT/usr/bin/ringbridge" {case} hand-over {point}'
         yield Stage(f"hand-over-{case}", PREPARE + command, needs="RINGBRIDGE_RELEASE")

@@ -1,10 +1,12 @@
 """Judges a case on a real cluster: the release begins the upgrade, and the current build may take over."""
 
+import os
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 from unittest import mock
 
+from lab import harness
 from lab.campaign import campaign
 from lab.campaign.cluster import Stack
 from lab.campaign.trial import Result
@@ -43,7 +45,10 @@ def hand_over(case: Case | Move, release: Path, evidence: Path, point: int, curr
             _install(current, installation.program(site.installation))
             reached.append(name)
 
-    result = _conduct(case, release, evidence, replace_program)
+    # The hosts get the libraries of the program that this variable names, and a package's program has none.
+    is_dynamic = "=>" in harness.run(["ldd", str(current)]).text
+    with mock.patch.dict(os.environ, RINGBRIDGE=str(current if is_dynamic else release)):
+        result = _conduct(case, release, evidence, replace_program)
     if not reached and not result.needs_a_look:
         raise LaboratoryError(f"the upgrade ended before point {point}")
     return result
