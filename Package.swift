@@ -583,7 +583,8 @@ Part.command.tests(
     [
         "BridgeConfiguration", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "CZlib", "ClusterTransport",
         "Compat", "Configuration", "EngineKit", "LinuxRuntime", "NodeProgram", "RelayConfiguration", "RelayStatusAPI",
-        "RingRelay", "Sides", "StatusAPI", "TestSupport", "TotemSecurity", "WireFormat", "ringbridge", logging,
+        "Reporting", "RingRelay", "Sides", "StatusAPI", "TestSupport", "TotemSecurity", "UpgradeDriver",
+        "UpgradeWorkstation", "WireFormat", "ringbridge", logging,
     ],
     exclude: ["Released", "recorded-tool"]
 )

@@ -147,10 +147,11 @@ def points_of(case: Path) -> list[Point]:
 
 
 @cache
-def _unpacked() -> Path:
+def unpacked() -> Path:
+    """The directory with the files of all releases."""
     return Path(subprocess.check_output([REPOSITORY / "scripts/released"], text=True).strip())
 
 
 def all_points(release: str = "*") -> list[Point]:
     """The points of all upgrades of `release`."""
-    return [point for case in sorted(_unpacked().glob(f"{release}/upgrades/*")) for point in points_of(case)]
+    return [point for case in sorted(unpacked().glob(f"{release}/upgrades/*")) for point in points_of(case)]

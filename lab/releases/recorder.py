@@ -21,6 +21,8 @@ AnySite = Site | MigrationSite
 UNITS = ("corosync", "pacemaker", "ringbridge-guard", "ringbridge-relay")
 WRITTEN_ONLY = ("plan-report.html", "rehearsal.html", "report.html", "report.json")
 """These files of a plan are large, and the driver never reads them."""
+ARCHIVE = ".tar"
+"""The archives in the record of an old system hold Debian's files, which do not belong in this repository."""
 HOOK_TIME = 120
 """How many seconds a hook gets to end after its driver was killed."""
 
@@ -49,7 +51,11 @@ class Recorder:
     def _record_plan(self, plan: Path, point: Path) -> None:
         if not wait_until(lambda: _have_hooks_ended(plan), HOOK_TIME):
             raise LaboratoryError("a hook does not end")
-        files = {name: content for name, content in read_files(plan).items() if name not in WRITTEN_ONLY}
+        files = {
+            name: content
+            for name, content in read_files(plan).items()
+            if name not in WRITTEN_ONLY and not name.endswith(ARCHIVE)
+        }
         point.mkdir(parents=True)
         write_files(point / "plan", dict(files.items() - self._files.items()))
         if deleted := self._files.keys() - files.keys():

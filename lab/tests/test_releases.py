@@ -1,21 +1,26 @@
 """The current program completes the upgrades that releases began, and calls their hooks as they did."""
 
+import importlib
 import json
 import os
 import shutil
+import sys
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
+from unittest import mock
 
-from lab.harness import BUILD
+from lab.harness import BUILD, REPOSITORY
 from lab.releases import transcripts
-from lab.releases.points import Point, all_points
+from lab.releases.points import Point, all_points, unpacked
 from lab.releases.transcripts import Course
 from lab.releases.workstation import build_stand_in, workstation
 
 PROGRAM = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
+SCRIPTS = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Systems/Scripts"
 LANES = 32
 """A driver mostly sleeps, for half a second at each gate."""
 SAMPLE_PARTS = 11
@@ -24,12 +29,28 @@ SAMPLE_PARTS = 11
 
 def sampled(cases):
     sample = os.environ.get("RINGBRIDGE_SAMPLE") or "all"
-    return cases if sample == "all" else cases[int(sample) % SAMPLE_PARTS :: SAMPLE_PARTS]
+    return cases if sample == "all" else cases[int(sample) % min(SAMPLE_PARTS, len(cases)) :: SAMPLE_PARTS]
 
 
 def point(name):
     """The point of the first release that has it."""
     return next(point for point in all_points() if str(point).endswith(f"/{name}"))
+
+
+class PreparedSystems(unittest.TestCase):
+    def test_restored_files_do_not_count_as_edited(self) -> None:
+        with mock.patch.multiple(sys, path=[*sys.path, str(SCRIPTS)], dont_write_bytecode=True):
+            new_files = importlib.import_module("new_files")
+        roots = list(unpacked().glob("*/prepared"))
+        self.assertTrue(roots)
+        for root in roots:
+            with mock.patch.object(new_files, "LEDGER", f"{root}{new_files.LEDGER}"):
+                ledger = new_files.Ledger()
+            restored = {
+                f"/{path.relative_to(root)}": new_files.fingerprint(str(path)) for path in root.glob("opt/**/*")
+            }
+            self.assertEqual(ledger.files, restored)
+            self.assertEqual(ledger.trees, {"/opt/orders": True})
 
 
 class ReleasedUpgrades(unittest.TestCase):
@@ -42,7 +63,9 @@ class ReleasedUpgrades(unittest.TestCase):
         return transcripts.differences(point, course, transcripts.stored(point)[course], PROGRAM, self.stand_in)
 
     def test_every_point_is_resumed_and_rolled_back_as_by_its_release(self):
-        jobs = sampled([(point, course) for point in all_points() for course in transcripts.courses(point)])
+        jobs = []
+        for _, points in groupby(all_points(), key=lambda point: point.release):
+            jobs += sampled([(point, course) for point in points for course in transcripts.courses(point)])
         self.assertEqual({point.release for point, _ in jobs}, {point.release for point in all_points()})
         with ThreadPoolExecutor(LANES) as pool:
             results = [pool.submit(self.differences, *job) for job in jobs]

@@ -1,4 +1,6 @@
+import EngineKit
 import Foundation
+import LinuxRuntime
 import Logging
 import Sides
 import TestSupport
@@ -38,6 +40,17 @@ import Testing
         #expect(state != nil)
     }
 
+    @Test(arguments: Release.having("bridge/resume-memory")) func theCheckpointIsRead(_ release: Release) throws {
+        let folder = try TemporaryFolder()
+        let file = try StateFile(path: "\(folder.path)/state")
+        let memory = try release.bytes(of: "bridge/resume-memory")
+        try #require(memory.count == StateFile.annexSize)
+        file.annex.copyMemory(from: memory, byteCount: memory.count)
+        let state = ResumeRecord(in: file).read(at: Instant(nanoseconds: 0))?.state
+        let checkpoint = try release.bytes(of: "bridge/checkpoint")
+        #expect(state?.checkpointBytes == checkpoint)
+    }
+
     @Test(arguments: releases) func nothingOfThePairsStatusIsLost(_ release: Release) throws {
         let old = try release.text(of: "bridge/status.json")
         let new = try JSONValue(try StatusCoding.encode(try StatusCoding.decode(Data(old.utf8))))
@@ -45,17 +58,31 @@ import Testing
     }
 
     @Test(arguments: releases) func theHeartbeatIsUnderstood(_ release: Release) throws {
+        let heartbeat = try readWhole("bridge/heartbeat", of: release)
+        #expect(heartbeat.briefing != nil)
+    }
+
+    @Test(arguments: Release.having("bridge/role-swap")) func aRoleSwapKeepsTheCheckpoint(_ release: Release) throws {
+        let heartbeat = try readWhole("bridge/role-swap", of: release)
+        let parcel = try #require(heartbeat.parcel)
+        let checkpoint = try #require(parcel.checkpoint)
+        var state = ResumeState(bytes: parcel.state)
+        state?.checkpointBytes = checkpoint
+        #expect(state?.progress != nil)
+    }
+
+    private func readWhole(_ name: String, of release: Release) throws -> PairHeartbeat {
         struct Content: Decodable { var pair: [String] }
-        let datagram = try release.bytes(of: "bridge/heartbeat")
+        let datagram = try release.bytes(of: name)
         let pair = try JSONDecoder().decode(Content.self, from: Data(text(in: datagram).utf8)).pair
         let codec = try PairCodec(key: try release.bytes(of: "bridge/authkey"), pair: pair)
         let opened = datagram.withUnsafeBytes { codec.open($0) }
         let heartbeat = try #require(opened)
-        #expect(heartbeat.briefing != nil)
         // An optional key that has been renamed would merely be ignored.
         let old = try JSONValue(text(in: datagram))
         let new = try JSONValue(text(in: try codec.seal(heartbeat)))
         #expect(new.missingKeys(of: old) == [])
+        return heartbeat
     }
 
     /// The JSON between the envelope's header and its HMAC.

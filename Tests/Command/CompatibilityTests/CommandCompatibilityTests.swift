@@ -62,24 +62,31 @@ import Testing
         }
     }
 
-    /// A node that is added later gets the current wrapper, under the CIB that the release wrote.
+    /// A node that is added later gets the current agents, under the CIB that the release wrote.
     @Test(arguments: Release.having("converted/install-agents.sh"))
-    func theWrapperKeepsItsParameters(_ release: Release) throws {
+    func theAgentsKeepTheirParameters(_ release: Release) throws {
         let folder = try TemporaryFolder()
         let arguments = ["convert", "\(release.folder)/upgrade/cluster.conf", "--wrap", "apache", "--output", "new"]
         let result = try Program.run(arguments, in: folder.path)
         try #require(result.status == 0, "\(result.errors)")
         for name in ["cib.xml", "install-agents.sh"] {
-            let old = wrapperParameters(in: try release.text(of: "converted/\(name)"))
-            let new = wrapperParameters(in: try String(contentsOfFile: "\(folder.path)/new/\(name)", encoding: .utf8))
+            let old = stableNames(in: try release.text(of: "converted/\(name)"))
+            let new = stableNames(in: try String(contentsOfFile: "\(folder.path)/new/\(name)", encoding: .utf8))
             #expect(!old.isEmpty)
             #expect(old.subtracting(new).sorted() == [], "\(name)")
         }
     }
 
-    private func wrapperParameters(in text: String) -> Set<String> {
-        let quoted: [String] = text.components(separatedBy: "\"")
-        return Set(quoted.filter { $0.hasPrefix("rgmanager_") && !$0.contains("$") })
+    /// The names of Ringbridge's own agents, their parameters and its meta attributes.
+    private func stableNames(in text: String) -> Set<String> {
+        let parts: [String] = text.components(separatedBy: "\"")
+        let leads = ["<parameter name=", "<resource-agent name="]
+        var names: Set<String> = []
+        for (before, quoted) in zip(parts, parts.dropFirst()) where !quoted.contains("$") {
+            let isDeclared = leads.contains { before.hasSuffix($0) }
+            if isDeclared || quoted.hasPrefix("rgmanager_") || quoted.hasPrefix("rgmanager-") { names.insert(quoted) }
+        }
+        return names
     }
 
     /// The first line of `old` that does not come in `new`, in the same order.

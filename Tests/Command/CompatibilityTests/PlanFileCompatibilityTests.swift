@@ -1,0 +1,41 @@
+import Foundation
+import Reporting
+import TestSupport
+import Testing
+
+@testable import UpgradeDriver
+@testable import UpgradeWorkstation
+
+/// The driver ignores unknown keys and unreadable records, so a plan can resume although a key has been renamed.
+@Suite(.slow) struct PlanFileCompatibilityTests {
+    private static let types: [String: any (Codable & Sendable).Type] = [
+        "plan.json": UpgradePlan.self,
+        "journal.ndjson": JournalEntry.self,
+        "record.json": SystemRecord.self,
+        DoubleMounts.fileName: DoubleMounts.self,
+        RemainingWork.fileName: RemainingWork.self,
+        ServiceHistory.fileName: ServiceHistory.self,
+    ]
+
+    @Test(arguments: Release.having("plan-files")) func everyKeyIsReadAndWritten(_ release: Release) throws {
+        for name in try FileManager.default.contentsOfDirectory(atPath: "\(release.folder)/plan-files") {
+            let type = try #require(Self.types[name], "the driver no longer reads \(name)")
+            for line in try release.lines(of: "plan-files/\(name)") {
+                let written = try JSONValue(try rewrite(line, as: type))
+                let released = try JSONValue(line)
+                #expect(written.missingKeys(of: released) == [], "\(name)")
+            }
+        }
+    }
+
+    @Test(arguments: Release.having("plan-files/record.json")) func theRecordOfASystemIsFound(_ release: Release) throws
+    {
+        let store = RecordStore(in: "\(release.folder)/upgrades/bridge/01-planned/plan")
+        let records = try store.records(of: ["node1", "node2"])
+        #expect(records.count == 2)
+    }
+
+    private func rewrite<Value: Codable>(_ line: String, as type: Value.Type) throws -> String {
+        try JSON.line(try JSON.read(type, from: line.utf8))
+    }
+}
