@@ -26,13 +26,19 @@ def line(
     ports: Sequence[int] = (),
     sample: str | None = None,
     limits: Mapping[str, int] | None = None,
+    prerequisite: str | None = None,
 ) -> str:
-    """The service has a file system at MOUNT, the address, and the primitive `application`."""
+    """The service has a file system at MOUNT, the address, and the primitive `application`.
+
+    `prerequisite` is the primitive of a service that starts first, and shares that file system.
+    """
     members = primitive("ocf:heartbeat:Filesystem", directory=MOUNT) + primitive("ocf:heartbeat:IPaddr2", ip=address)
+    groups = ({"first": prerequisite} if prerequisite else {}) | {"app": members + application}
+    elements = "".join(f'<group id="{name}">{content}</group>' for name, content in groups.items())
     start = {
-        "groups": [{"id": "app", "mounts": [MOUNT], "sample": sample, "startLimits": limits or {}}],
+        "groups": [{"id": name, "mounts": [MOUNT], "sample": sample, "startLimits": limits or {}} for name in groups],
         "ports": [{"address": address, "number": port, "delay": PORT_DELAY} for port in ports],
-        "source": {"text": {"_0": f'<cib><group id="app">{members}{application}</group></cib>'}},
+        "source": {"text": {"_0": f"<cib>{elements}</cib>"}},
     }
     envelope = {
         "request": {"query": {"_0": {"testStart": {"_0": start}}}},

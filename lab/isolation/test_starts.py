@@ -46,12 +46,22 @@ class TestStarts(unittest.TestCase):
         self.assertEqual(list(self.host.path("/run").glob("ringbridge-*")), [])
         return request.result(output.text + output.errors)
 
-    def script(self, start: str, *ports: int) -> str:
-        """Its status and its stop always succeed."""
-        path = self.host.path("/etc/init.d/app")
+    def init_script(self, name: str, start: str) -> str:
+        """Returns its primitive. Its status and its stop always succeed."""
+        path = self.host.path(f"/etc/init.d/{name}")
         path.write_text(f'#!/bin/sh\n[ "$1" = start ] || exit 0\n{start}\n')
         path.chmod(0o755)
-        return self.ask(request.line(request.primitive("lsb:app"), ADDRESS, ports))
+        return request.primitive(f"lsb:{name}")
+
+    def script(self, start: str, *ports: int) -> str:
+        return self.ask(request.line(self.init_script("app", start), ADDRESS, ports))
+
+    def test_a_second_sample_spares_the_files_of_the_prerequisite(self) -> None:
+        self.shell(f"mkdir -p {MOUNT}; echo sampled > {MOUNT}/state")
+        sample = self.shell(f'python3 -c "$0" "" {MOUNT}', SAMPLER.read_text()).split()[0]
+        first = self.init_script("base", f"sed -i s/sampled/started/ {MOUNT}/state")
+        second = self.init_script("app", f"grep started {MOUNT}/state")
+        self.assertRegex(self.ask(request.line(second, ADDRESS, sample=sample, prerequisite=first)), "^passed")
 
     def test_a_sound_database_passes(self) -> None:
         self.shell(DATABASE)

@@ -80,6 +80,25 @@ import Testing
         #expect(try apply(accepting: "test-start:db@n1").outcome == .upgraded)
     }
 
+    /// `plan` gives a clone facts, but no `storage`.
+    @Test(arguments: [false, true]) func aServiceGetsASampleOfGFS2(cloneHasApplication: Bool) throws {
+        var clone = CmanPlan.Service(name: "gfs2-clone", group: "gfs2")
+        clone.nodes = cluster.plan.order
+        clone.resources = ["volume", "mount"] + (cloneHasApplication ? ["script"] : [])
+        clone.hiddenVolumes = ["volume"]
+        clone.facts = ServiceFacts()
+        let measured = #"[{"device": "/dev/ubde", "mount": "/srv/plain", "type": "gfs2"}]"#
+        clone.facts?.fileSystems = try JSON.read([ServiceFacts.FileSystem].self, from: measured.utf8)
+        var storage = CmanPlan.Storage()
+        storage.clones = [clone]
+        cluster.plan.cman?.handovers[0].storage = storage
+        let service = try #require(cluster.plan.cman?.handovers[0].services.first)
+        _ = try apply()
+        let group = try #require(requests.first { $0.name == "\(service.group)@n1" }?.request.groups.last)
+        #expect(group.mounts.contains("/srv/plain") && group.sample != nil)
+        #expect(requests.contains { $0.name == "gfs2@n1" } == cloneHasApplication)
+    }
+
     @Test func whatCannotRunInIsolationIsNamed() throws {
         replies["web@n1"] = .testStart(.init(.unsuited, "it is a unit"))
         #expect(try apply().notes.contains("Not tested: service:web on n1, because it is a unit."))

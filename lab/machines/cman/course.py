@@ -89,6 +89,8 @@ class Course:
         order = ",".join(reversed(site.names))
         options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", f"--order={order}"]
         options += self._program.options
+        # A test start cannot see the file server that these services use.
+        options += [f"--accept=test-start:{service.name}" for service in site.services if not service.storage]
         if not self._choices.probes_ports:
             options.append("--accept=ports")
         await self._drive("plan", *options, f"--output={plan}", outcome=None)

@@ -22,13 +22,22 @@ def noted(name: str) -> List[str]:
     return [path for path in text_of(f"{NOTES}/{name}").split("\0") if path]
 
 
-def install(service: Fields, copied: Sequence[str]) -> None:
+def filled(service: Fields, services: Sequence[Fields]) -> List[str]:
+    """The mounts that already have a sample, on which a prerequisite runs. Services can share GFS2."""
+    earlier = {path for each in services[: services.index(service)] for path in each["mounts"]}
+    empty = set(service["mounts"]) - earlier
+    return [path for path in earlier if not any(is_below(each, [path]) for each in empty)]
+
+
+def install(service: Fields, request: Fields) -> None:
     """The mounts in `copied` have the administrator's own copy. No path in the archive can leave the sandbox."""
+    copied = request["copied"]
+    kept = copied + filled(service, request["services"])
     shutil.rmtree(NOTES, ignore_errors=True)
     if not service.get("sample"):
         return
     options = ["--numeric-owner", "--keep-directory-symlink", "--delay-directory-restore", "--no-wildcards"]
-    options += ["--anchored"] + ["--exclude=" + path.lstrip("/") for path in copied]
+    options += ["--anchored"] + ["--exclude=" + path.lstrip("/") for path in kept]
     run("tar", "-xp", "-f", "-", "-C", "/", *options, data=gzip.decompress(base64.b64decode(service["sample"])))
     for directory in noted("mysql8"):
         if not is_below(directory, copied):
@@ -38,7 +47,8 @@ def install(service: Fields, copied: Sequence[str]) -> None:
     controls = [os.path.realpath(parameters.get("pgctl", "/usr/bin/pg_ctl")) for parameters in agents]
     running = [path for path in databases if path in noted("used")]
     for directory in running if len(running) >= max(1, len(agents)) else databases:
-        create_database(directory, [os.path.dirname(path) for path in controls if os.path.exists(path)])
+        if not os.path.exists(directory + "/global/pg_control"):
+            create_database(directory, [os.path.dirname(path) for path in controls if os.path.exists(path)])
     for index, parameters in enumerate(agents):
         # By default, the agent discards the server's messages.
         parameters.setdefault("logfile", f"/tmp/postgresql-{index}.log")

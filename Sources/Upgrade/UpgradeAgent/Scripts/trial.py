@@ -38,7 +38,7 @@ class Trial:
     """The processes and ports that exist at its creation belong to the services that this one depends on."""
 
     def __init__(self, request: Fields, service: Fields) -> None:
-        data.install(service, request["copied"])
+        data.install(service, request)
         self._request = request
         self._service = service
         self._others = set(processes())

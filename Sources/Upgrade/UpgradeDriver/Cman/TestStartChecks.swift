@@ -51,7 +51,7 @@ struct TestStartChecks {
     func failures(of handovers: some Sequence<Int>, on nodes: [String]) -> [Obstacle] {
         let owners = snapshot.owners
         return handovers.sorted().flatMap { index in
-            state.resources(of: [index]).flatMap { service in
+            (state.storage(of: index).clones.filter(hasApplication) + state.services(of: [index])).flatMap { service in
                 let hosts = nodes.filter(service.nodes.contains)
                 let pending = hosts.filter { waiver(of: service, on: $0) == nil && !hasRun(service, on: $0) }
                 var silence: [Obstacle] = []
@@ -63,6 +63,10 @@ struct TestStartChecks {
                 return silence + hosts.compactMap { finding(about: service, on: $0) }
             }
         }
+    }
+
+    private func hasApplication(_ clone: CmanPlan.Service) -> Bool {
+        clone.resources.count > (clone.hiddenVolumes ?? []).count + state.fileSystems(of: clone).count
     }
 
     /// Returns the nodes that have not answered.
@@ -129,8 +133,9 @@ struct TestStartChecks {
             group.startLimits[resource] =
                 state.plan.startLimit ?? service.startLimits?[resource] ?? TestStart.usualStartLimit
         }
-        let users = state.storage(of: handover).clones + [service]
-        group.mounts = Set(users.flatMap { $0.storage?.mounts ?? [] }).sorted()
+        // Any service of the handover may use GFS2, without naming it in cluster.conf.
+        let clustered = state.storage(of: handover).clones.flatMap(state.fileSystems).map(\.mount)
+        group.mounts = Set(clustered + (service.storage?.mounts ?? [])).sorted()
         guard !group.mounts.isEmpty else { return group }
         let programs = addresses(of: service).flatMap(\.ports).compactMap(\.program)
         let query = StorageSample(of: group.mounts, programs: programs)
