@@ -111,6 +111,16 @@ class StorageTests(unittest.TestCase):
                 self.assertEqual(status, 1, text)
                 self.assertIn(reason, text)
 
+    def test_a_node_without_a_record_is_refused(self) -> None:
+        broken = {"/usr/local/bin/tar": "#!/bin/sh\necho 'tar: write error' >&2; exit 2\n", "/etc/hosts": "::1 a\n"}
+        status, text = self.plan(broken)
+        self.assertEqual(status, 1, text)
+        self.assertIn("--accept recorded:a", text)
+        self.assertNotIn("Nothing stops", text)
+        status, text = self.plan(broken, options=["--accept=recorded:a"])
+        self.assertEqual(status, 0, text)
+        self.assertIn("warn systems the record of a cannot be taken", text)
+
     def test_an_unknown_role_is_refused(self) -> None:
         status, text = self.plan(*[node(None, "/dev/disk/by-id/pv")] * 2)
         self.assertEqual(status, 1, text)

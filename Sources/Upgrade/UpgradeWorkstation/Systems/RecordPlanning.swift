@@ -17,7 +17,14 @@ extension CmanPlanner {
         }
         for node in plan.order {
             if let cause = failures[node] {
-                warn("the record of \(node) cannot be taken (\(cause))", remedy: "fix that before `apply`")
+                let summary = "the record of \(node) cannot be taken (\(cause))"
+                let waiver = Waiver(.recorded, of: node)
+                let remedy = "copy its accounts and local files yourself"
+                if planner.request.accepted.covers(waiver) {
+                    warn(summary, remedy: remedy)
+                } else {
+                    planner.fail("systems", summary, remedy: "fix that, or \(remedy) and pass \(waiver.option)")
+                }
             } else if let paths = try records.omissions(of: node), !paths.isEmpty {
                 warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: "copy that yourself")
             }
