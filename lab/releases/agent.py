@@ -26,9 +26,9 @@ def shell_replies(lines: Iterable[bytes]) -> Iterator[str]:
     script = ""
     for line in lines:
         script += line.decode()
-        if "\nrun_commands " not in script or not line.endswith(b"'; }\n"):
+        if "\nrun_commands " not in script or not line.endswith(b'"; }\n'):
             continue
-        if not (probe := re.search(r" (\d+)((?: [\d.]+ \d+ tcp)+)'; }$", script)):
+        if not (probe := re.search(r" (\d+)((?: [\d.]+ \d+ tcp)+)'; echo\n{ eval ", script)):
             raise NotImplementedError(f"{__name__} does not know the script {script!r}")
         script = ""
         # The driver repeats a probe that watches as soon as it has ended.

@@ -9,16 +9,32 @@ package enum NodeScript: Sendable, CaseIterable {
     private static let texts = Dictionary(
         uniqueKeysWithValues: allCases.map { ($0, lines(of: $0.source).joined(separator: "\n") + "\n") }
     )
-    private static let quotedTexts = texts.mapValues(Shell.quoted)
+    private static let quotedTexts = texts.mapValues(quotedPieces)
+    private static let usualPieceSize = 1024
+    /// A shell copies a variable to append to it, so a long text gets larger pieces.
+    private static let mostPieces = 32
 
     /// Defines the functions of `scripts`, and all that those call.
     package static func library(of scripts: [NodeScript]) -> String {
         needed(by: scripts).compactMap { texts[$0] }.joined()
     }
 
-    /// The same as one word.
-    package static func quotedLibrary(of scripts: [NodeScript]) -> String {
-        needed(by: scripts).compactMap { quotedTexts[$0] }.joined()
+    /// The same in quoted pieces.
+    package static func quotedLibrary(of scripts: [NodeScript]) -> [String] {
+        needed(by: scripts).flatMap { quotedTexts[$0] ?? [] }
+    }
+
+    /// Splits `text` between its lines, into at least one piece.
+    package static func quotedPieces(of text: String) -> [String] {
+        let size = max(usualPieceSize, text.utf8.count / mostPieces)
+        var rest = text.utf8[...]
+        var pieces: [String] = []
+        repeat {
+            let end = rest.dropFirst(size).firstIndex(of: UInt8(ascii: "\n")) ?? rest.endIndex
+            pieces.append(Shell.quoted(String(decoding: rest[..<end], as: UTF8.self)))
+            rest = rest[end...]
+        } while !rest.isEmpty
+        return pieces
     }
 
     private static func needed(by scripts: [NodeScript]) -> [NodeScript] {

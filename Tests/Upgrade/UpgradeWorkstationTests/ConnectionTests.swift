@@ -2,6 +2,7 @@ import CmanTools
 import EngineKit
 import Foundation
 import LinuxRuntime
+import Reporting
 import TestSupport
 import Testing
 import UpgradeDriver
@@ -41,6 +42,40 @@ import UpgradeDriver
             failure = #expect(throws: Obstacle.self) { try connection.receive(until: soon) { named = $1 } }
         }
         #expect(failure?.text.hasPrefix("`clustat -x` has not ended") == true && failure?.isOf(.unreachable) == false)
+    }
+
+    @Test(arguments: ["dash", "bash"]) func aShellSendsKeepalivesWhileItReadsAndRunsNoPart(shell: String) throws {
+        let script = NodeShell.script([ShellCommand(String(repeating: ": a line of a long command\n", count: 800))])
+        var keepalives = 0
+        for length in stride(from: script.count - "}\n".count, to: 2000, by: -3000).reversed() {
+            let arguments = ["-c", #"printf %s "$1" | $0"#, shell, String(script.prefix(length))]
+            let output = try ClusterTool.run("sh", arguments, until: deadline).output
+            #expect(output.count > keepalives && output.allSatisfy { $0 == "\n" })
+            keepalives = output.count
+        }
+    }
+
+    @Test(arguments: ["dash", "bash"], 1...3 as ClosedRange<UInt64>)
+    func aLongCommandArrivesWhole(shell: String, seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let parts = ["\n", "\r\n", "'", "\"", "\\", "$x", "`", "  ", "*", "~", "é", "}"]
+        let text = (0..<3000).compactMap { _ in parts.randomElement(using: &random) }.joined() + "."
+        let script = NodeShell.script([ShellCommand("printf %s \(Shell.quoted(text))", text: "printf")])
+        let connection = try AgentConnection("/bin/\(shell)", [])
+        // The second request finds the variables of the first.
+        for _ in 0..<2 {
+            try Array(script.utf8).withUnsafeBytes { try connection.send($0, until: deadline) }
+            var reply = ""
+            if case .response(let response) = try connection.receive(until: deadline) {
+                reply = response.reply.asText ?? ""
+            }
+            #expect(NodeShell.answers(in: reply)?.map(\.output) == [text])
+        }
+    }
+
+    @Test func anExpiredTimeoutIsNotCountedDown() {
+        let texts = [nil, 15, 30].map { DriverDisplay.times(since: 0, until: $0, at: 20) }
+        #expect(texts == ["20 s", "20 s", "20 s, 10 s left"])
     }
 
     @Test func aLongCommandIsShownOnceAndItsEndToo() {

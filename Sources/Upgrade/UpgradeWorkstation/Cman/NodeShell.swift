@@ -59,13 +59,19 @@ struct NodeShell: Sendable {
     /// The braces keep the shell from running a request that has arrived only in part.
     static func script(_ commands: [ShellCommand], deadline: Int? = nil) -> String {
         let library = NodeScript.quotedLibrary(of: commands.flatMap(\.libraries) + [.session])
-        let arguments = commands.flatMap { [String($0.text.prefix { !$0.isNewline }), $0.script] }
-        return """
-            { ringbridge_library=\(library)
-            eval "$ringbridge_library"
-            run_commands \(deadline ?? 0) \(Shell.line(arguments)); }
+        var lines = assignments(of: library, to: "ringbridge_library")
+        var call = "run_commands \(deadline ?? 0)"
+        for (index, command) in commands.enumerated() {
+            let variable = "ringbridge_command\(index)"
+            lines += assignments(of: NodeScript.quotedPieces(of: command.script), to: variable)
+            call += " \(Shell.quoted(String(command.text.prefix { !$0.isNewline }))) \"$\(variable)\""
+        }
+        return (lines + [#"{ eval "$ringbridge_library""#, "\(call); }\n"]).joined(separator: "\n")
+    }
 
-            """
+    /// A busy node needs seconds to read a request, so it sends a keepalive after each piece.
+    private static func assignments(of pieces: [String], to variable: String) -> [String] {
+        pieces.enumerated().map { "\(variable)=\($0 == 0 ? "" : "$\(variable)")\($1); echo" }
     }
 
     static func answers(in text: String) -> [ShellAnswer]? {

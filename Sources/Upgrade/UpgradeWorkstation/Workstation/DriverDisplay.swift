@@ -138,12 +138,17 @@ package final class DriverDisplay: Sendable {
     private func showWait(_ chosen: Wait? = nil, at now: Double, _ state: inout State) {
         guard let wait = chosen ?? state.shown else { return }
         let line = "\(Self.clock(now))  \(wait.text)"
-        let left = wait.until.map { ", \(elapsedTime($0 - now)) left" } ?? ""
-        let elapsed = " (\(elapsedTime(now - wait.since))\(left))"
+        let elapsed = " (\(Self.times(since: wait.since, until: wait.until, at: now)))"
         put(isTerminal ? line.prefix(max(0, width() - elapsed.count - 1)) + elapsed : "\(line)\(elapsed)\n", &state)
         state.isLineOpen = isTerminal
         state.wait?.shownAt = now
         for node in state.commands.keys { state.commands[node]?.shownAt = now }
+    }
+
+    /// A slow query can outlast the timeout of a gate.
+    static func times(since start: Double, until end: Double?, at now: Double) -> String {
+        guard let end, end - now >= 1 else { return elapsedTime(now - start) }
+        return "\(elapsedTime(now - start)), \(elapsedTime(end - now)) left"
     }
 
     private func put(_ text: String, _ state: inout State) {

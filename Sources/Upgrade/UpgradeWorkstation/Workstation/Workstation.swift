@@ -15,8 +15,8 @@ package final class Workstation: UpgradeSite {
     private static let watchInterval = 5.0
     /// A node is reported as silent once it has missed three keepalives.
     private static let silenceLimit = Interval.seconds(3)
-    /// A shell sends no keepalive while it reads a request, which takes seconds on a busy node. cman's own default
-    /// timeouts are at least this long.
+    /// A shell starts a process for each keepalive, which is slow on a busy node. cman's own default timeouts are at
+    /// least this long.
     private static let shellSilenceLimit = Interval.seconds(10)
     private static let lifetimesPerQuery: Int64 = 4
 
@@ -171,9 +171,11 @@ package final class Workstation: UpgradeSite {
     }
 
     private func reportProgress(of names: [String]) {
+        func connections(to name: String) -> [SSHSession] { [sessions[name], shells[name]].compactMap(\.self) }
+        let events = names.flatMap(connections).flatMap { session in session.activities.withLock { $0.takeEvents() } }
+        events.sorted { $0.time < $1.time }.forEach(listener)
         for name in names {
-            for session in [sessions[name], shells[name]].compactMap(\.self) {
-                session.activities.withLock { $0.takeEvents() }.forEach(listener)
+            for session in connections(to: name) {
                 let limit = session === shells[name] ? Self.shellSilenceLimit : Self.silenceLimit
                 guard let silence = session.silence, silence >= limit else { continue }
                 silenceListener?(name, now - Double(silence.milliseconds) / 1000)
