@@ -205,7 +205,7 @@ package struct NetworkFindings: Sendable {
         let subject = "clocks"
         let wrong = clocks.filter { abs($0.value) > Self.largestDifference }
         guard !wrong.isEmpty else {
-            return [.ok("within one second on the \(clocks.count) nodes that replied", about: subject)]
+            return [.ok("within one second on each node that replied (\(clocks.count))", about: subject)]
         }
         return wrong.sorted { $0.key < $1.key }.map { host, difference in
             let seconds = (Double(abs(difference)) / 100).rounded() / 10

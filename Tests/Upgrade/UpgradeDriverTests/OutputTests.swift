@@ -20,6 +20,25 @@ import Testing
         #expect(!runs[3].shown.text.contains("reconnect") && runs[3].full.report.count == 2)
     }
 
+    @Test func aRebootIsPrintedOnce() throws {
+        let admin = Administrator(size: 2)
+        let first = try admin.driver()
+        #expect(first.abridging(try first.apply()).notes.count { $0.hasPrefix("Rebooted") } == 1)
+        admin.cluster.sleep(60)
+        let second = try admin.driver()
+        let outcome = try second.apply()
+        #expect(outcome.text.contains("Rebooted") && !second.abridging(outcome).text.contains("Rebooted"))
+    }
+
+    @Test(arguments: [2, 3] as [UInt32]) func theFirstHoldAndStatusAdviseOneCommand(size: UInt32) throws {
+        let admin = Administrator(size: size)
+        let hold = try admin.driver().apply()
+        #expect(hold.reason == .firstNode && hold.text.contains("no old Pacemaker can rejoin") == (size == 2))
+        for text in [hold.text, try admin.statusText()] {
+            #expect(text.contains(DriverOutcome.commandOfConsent) == (size == 2), "\(text)")
+        }
+    }
+
     @Test func oneSwitchoverHasOneFigure() {
         let items = [
             Interruption(resource: "ip", start: 9, end: 10, seconds: 1, source: .ports),

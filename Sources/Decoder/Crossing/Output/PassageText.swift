@@ -36,7 +36,7 @@ extension Passage {
         text.append(": ")
         text.append(outcome.words)
         if let announcement { text.append(", see frame ", announcement.frame) }
-        if outcome == .lostInGap, announcement == nil { text.append(", before its proxy had joined") }
+        if outcome == .lostInGap, announcement == nil { text.append(", before the receiver's proxy had joined") }
         if let doubt {
             text.append(", because ")
             text.append(doubt.words)

@@ -67,7 +67,7 @@ extension Driver {
         func held(_ reason: DriverOutcome.Reason, _ advice: String = "") -> DriverOutcome {
             let summary =
                 "\(progress.upgraded.count) of \(plan.nodes.count) nodes are upgraded, and \(method.nextTask) is next."
-            let lines = ["\(advice)Run `ringbridge upgrade apply` again to continue.", method.warningOfNextRun]
+            let lines = [advice + continuation(with: phase), method.warningOfNextRun]
             return .held(reason, summary, node: node.name, remedy: lines.compactMap(\.self).joined(separator: "\n"))
         }
         if let first = plan.order.first(where: progress.upgraded.contains), !plan.isPatchRun, !progress.hasDone(.hold) {
@@ -85,5 +85,15 @@ extension Driver {
         // A visit has an estimate of its own.
         if case .handover = phase, let deadline = options.deadline, site.now > deadline { return held(.deadline) }
         return nil
+    }
+
+    /// Names the command that `status` names.
+    private func continuation(with phase: Phase) -> String {
+        let usual = "Run `ringbridge upgrade apply` again to continue."
+        guard case .visit(let node, .upgrade) = phase else { return usual }
+        let snapshot = surveyCluster()
+        guard method.needsConsent(toStop: node, on: snapshot) else { return usual }
+        let hold = method.pointOfNoReturn(at: node, on: snapshot)
+        return [hold.summary, hold.remedy].compactMap(\.self).joined(separator: "\n")
     }
 }

@@ -145,12 +145,7 @@ extension PacemakerMethod: MethodAdvice {
     }
 
     private var notesOnSystems: [String] {
-        var notes: [String] = []
-        let rebooted = progress.completed.filter { visit in
-            guard let before = visit.departure?.system, let after = visit.entries.last?.system else { return false }
-            return before.bootID != after.bootID
-        }
-        if !rebooted.isEmpty { notes.append("Rebooted: \(Phrase.commaList(Set(rebooted.map(\.node)).sorted())).") }
+        var notes = [progress.completed.noteOnReboots].compactMap(\.self)
         let uncompared = progress.completed.filter { visit in
             visit.purpose == .upgrade && plan[visit.node]?.onlyVotes != true
                 && (visit.probes == nil || visit.departure?.capabilities == nil)

@@ -176,7 +176,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .clearMoves: "remove the constraints of the test"
         case .detach: "remove the drop-ins"
         case .retire: "stop and remove the relays"
-        case .restore: "restore the fence delays and csync2"
+        case .restore: "undo the temporary settings"
         case .release: "remove Ringbridge from the nodes"
         }
     }

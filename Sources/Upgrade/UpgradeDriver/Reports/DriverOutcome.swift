@@ -27,7 +27,9 @@ package struct DriverOutcome: Error, Encodable, Sendable {
 
     /// The times of one absence of a node, in seconds.
     package struct Row: Codable, Sendable {
-        package static let heading = ["node", "step", "total", "out of the ring", "hooks", "service interruption"]
+        package static let heading = [
+            "node", "step", "total", "out of the ring", "hooks or manual work", "service interruption",
+        ]
 
         package var node: String
         package var purpose: VisitPurpose

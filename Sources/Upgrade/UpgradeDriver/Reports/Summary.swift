@@ -1,4 +1,5 @@
 import Applications
+import Reporting
 
 /// The figures that every outcome includes.
 extension Driver {
@@ -23,6 +24,9 @@ extension Driver {
         outcome.serviceInterruptions.removeAll { isOld($0.end) && $0.start < endOfKnownInterruptions }
         outcome.withoutRedundancy.removeAll { isOld($0.end) }
         if outcome.serviceInterruptions.isEmpty { outcome.notes.removeAll { $0.contains(Interruption.caveat) } }
+        let reboots = progress.completed.noteOnReboots
+        let newReboots = progress.completed.filter { !isOld($0.period.upperBound) }.noteOnReboots
+        outcome.notes = outcome.notes.compactMap { $0 == reboots ? newReboots : $0 }
         return outcome
     }
 
@@ -51,5 +55,15 @@ extension Driver {
             + holders.map { procedure.visit($0, .upgrade).gate(.leave, checks) }
         return gates.flatMap { GateEvaluation($0, on: snapshot, site: site, options: options).obstacles(to: checks) }
             .distinct
+    }
+}
+
+extension [Visit] {
+    var noteOnReboots: String? {
+        let rebooted = filter { visit in
+            guard let before = visit.departure?.system, let after = visit.entries.last?.system else { return false }
+            return before.bootID != after.bootID
+        }
+        return rebooted.isEmpty ? nil : "Rebooted: \(Phrase.commaList(Set(rebooted.map(\.node)).sorted()))."
     }
 }
