@@ -63,6 +63,16 @@ class TestStarts(unittest.TestCase):
         second = self.init_script("app", f"grep started {MOUNT}/state")
         self.assertRegex(self.ask(request.line(second, ADDRESS, sample=sample, prerequisite=first)), "^passed")
 
+    def test_mysql_8_excuses_only_its_own_service(self) -> None:
+        self.shell(f"mkdir -p {MOUNT}/mysql; touch {MOUNT}/mysql/mysql.ibd")
+        self.addCleanup(self.shell, f"rm -r {MOUNT}/mysql")
+        broken = self.init_script("app", "exit 1")
+        # The sampler itself plays the server that works in the directory.
+        sampling = f'cd {MOUNT}/mysql; python3 -c "$0" "$1" {MOUNT}; :'
+        for server, verdict in (("httpd", "^failed"), ("python3", "^unsuited . MySQL 8")):
+            sample = self.shell(sampling, SAMPLER.read_text(), server).split()[0]
+            self.assertRegex(self.ask(request.line(broken, ADDRESS, sample=sample)), verdict)
+
     def test_a_sound_database_passes(self) -> None:
         self.shell(DATABASE)
         sample = self.shell(f'python3 -c "$0" postgres {MOUNT}', SAMPLER.read_text()).split()[0]

@@ -39,8 +39,11 @@ def install(service: Fields, request: Fields) -> None:
     options = ["--numeric-owner", "--keep-directory-symlink", "--delay-directory-restore", "--no-wildcards"]
     options += ["--anchored"] + ["--exclude=" + path.lstrip("/") for path in kept]
     run("tar", "-xp", "-f", "-", "-C", "/", *options, data=gzip.decompress(base64.b64decode(service["sample"])))
+    types = [member["parameters"].get("rgmanager_type", member["type"]) for member in service["members"]]
     for directory in noted("mysql8"):
-        if not is_below(directory, copied):
+        # On GFS2, it may be the database of another service.
+        is_own = "mysql" in types or directory in noted("used")
+        if is_own and not is_below(directory, copied):
             raise Outcome(Verdict.UNSUITED, f"MySQL 8 needs a consistent copy of {directory}")
     databases = [path for path in noted("postgresql") if not is_below(path, copied)]
     agents = [member["parameters"] for member in service["members"] if member["type"] == "pgsql"]
