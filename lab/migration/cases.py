@@ -16,6 +16,7 @@ class Course(StrEnum):
     FAILED_START = "failed-start"
     FAILED_STOP = "failed-stop"
     SILENT_NODE = "silent-node"
+    HUNG_NODE = "hung-node"
     DEAD_NODE = "dead-node"
     KILLED_DRIVER = "killed-driver"
     DEATH_BETWEEN_HANDOVERS = "death-between-handovers"
@@ -107,6 +108,7 @@ CASES = {
     "two-links-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_second_link=True),
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
+    "cutover-hung-node": Case(Generation.RHEL6, 2, Course.HUNG_NODE),
     "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),
     "rhel6-votes": Case(Generation.RHEL6, 3, Course.UPGRADE, has_heavy_node=True),
     "cutover-quorum-device": Case(Generation.RHEL6, 2, Course.UPGRADE, gets_quorum_device=True),

@@ -79,6 +79,8 @@ def _stages(administrator: Administrator) -> tuple[Stage, Stage | None]:
             return _apply, partial(handover_faults.fail_action, is_start=course is Course.FAILED_START)
         case Course.SILENT_NODE:
             return _apply, handover_faults.silence_node
+        case Course.HUNG_NODE:
+            return _apply, handover_faults.hang_node
         case Course.KILLED_DRIVER:
             return _apply, handover_faults.kill_everywhere
         case Course.DEAD_NODE | Course.DEATH_BETWEEN_HANDOVERS:

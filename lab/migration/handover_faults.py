@@ -15,6 +15,9 @@ from lab.migration.site import Site
 HANDOVER = ("validate", "disable-service", "remove-service", "start-service", "monitor-service")
 AUTOSTART_TIME = 10
 """For how many seconds a rebooted node may start services before the driver resumes."""
+HUNG = "/tmp/hung"
+OVERRIDES = "/usr/local/sbin"
+"""The first directory in root's PATH."""
 
 
 def _fail_handover(administrator: Administrator, fault: Callable[[], object], is_between: bool = False) -> None:
@@ -76,6 +79,22 @@ def silence_node(administrator: Administrator) -> Line:
     repairs.pop()()
     administrator.site.journal.record("repaired")
     return administrator.drive("apply")
+
+
+def hang_node(administrator: Administrator) -> Line:
+    """From the first `clusvcadm` on, that command and every `sleep` block on an old node. Its sshd still answers."""
+    site = administrator.site
+    node = site.side(upgraded=False)[-1]
+    for tool, trigger in (("clusvcadm", f"touch {HUNG}"), ("sleep", "")):
+        original = site.shell(node, f"command -v {tool}").text.strip()
+        wait = f"while [ -e {HUNG} ]; do /bin/sleep 1; done"
+        node.write(f"{OVERRIDES}/{tool}", f'#!/bin/sh\n{trigger}\n{wait}\nexec {original} "$@"\n')
+        site.shell(node, f"chmod +x {OVERRIDES}/{tool}")
+    _fail_handover(administrator, lambda: site.journal.record("fault"))
+    site.shell(node, f"rm {OVERRIDES}/clusvcadm {OVERRIDES}/sleep {HUNG}")
+    result = administrator.drive("apply")
+    site.journal.record("repaired")
+    return result
 
 
 def lose_node(administrator: Administrator, is_between: bool) -> Line:

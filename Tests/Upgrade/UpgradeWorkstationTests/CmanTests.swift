@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 import UpgradeAgent
 import UpgradeDriver
+import UpgradeModel
 
 @testable import UpgradeWorkstation
 
@@ -70,6 +71,22 @@ import UpgradeDriver
         let content = Array("<".utf8) + (1...UInt8.max).shuffled(using: &random) + ">".utf8
         let write = ShellChange.write(.init(version: 8), path: path).commands(content: content)
         #expect(try shell.ask(write + [ShellCommand("cat \(path)")]).map(\.bytes) == [[], content])
+    }
+
+    @Test func aChangeThatNeverEndsDoesNotAdviseTheQueryTimeout() {
+        let late = NodeShell { _, _, _ in .failure(Obstacle(Problem(.unknown, "raise --query-timeout"))) }
+        let agent = ShellAgent(shell: late, node: "a", host: nil, owner: .init(plan: "", driver: ""), clusterConf: nil)
+        let reply = agent.answer(.change(.disable(service: "db"))).reply
+        let text = if case .failure(let obstacle) = reply { obstacle.sentence } else { "" }
+        #expect(text.contains("still runs after an hour") && !text.contains("--query-timeout"))
+    }
+
+    @Test func theDeadlineOutlivesAKilledSleep() {
+        let killed = "sleep() { /bin/sleep 0.2; sh -c 'kill $$'; }\n"
+        var disturbed = NodeShell { [shell] in shell.transport(killed + $0, $1, $2) }
+        disturbed.queryTimeout = 2
+        let obstacle = #expect(throws: Obstacle.self) { try disturbed.ask([ShellCommand("/bin/sleep 50")]) }
+        #expect(obstacle?.sentence.contains("was killed") == true)
     }
 
     @Test func anAbortedRequestCountsOnlyIfRgmanagerStartsTheService() throws {

@@ -115,6 +115,18 @@ import UpgradeDriver
         #expect(connection.isOpen)
     }
 
+    @Test func aChangeEndsWhenTheNodeHangsBehindAnOpenConnection() throws {
+        let folder = try TemporaryFolder()
+        try folder.writeScript("ssh", "exec sleep 600")
+        let settings = SSHSession.Settings(version: "", longestSilence: .zero, ssh: "\(folder.path)/ssh")
+        let shell = NodeShell(over: SSHSession(to: "a", named: "a", settings), queryTimeout: 1)
+        let obstacle = #expect(throws: Obstacle.self) {
+            try shell.run([ShellCommand("clusvcadm -d db")], isRepeatable: false, timeout: .seconds(30))
+        }
+        #expect(obstacle?.isOf(.unreachable) == true)
+        #expect(obstacle?.sentence.contains("no sign of life") == true)
+    }
+
     @Test func aNodeThatTurnsOutToBeLostIsNoLongerWaitedFor() throws {
         let connection = try AgentConnection("/bin/sleep", ["600"])
         var silenceLimit: [Interval] = [.seconds(600), .zero]

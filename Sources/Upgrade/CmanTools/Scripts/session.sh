@@ -36,7 +36,8 @@ watch_worker() {
     waited=0
     trap 'waited=-1' URG
     trap '' PIPE HUP
-    while sleep 1 > /dev/null 3>&- && kill -0 "$worker"; do
+    # A service's script may run `killall sleep`, which must not make the node look hung.
+    while { sleep 1 > /dev/null 3>&- || [ $? -gt 128 ]; } && kill -0 "$worker"; do
         (echo >&3)
         waited=$((waited + 1))
         if [ "$deadline" -gt 0 ] && [ $waited -ge "$deadline" ]; then

@@ -94,7 +94,7 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
 
     package func isOf(_ kind: DriverKind) -> Bool { self.kind == .driver(kind) }
 
-    func isOf(problem kinds: Problem.Kind...) -> Bool { kinds.contains { kind == .cluster($0) } }
+    package func isOf(problem kinds: Problem.Kind...) -> Bool { kinds.contains { kind == .cluster($0) } }
 
     /// Whether a node or a tool has given no answer.
     var isMissingAnswer: Bool { isOf(.unreachable) || isOf(.hostKey) || isOf(.stepFailed) || isOf(problem: .unknown) }

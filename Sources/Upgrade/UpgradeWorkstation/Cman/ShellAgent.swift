@@ -112,11 +112,20 @@ struct ShellAgent: Sendable {
         for command in change.commands(content: try change.revision.map(content) ?? []) {
             let note = "no reply: \(logPath) on the node shows whether it ran"
             log.append(CommandRecord(node: node, command: command.text, status: nil, note: note))
-            let answer = try shell.run([step(command)], isRepeatable: false, timeout: Self.changeTimeout)[0]
+            let answer = try runToEnd([step(command)], isRepeatable: false)[0]
             log[log.count - 1] = CommandRecord(node: node, command: command.text, status: answer.status)
             guard answer.status != 0 else { continue }
             let reason = answer.reason.isEmpty ? "" : ": \(answer.reason)"
             throw Obstacle(.stepFailed, "`\(command.text)` failed with exit status \(answer.status)\(reason)")
+        }
+    }
+
+    private func runToEnd(_ commands: [ShellCommand], isRepeatable: Bool) throws -> [ShellAnswer] {
+        do { return try shell.run(commands, isRepeatable: isRepeatable, timeout: Self.changeTimeout) } catch {
+            // The connection advises --query-timeout, which does not apply to a change.
+            guard error.isOf(problem: .unknown), let command = commands.last else { throw error }
+            let remedy = "find out on that node what it waits for, and repeat the command once it has ended"
+            throw Obstacle(Problem(.unknown, "`\(command.text)` still runs after an hour: \(remedy)"))
         }
     }
 
@@ -139,7 +148,7 @@ struct ShellAgent: Sendable {
         let path = "\(lockDirectory)/owner.json"
         let call = ["claim", lockDirectory, try JSON.line(owner), "\(takesOver)", host ?? ""]
         let commands = [CmanReport.hostQuery, ShellCommand(.steps, call, text: "wait # for an earlier step")]
-        let answers = try shell.run(commands, isRepeatable: true, timeout: Self.changeTimeout)
+        let answers = try runToEnd(commands, isRepeatable: true)
         let name = try answers[0].listing()
         if let host, name != host {
             throw Obstacle(.wrongSystem, "ssh reaches \(name), not \(host): check its address and its host name")

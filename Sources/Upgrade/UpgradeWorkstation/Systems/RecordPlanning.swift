@@ -23,7 +23,8 @@ extension CmanPlanner {
                 if planner.request.accepted.covers(waiver) {
                     warn(summary, remedy: remedy)
                 } else {
-                    planner.fail("systems", summary, remedy: "fix that, or \(remedy) and pass \(waiver.option)")
+                    let waiving = "pass \(waiver.option), which then applies to the whole move"
+                    planner.fail("systems", summary, remedy: "fix that, or \(remedy) and \(waiving)")
                 }
             } else if let paths = try records.omissions(of: node), !paths.isEmpty {
                 warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: "copy that yourself")

@@ -18,6 +18,9 @@ final class SSHSession: @unchecked Sendable {
         var program: String?
         /// The factor by which `--query-timeout` extends ssh's own timeouts.
         var slowness = 1.0
+        /// No request waits longer for a keepalive. ssh does not notice a hung node whose sshd still answers.
+        var longestSilence: Interval
+        var ssh = ClusterTool.path(of: "ssh")
     }
 
     private static let uploadTimeout = Interval.seconds(600)
@@ -75,14 +78,14 @@ final class SSHSession: @unchecked Sendable {
             var current = try connection ?? connect(launcher)
             var message: AgentOutput.Message?
             do {
-                message = try exchange(line, over: current, timeout: timeout, silenceLimit: currentSilenceLimit)
+                message = try exchange(line, over: current, timeout: timeout)
+                if message != nil { outage = nil }
+                if case .notice(.missing, let architecture) = message, !wasConnected {
+                    current = try upload(for: architecture)
+                    message = try exchange(line, over: current, timeout: timeout)
+                }
             } catch is AgentConnection.Silence {
                 return giveUp(current)
-            }
-            if message != nil { outage = nil }
-            if case .notice(.missing, let architecture) = message, !wasConnected {
-                current = try upload(for: architecture)
-                message = try exchange(line, over: current, timeout: timeout)
             }
             guard case .response(let response) = message else { throw failure(message, over: current) }
             connection = current
@@ -96,10 +99,10 @@ final class SSHSession: @unchecked Sendable {
         }
     }
 
-    /// Nil for a first login, which may be slow.
-    private var currentSilenceLimit: Interval? {
-        guard isUrgent else { return nil }
-        guard connection != nil else { return outage == nil ? nil : Self.silenceLimitWhileDown }
+    private var currentSilenceLimit: Interval {
+        guard isUrgent else { return settings.longestSilence }
+        // A first login may be slow.
+        guard connection != nil else { return outage == nil ? settings.longestSilence : Self.silenceLimitWhileDown }
         let silenceLimit = isReportedLost.withLock { $0 } ? Self.silenceLimitOnceLost : Self.silenceLimit
         return silenceLimit * Int64(settings.slowness.rounded(.up))
     }
@@ -134,15 +137,12 @@ final class SSHSession: @unchecked Sendable {
         return nil
     }
 
-    private func exchange(
-        _ line: [UInt8],
-        over connection: AgentConnection,
-        timeout: Interval,
-        silenceLimit: @autoclosure () -> Interval? = nil
-    ) throws -> AgentOutput.Message? {
+    private func exchange(_ line: [UInt8], over connection: AgentConnection, timeout: Interval) throws
+        -> AgentOutput.Message?
+    {
         let deadline = MonotonicClock.now() + timeout
         try line.withUnsafeBytes { try connection.send($0, until: deadline) }
-        return try connection.receive(until: deadline, silenceLimit: silenceLimit()) { silence, command in
+        return try connection.receive(until: deadline, silenceLimit: currentSilenceLimit) { silence, command in
             let isKnown = connection === self.connection
             if isKnown { currentSilence.withLock { $0 = silence } }
             note(command.map(ActivityLog.name) ?? (isKnown ? "the request over ssh" : "the login over ssh"))
@@ -181,7 +181,7 @@ final class SSHSession: @unchecked Sendable {
     }
 
     func connect(_ script: String) throws -> AgentConnection {
-        guard let ssh = ClusterTool.path(of: "ssh") else {
+        guard let ssh = settings.ssh else {
             throw Obstacle(.stepFailed, "ssh is not installed on this host: install it")
         }
         guard Self.isDestination(destination) else {

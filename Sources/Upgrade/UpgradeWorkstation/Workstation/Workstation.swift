@@ -51,7 +51,10 @@ package final class Workstation: UpgradeSite {
             version: version,
             configuration: plan.sshConfiguration,
             program: plan.program,
-            slowness: max(1, plan.answerLifetime / UpgradePlan.usualAnswerLifetime)
+            slowness: max(1, plan.answerLifetime / UpgradePlan.usualAnswerLifetime),
+            longestSilence: .seconds(
+                Int64(max(plan.answerLifetime, UpgradePlan.usualAnswerLifetime)) * Self.lifetimesPerQuery
+            )
         )
         owner = AgentProtocol.Owner(plan: plan.id, driver: "\(ThisHost.name):\(directory.path)")
         hookRunner = Hooks(plan: plan, planDirectory: directory.path)
