@@ -20,7 +20,7 @@ OVERRIDES = "/usr/local/sbin"
 """The first directory in root's PATH."""
 
 
-def _fail_handover(administrator: Administrator, fault: Callable[[], object], is_between: bool = False) -> Line:
+def _fail_handover(administrator: Administrator, fault: Callable[[], object], is_between: bool = False) -> None:
     """The fault strikes after the first service has been validated, or else after its handover.
 
     The driver is stopped before that, so that only the handover has the short timeout.
@@ -37,7 +37,6 @@ def _fail_handover(administrator: Administrator, fault: Callable[[], object], is
     if pending:
         raise Stuck(f"the driver has not reached {moment}: {result}")
     expect(result, outcome="failed")
-    return result
 
 
 def fail_action(administrator: Administrator, is_start: bool) -> Line:
@@ -91,7 +90,9 @@ def hang_node(administrator: Administrator) -> Line:
         wait = f"while [ -e {HUNG} ]; do /bin/sleep 1; done"
         node.write(f"{OVERRIDES}/{tool}", f'#!/bin/sh\n{trigger}\n{wait}\nexec {original} "$@"\n')
         site.shell(node, f"chmod +x {OVERRIDES}/{tool}")
-    result = _fail_handover(administrator, lambda: site.journal.record("fault"))
+    site.journal.record("fault")
+    result = administrator.drive("apply")
+    expect(result, outcome="failed")
     if "no sign of life" not in str(result):
         raise Stuck(f"the driver has not noticed the hang: {result}")
     site.shell(node, f"rm {OVERRIDES}/clusvcadm {OVERRIDES}/sleep {HUNG}")
