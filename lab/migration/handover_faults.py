@@ -93,7 +93,8 @@ def hang_node(administrator: Administrator) -> Line:
     site.journal.record("fault")
     result = administrator.drive("apply")
     expect(result, outcome="failed")
-    if "no sign of life" not in str(result):
+    # The node still answers queries, so a driver that has stopped waiting for the command finds it running.
+    if "an earlier step is still running" not in str(result):
         raise Stuck(f"the driver has not noticed the hang: {result}")
     site.shell(node, f"rm {OVERRIDES}/clusvcadm {OVERRIDES}/sleep {HUNG}")
     site.journal.record("repaired")
