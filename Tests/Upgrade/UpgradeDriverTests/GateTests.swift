@@ -158,7 +158,7 @@ import UpgradeModel
     }
 
     private static func inject(_ fault: Fault, into check: Check, about subject: String?, in cluster: ModelCluster) {
-        if [.application, .applicationInStandby, .serving].contains(check) {
+        if [.application, .applicationInStandby, .applicationInRollback, .serving].contains(check) {
             cluster.hookFault = { _ in fault == .timesOut ? .running("no answer") : .failed("exited with 127") }
             return
         }

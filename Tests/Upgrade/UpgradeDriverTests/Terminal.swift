@@ -23,7 +23,7 @@ extension Terminal {
         let verb = words.popFirst()
         let directory = words.popFirst()
         try #require(directory == "plan", "\(line)")
-        let node = verb == "rollback" ? words.popFirst() : nil
+        let node = verb == "rollback" && words.first?.hasPrefix("--") == false ? words.popFirst() : nil
         let driver = try newDriver { options in
             options.directory = directory
             while let word = words.popFirst() {

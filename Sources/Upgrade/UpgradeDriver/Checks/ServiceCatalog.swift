@@ -2,8 +2,8 @@
 extension Check {
     static let ofServices: [Check] = [
         .takeover, .resourcesMoved, .servicesRun, .servicesSurvive, .servicesHome, .ports, .application,
-        .applicationInStandby, .serving, .replication, .replicas, .primaryRuns, .caughtUp, .follow, .switchedOver,
-        .replicaCanStart, .bundlePromotion,
+        .applicationInStandby, .applicationInRollback, .serving, .replication, .replicas, .primaryRuns, .caughtUp,
+        .follow, .switchedOver, .replicaCanStart, .bundlePromotion,
     ]
 
     /// A node that is locked out runs nothing, and the application cannot recover until it is upgraded.
@@ -72,6 +72,15 @@ extension Check {
         risk: "The point of no return passes without the hook's verdict on the new system.",
         phase: .probe
     ) { try $0.applicationInStandby() }
+
+    /// Unlike `application`, it has a waiver, because the hook's complaint may be the reason for the rollback.
+    package static let applicationInRollback = Check(
+        "healthy-in-rollback",
+        requires: "the hook healthy allows the rollback to go on",
+        remedy: "Fix what the hook reports",
+        risk: "Can lose writes: a primary moves although your hook has not confirmed that its replica is in sync.",
+        phase: .probe
+    ) { $0.applicationInRollback() }
 
     package static let serving = Check(
         "serving",

@@ -5,7 +5,7 @@ import UpgradeModel
 extension GateEvaluation {
     /// Room for the CIB, its backups and the scheduler's inputs. Pacemaker stops writing the CIB after one failure.
     private static let requiredMiB: UInt64 = 32
-    /// For how many seconds a hook may fail while a node waits in standby, and could take the service back.
+    /// For how many seconds a hook may fail while a standby or a rollback could end the fault.
     private static let standbyHealthTimeout = 60.0
 
     func storage() -> [Obstacle] {
@@ -60,6 +60,30 @@ extension GateEvaluation {
             failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
             return failure
         }
+    }
+
+    /// For some applications, only the hook can tell whether the replica that takes over is in sync.
+    func applicationInRollback() -> [Obstacle] {
+        let isLeaving = gate.name == .leave
+        // The hook may be unable to succeed while a node is in standby. That node's own return is checked later.
+        guard isLeaving ? mayHandDataOver : snapshot.progress.withdrawn.isEmpty else { return [] }
+        let returned = snapshot.plan.nodes.filter { snapshot.progress.abandoned.map(\.node).contains($0.name) }
+        let nodes = gate.node.map { [$0] } ?? returned
+        return ask(.healthy, about: nodes).map { failure in
+            // After a node's return, its replica may need the gate's whole time to catch up.
+            (isLeaving ? failure.lasting(Self.standbyHealthTimeout) : failure).offering(
+                .applicationInRollback,
+                of: "\(gate.name.rawValue)@\(failure.node ?? "")",
+                "; if you have verified that every replica is in sync, pass"
+            )
+        }
+    }
+
+    /// False once the gate's node is down, or is seen to have given up its primaries for a standby.
+    private var mayHandDataOver: Bool {
+        guard let name = gate.node?.name, !hasNothingToHandOver else { return false }
+        guard snapshot.progress.nodeInStandby == name || snapshot.progress.withdrawn.contains(name) else { return true }
+        return snapshot.instances?.contains { $0.node == name && $0.isPromoted } != false
     }
 
     /// Asks `hook` about the nodes that have taken over from the one in standby.

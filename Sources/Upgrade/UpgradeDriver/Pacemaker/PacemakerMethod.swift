@@ -174,10 +174,11 @@ final class PacemakerMethod: MethodProcedure {
 
     /// An abandoned visit has no gate at its end.
     func verifyRollback() throws {
-        guard !progress.abandoned.isEmpty, progress.withdrawn.isEmpty, !plan.replicated.isEmpty,
-            !progress.isBeingAbandoned
+        let replicas: [Check] = plan.replicated.isEmpty ? [] : [.replication, .replicas]
+        let checks = replicas + plan.rollbackHookChecks(among: site.hooks)
+        guard !progress.abandoned.isEmpty, progress.withdrawn.isEmpty, !checks.isEmpty, !progress.isBeingAbandoned
         else { return }
-        try driver.waitForGate(GateDefinition(name: .next, checks: [.replication, .replicas], subject: .cluster))
+        try driver.waitForGate(GateDefinition(name: .next, checks: checks, subject: .cluster))
     }
 
     private func refuseIfIrreversible(_ node: UpgradePlan.Node) throws {

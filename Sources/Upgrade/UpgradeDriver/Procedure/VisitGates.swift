@@ -18,7 +18,8 @@ extension VisitProcedure {
         // The node's own faults may be the reason for its rollback.
         guard purpose != .rollback else {
             let files: [Check] = progress.halfRenumbered == nil ? [.filesUnchanged] : []
-            return gate(.leave, [.othersHealthy, .nodeAnswers] + files + quorum + replicas + fencing, if: condition)
+            let checks = [.othersHealthy, .nodeAnswers] + files + quorum + replicas + fencing
+            return gate(.leave, checks + plan.rollbackHookChecks(among: hooks), if: condition)
         }
         var checks: [Check] = [.clusterHealthy, .filesUnchanged]
         if runsPacemaker { checks.append(mayPassPointOfNoReturn ? .consent : .canRejoin) }
@@ -88,7 +89,11 @@ extension VisitProcedure {
         if purpose != .rollback { checks += ports }
         if isManaged { checks += [.standbyEnded] + replicas }
         if comparesCapabilities { checks.append(.capabilities) }
-        if purpose != .rollback { checks += [.storage] + fencing + healthyHook(.application) }
+        if purpose == .rollback {
+            checks += plan.rollbackHookChecks(among: hooks)
+        } else {
+            checks += [.storage] + fencing + healthyHook(.application)
+        }
         return gate(.next, checks, duration: .settle)
     }
 
