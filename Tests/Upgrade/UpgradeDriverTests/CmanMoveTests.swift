@@ -141,6 +141,28 @@ import Testing
         #expect(outcome.outcome == .upgraded && !outcome.text.contains("n2 was fenced"))
     }
 
+    /// The same step would keep the gates of the return closed.
+    @Test func aStepThatHangsIsAwaitedOnlyOnce() throws {
+        let cluster = try afterFirstNode()
+        var hangsSince: Double?
+        cluster.interceptor = { node, request in
+            if case .change(.shell(.disable)) = request, hangsSince == nil {
+                hangsSince = cluster.now
+                return .failure(Obstacle(.unreachable, "gives no sign of life"))
+            }
+            guard case .query(.observeCman) = request, hangsSince != nil, !node.isNew else { return nil }
+            var report = cluster.oldSide.report(of: node)
+            report.isBusy = true
+            return .cman(report)
+        }
+        let driver = cluster.driver()
+        let outcome = try driver.apply()
+        #expect(outcome.gate == .handover && outcome.text.contains("an earlier step is still running"))
+        #expect(try cluster.now - #require(hangsSince) < 2 * driver.options.timeout)
+        cluster.interceptor = { _, _ in nil }
+        #expect(try cluster.driver().apply().reason == .pointOfNoReturn && cluster.active(onNew: true) == all)
+    }
+
     @Test func aSilentNewNodeBlocksTheWayBack() throws {
         let cluster = try afterFirstNode(size: 3)
         _ = try cluster.driver().apply()

@@ -88,6 +88,13 @@ import UpgradeDriver
         #expect(log.slowest(since: 0)?.text == "`slow`" && log.slowest(since: 33) == nil)
     }
 
+    @Test func aCommandWithoutAnAnswerIsNotSaidToHaveEnded() {
+        var log = ActivityLog(node: "a")
+        for time in [0.0, 10] { log.note("`slow`", at: time) }
+        log.note(nil, at: 62, previous: .unanswered)
+        #expect(log.takeEvents().last?.line == "a: `slow` has given no answer in 62 s, and may still be running")
+    }
+
     @Test func onlyACommandLineIsQuoted() {
         #expect(["clustat -x", "the probe"].map(ActivityLog.name) == ["`clustat -x`", "the probe"])
     }

@@ -86,8 +86,7 @@ struct CmanSnapshot {
     func obstacles(on nodes: [UpgradePlan.Node], _ examine: (CmanReport) -> [Obstacle] = { _ in [] }) -> [Obstacle] {
         nodes.flatMap { node -> [Obstacle] in
             guard let report = survey.cman[node.name] else { return [cluster.silence(of: node)] }
-            let busy = Obstacle(.busy, "an earlier step is still running: wait for it")
-            return (report.isBusy ? [busy] : examine(report)).map { $0.on(node.name) }
+            return (report.isBusy ? [.earlierStep] : examine(report)).map { $0.on(node.name) }
         }
     }
 

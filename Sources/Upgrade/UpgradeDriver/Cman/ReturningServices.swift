@@ -24,7 +24,7 @@ extension CmanMethod {
             return outcome
         }
         let isBlocked = failure.seen.contains {
-            Self.guards.contains($0.check) || $0.isOf(.unreachable) || $0.isOf(.hookRunning)
+            Self.guards.contains($0.check) || [.unreachable, .hookRunning, .busy].contains(where: $0.isOf)
         }
         guard failure.gate == .trial || !isBlocked else { return failure }
         return try restartServices(after: failure) ?? handBack(index, after: failure)

@@ -47,8 +47,7 @@ struct ClusterSnapshot {
 
     /// A step that a killed driver has left running.
     func activity(on node: UpgradePlan.Node) -> [Obstacle] {
-        survey[node.name]?.isBusy == true
-            ? [Obstacle(.busy, node: node.name, "an earlier step is still running: wait for it")] : []
+        survey[node.name]?.isBusy == true ? [.earlierStep.on(node.name)] : []
     }
 
     /// The cluster nodes besides `node` on which Pacemaker has a DC, the one that is upgraded last first.

@@ -81,6 +81,11 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
         text = problem.text
     }
 
+    static let earlierStep = Obstacle(
+        .busy,
+        "an earlier step is still running: wait for it, or run `ps axf` there to see what it waits for"
+    )
+
     /// For a daemon whose tool has failed, or has not answered in time.
     static func unknown(_ daemon: String, because reason: String) -> Obstacle {
         let remedy = "check that tool, or raise --query-timeout on a slow node"

@@ -47,6 +47,12 @@ package protocol UpgradeSite {
 
 /// A command that a node has been running. Times are seconds since 1970.
 package struct NodeActivity: Sendable, Equatable {
+    package enum State: Sendable {
+        case running, ended
+        /// The driver no longer waits for it.
+        case unanswered
+    }
+
     package var node: String
     /// For messages, such as "`clustat -x`".
     package var text: String

@@ -229,9 +229,15 @@ package struct DriverEvent: Encodable, Sendable {
     }
 
     /// The event for the end of a command has no `since`.
-    package static func command(_ activity: NodeActivity, hasEnded: Bool) -> DriverEvent {
-        let text = "\(activity.text) \(hasEnded ? "took \(elapsedTime(activity.seconds))" : "is still running")"
-        let since = hasEnded ? nil : activity.start
+    package static func command(_ activity: NodeActivity, _ state: NodeActivity.State) -> DriverEvent {
+        let news =
+            switch state {
+            case .running: "is still running"
+            case .ended: "took \(elapsedTime(activity.seconds))"
+            case .unanswered: "has given no answer in \(elapsedTime(activity.seconds)), and may still be running"
+            }
+        let text = "\(activity.text) \(news)"
+        let since = state == .running ? activity.start : nil
         return DriverEvent(event: .command, time: activity.end, node: activity.node, text: text, since: since)
     }
 

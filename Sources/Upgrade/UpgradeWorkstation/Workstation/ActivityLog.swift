@@ -18,17 +18,17 @@ struct ActivityLog: Sendable {
     /// Quotes a command line, but not a description such as "the probe of the ports".
     static func name(of command: String) -> String { command.hasPrefix("the ") ? command : "`\(command)`" }
 
-    /// `text` is nil once the request has ended.
-    mutating func note(_ text: String?, at now: Double) {
+    /// `text` is nil once the request has ended. `previous` is what has become of the activity before it.
+    mutating func note(_ text: String?, at now: Double, previous: NodeActivity.State = .ended) {
         let next = text.map { NodeActivity(node: node, text: $0, start: now, end: now) }
         current?.end = now
         if let current, current.text == next?.text {
             guard !isShown, current.seconds >= Self.noticeDelay else { return }
             isShown = true
-            return events.append(.command(current, hasEnded: false))
+            return events.append(.command(current, .running))
         }
         if let current, current.seconds >= 1 { ended = ended.suffix(Self.capacity - 1) + [current] }
-        if let current, isShown { events.append(.command(current, hasEnded: true)) }
+        if let current, isShown { events.append(.command(current, previous)) }
         current = next
         isShown = false
     }

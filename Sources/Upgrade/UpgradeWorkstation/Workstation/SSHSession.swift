@@ -67,9 +67,10 @@ final class SSHSession: @unchecked Sendable {
 
     /// Sends `line` and returns the reply. A request that changes something is sent at most once.
     func ask(_ line: [UInt8], isRepeatable: Bool, timeout: Interval) -> AgentProtocol.Response {
+        var ending = NodeActivity.State.unanswered
         defer {
             currentSilence.withLock { $0 = nil }
-            note(nil)
+            note(nil, previous: ending)
         }
         if connection?.isOpen == false { connection = nil }
         if let outage = awaitStraggler(timeout: timeout) { return AgentProtocol.Response(.failure(outage), log: nil) }
@@ -89,9 +90,11 @@ final class SSHSession: @unchecked Sendable {
             }
             guard case .response(let response) = message else { throw failure(message, over: current) }
             connection = current
+            ending = .ended
             return response
         } catch {
             connection = nil
+            note(nil, previous: .unanswered)
             if wasConnected, isRepeatable { return ask(line, isRepeatable: false, timeout: timeout) }
             let obstacle = error as? Obstacle ?? Obstacle(.stepFailed, "the program cannot be run there: \(error)")
             outage = obstacle.isOf(.unreachable) ? obstacle : nil
@@ -149,8 +152,8 @@ final class SSHSession: @unchecked Sendable {
         }
     }
 
-    private func note(_ activity: String?) {
-        activities.withLock { $0.note(activity, at: Double(WallClock.now()) / 1e9) }
+    private func note(_ activity: String?, previous: NodeActivity.State = .ended) {
+        activities.withLock { $0.note(activity, at: Double(WallClock.now()) / 1e9, previous: previous) }
     }
 
     /// Returns a connection to our own copy of the program.
