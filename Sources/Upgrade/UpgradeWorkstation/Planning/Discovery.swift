@@ -34,7 +34,7 @@ extension Planner {
         }
         plan.method = request.changesConfiguration ? .reload : .rolling
         site.learn(plan)
-        progress("asking \(plan.nodes.count) nodes")
+        progress("asking \(Phrase.count(plan.nodes.count, "node"))")
         survey = site.survey(plan)
         plan.noteVoters(in: survey)
         // Pacemaker is often busy for a moment.

@@ -66,7 +66,7 @@ extension Planner {
 
     private func askHooks() {
         for hook in plan.system == nil ? [Hook.healthy] : [.healthy, .check] where site.hooks.contains(hook) {
-            progress("running the hook \(hook.rawValue) on \(plan.nodes.count) nodes")
+            progress("running the hook \(hook.rawValue) on \(Phrase.count(plan.nodes.count, "node"))")
             let results = site.consult(hook, about: plan.nodes, standby: nil, timeout: Driver.Options().timeout)
             let before = findings.count
             for (node, result) in zip(plan.order, results) {

@@ -142,7 +142,7 @@ extension Planner {
     private var finalIDs: [UInt32] { plan.clusterNodes.map { $0.newID ?? $0.id } }
 
     private func check(old: UpgradePlan.File, new: UpgradePlan.File, key: UpgradePlan.File?) throws {
-        progress("checking on \(plan.clusterNodes.count) nodes")
+        progress("checking on \(Phrase.count(plan.clusterNodes.count, "node"))")
         let query = NodeQuery.check(old: old, new: new, key: key, target: target, order: finalIDs)
         let results = try askAll(query, for: \.asFindings)
         var merged = [Finding]()
