@@ -44,7 +44,7 @@ struct ConversionSummary {
     private func describeAgents() {
         let installer = ClusterConversion.File.agents.rawValue
         var agents = Set(cib.fenceDevices.map(\.agent.type))
-        agents.remove(FencingTranslation.confirmingAgent)
+        agents.remove(AgentInstaller.confirmingAgent)
         if cib.uses(CompanionAgent.quota.agent) {
             log.note(.task, nil, "install the package quota on each upgraded node", covering: .all)
         }

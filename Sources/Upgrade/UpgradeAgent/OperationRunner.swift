@@ -71,6 +71,8 @@ final class OperationRunner {
 
     private func perform(_ effect: NodeOperation.Effect) throws {
         switch effect {
+        case .run(let words) where words == ["systemctl", "start", NodePaths.bridgeUnit]:
+            try Systemd.quotingLog(of: NodePaths.bridgeUnit) { try Tool.run(words[0], Array(words.dropFirst())) }
         case .run(let words): try Tool.run(words[0], Array(words.dropFirst()))
         case .runProgram(let words): try Tool.run("env", [program] + words)
         case .shell: throw Obstacle(.stepFailed, "the shell runs this: report this bug")

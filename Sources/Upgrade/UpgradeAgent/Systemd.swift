@@ -1,8 +1,29 @@
 import Glibc
 import UpgradeDriver
 
-/// Reads the state of the node's units.
+/// Reads the state of the node's units, and why one has not started.
 enum Systemd {
+    private static let quotedLines = 3
+    private static let longestQuote = 600
+
+    /// systemctl says only that a start has failed, so this adds what `unit` itself has logged meanwhile.
+    static func quotingLog(
+        of unit: String,
+        journalctl: ([String]) throws -> String = { try Tool.run("journalctl", $0, isParsed: true, seconds: 20) },
+        ifFailing start: () throws -> Void
+    ) throws {
+        let began = time(nil)
+        do { try start() } catch var failure as Tool.Failure {
+            // journald may not have read the unit's last words yet.
+            _ = try? journalctl(["--sync"])
+            let selection = ["--since=@\(began)", "--lines=\(quotedLines)", "_SYSTEMD_UNIT=\(unit)"]
+            let log = (try? journalctl(["--quiet", "--output=cat"] + selection)) ?? ""
+            let lines = log.split(whereSeparator: \.isNewline).map { Secrets.masked(String($0)) }
+            if !lines.isEmpty { failure.output = "it has logged: \(lines.joined(separator: " ").suffix(longestQuote))" }
+            throw failure
+        }
+    }
+
     static func states() throws -> [ServiceUnit: NodeReport.UnitState] {
         let arguments =
             ["show", "--property=Id,LoadState,ActiveState,UnitFileState"] + ServiceUnit.allCases.map(\.rawValue)

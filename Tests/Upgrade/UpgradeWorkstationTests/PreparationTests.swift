@@ -47,6 +47,16 @@ import UpgradeDriver
         #expect(try new.must(state) == before)
     }
 
+    @Test(arguments: ["rm", "chmod -x"]) func aSystemWithoutItsFenceAgentIsNotPrepared(_ damage: String) throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        try shop.new.must("\(damage) /usr/sbin/fence_ilo4")
+        let lack = "the fence agent /usr/sbin/fence_ilo4 is missing or not executable"
+        let answer = try shop.prepare()
+        #expect(answer.status == 1 && answer.output.contains("FAILED: \(lack)"))
+        #expect(try shop.lacks() == ["for fencing, \(lack)"])
+    }
+
     @Test func aSystemFromOtherHandsIsHeldOnlyForWhatItLacks() throws {
         let shop = try RecordedShop()
         try #require(try shop.record() == [:])

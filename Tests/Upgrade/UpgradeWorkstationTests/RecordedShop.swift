@@ -60,6 +60,7 @@ struct RecordedShop {
         put /etc/hosts '127.0.0.1 localhost' '127.0.1.1 elm'
         put /etc/fstab '# the new one'
         mkdir /etc/init.d
+        put /usr/sbin/fence_ilo4 '#!/bin/sh'
         echo sudo:x:27: >> /etc/group
         echo admin:x:502:65534::/:/bin/sh >> /etc/passwd
         install -o admin -m 4755 /dev/null /opt/admins

@@ -19,6 +19,17 @@ import UpgradeModel
         <resource id="x" role="Started"><node name="a"/></resource></node></node_history></pacemaker-result>
         """
 
+    @Test(arguments: ["", "bridge.yaml: /usr/sbin/fence_site is not installed on this host\n"])
+    func aFailedStartQuotesTheUnitIfItHasLogged(_ log: String) {
+        let journal: ([String]) -> String = { $0.contains("_SYSTEMD_UNIT=a.service") ? log : "" }
+        let failure = #expect(throws: Tool.Failure.self) {
+            try Systemd.quotingLog(of: "a.service", journalctl: journal) {
+                throw Tool.Failure(command: "systemctl start a.service", status: 1, output: "Job failed.")
+            }
+        }
+        #expect(failure?.output == (log.isEmpty ? "Job failed." : "it has logged: \(log.dropLast())"))
+    }
+
     @Test func instancesHaveTheirNodeAndRole() throws {
         let found = try ToolOutput.instances(crmMon: Self.crmMon)
         #expect(found.map { "\($0.resource)@\($0.node)" } == ["fence@a", "ip@b", "db@a", "db@b"])

@@ -18,13 +18,15 @@ package enum AgentInstaller {
 
     /// Where rgmanager has its agents, and where the wrapper looks for their copies.
     package static let oldAgents = "/usr/share/cluster"
+    /// It always fails (Agents/confirm.sh), so that Pacemaker waits for a person, as fenced did.
+    package static let confirmingAgent = "fence_confirm"
     package static let wrapper = File(
         "\(provider)/wrapper",
         mode: 0o755,
         bytes: Array(EmbeddedFiles.wrapper_sh.utf8)
     )
     private static let confirmation = File(
-        "/usr/sbin/\(FencingTranslation.confirmingAgent)",
+        "/usr/sbin/\(confirmingAgent)",
         mode: 0o755,
         bytes: Array(EmbeddedFiles.confirm_sh.utf8)
     )
@@ -58,7 +60,7 @@ package enum AgentInstaller {
         for companion in CompanionAgent.allCases where cib.uses(companion.agent) {
             files.append(File("\(provider)/\(companion.rawValue)", mode: 0o755, bytes: Array(companion.script.utf8)))
         }
-        if cib.fenceDevices.contains(where: { $0.agent.type == FencingTranslation.confirmingAgent }) {
+        if cib.fenceDevices.contains(where: { $0.agent.type == confirmingAgent }) {
             files.append(confirmation)
         }
         return files.isEmpty ? nil : text(installing: files)

@@ -33,8 +33,6 @@ struct FencingTranslation {
         }
     }
 
-    /// It always fails (Agents/confirm.sh), so that Pacemaker waits for a person, as fenced did.
-    static let confirmingAgent = "fence_confirm"
     static let discontinuedAgents: Set = [
         "fence_baytech", "fence_bullpap", "fence_cpint", "fence_egenera", "fence_gnbd", "fence_mcdata",
         "fence_rackswitch", "fence_rib", "fence_rps10", "fence_vixel", "fence_xcat",
@@ -192,7 +190,7 @@ struct FencingTranslation {
         )
         let device = Device(
             name: "confirm",
-            agent: Self.confirmingAgent,
+            agent: AgentInstaller.confirmingAgent,
             parameters: [:],
             isMapped: false,
             unfences: false

@@ -170,7 +170,7 @@ extension CmanPlanner {
             let task = "the volume groups of \(Phrase.list(hidden)), which the new side can read only in the handover"
             cman.uncheckedTasks?.append(task)
         }
-        guard let confirming = all.first(where: { $0.type == "fence_confirm" }) else { return }
+        guard let confirming = all.first(where: { $0.type == AgentInstaller.confirmingAgent }) else { return }
         let summary =
             "Pacemaker will wait for your confirmation instead of fencing \(confirming["pcmk_host_list"] ?? "a node")"
         planner.findings.append(.warn(summary, remedy: "supply fence devices with --fencing", about: "fencing"))

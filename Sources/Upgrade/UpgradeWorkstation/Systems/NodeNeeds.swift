@@ -65,8 +65,8 @@ struct NodeNeeds {
     var hasUnknownOwners: Bool { !service.mounts.isEmpty && surveys.allSatisfy(\.ownerFacts.isEmpty) }
 
     var requirements: [SystemSurvey.Requirement] {
-        guard let survey = surveys.first else { return [] }
-        var all: [SystemSurvey.Requirement] = []
+        var all = service.fenceAgents.map { SystemSurvey.Requirement(kind: .agent, subject: $0) }
+        guard let survey = surveys.first else { return all }
         for user in survey.users {
             guard let file = user.sharedFile else { continue }
             all.append(.init(kind: .user, subject: file, names: PackageNames.accounts(for: user.name), id: user.id))

@@ -1,3 +1,5 @@
+import CmanConversion
+
 /// What today's distributions call the software of an old node. In a list, `a,b` is the first that a system can get.
 enum PackageNames {
     struct Software {
@@ -102,7 +104,7 @@ enum PackageNames {
 
     /// Nil unless `type` is a fence agent that a distribution may have.
     static func fenceAgent(_ type: String) -> Software? {
-        guard type.hasPrefix("fence_"), type != "fence_confirm" else { return nil }
+        guard type.hasPrefix("fence_"), type != AgentInstaller.confirmingAgent else { return nil }
         let name = String(type.dropFirst("fence_".count))
         let family = fenceFamilies[name] ?? name.replacing("_", with: "-")
         let apt = ["xvm", "virt"].contains(name) ? "fence-virt" : "fence-agents-\(family),fence-agents"

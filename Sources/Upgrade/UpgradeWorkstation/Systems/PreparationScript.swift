@@ -53,6 +53,8 @@ struct PreparationScript {
         addAccounts()
         addSoftware()
         addFiles()
+        section("The fence agents, which come from a package or from the files above")
+        add("fence_agents", paths(needs.flatMap(\.service.fenceAgents)))
         addEnd()
     }
 

@@ -36,6 +36,8 @@ struct RecordedService: Sendable {
     var ports: [UInt16] = []
     /// The init scripts, by name.
     var scripts: [String] = []
+    /// The paths at which Pacemaker and the bridge look for the fence agents.
+    var fenceAgents: [String] = []
     /// What rgmanager has put into the environment of its processes.
     private var variables: [String] = []
     private var agents: [String] = []
@@ -76,7 +78,11 @@ struct RecordedService: Sendable {
         for device in resources where device.standard == "stonith" {
             devices.types.append(device.type)
             devices.values += fenceAttributes.compactMap { device[$0] }
-            devices.values += ["/usr/sbin/\(device.type)", "/sbin/\(device.type)"]
+            let path = "/usr/sbin/\(device.type)"
+            devices.values += [path, "/sbin/\(device.type)"]
+            if device.type != AgentInstaller.confirmingAgent, !devices.fenceAgents.contains(path) {
+                devices.fenceAgents.append(path)
+            }
         }
         return document.services.map { RecordedService($0, in: plan) } + [devices]
     }

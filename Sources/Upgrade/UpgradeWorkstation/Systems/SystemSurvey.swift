@@ -43,7 +43,7 @@ struct SystemSurvey: Codable, Sendable {
     /// Something that no sound system can lack. Scripts/new_survey.py looks for it.
     struct Requirement: Codable, Sendable {
         enum Kind: String, Codable, Sendable {
-            case user, group, members, file, input, host, passwords, secret, storage
+            case user, group, members, file, input, host, passwords, secret, storage, agent
         }
 
         var kind: Kind

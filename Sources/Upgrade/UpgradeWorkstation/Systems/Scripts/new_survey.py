@@ -64,6 +64,12 @@ def file(question: Question) -> List[str]:
     return ["%s, which %s, is missing" % (question["subject"], use)]
 
 
+def agent(question: Question) -> List[str]:
+    if os.path.isfile(question["subject"]) and os.access(question["subject"], os.X_OK):
+        return []
+    return ["the fence agent %s is missing or not executable" % question["subject"]]
+
+
 def passwords(question: Question) -> List[str]:
     lacks = []
     path = question["subject"]
@@ -134,6 +140,7 @@ KINDS = {
     "group": account,
     "members": members,
     "host": host,
+    "agent": agent,
     "passwords": passwords,
     "secret": secret,
     "storage": storage,

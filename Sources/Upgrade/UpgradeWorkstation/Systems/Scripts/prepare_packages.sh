@@ -122,6 +122,15 @@ program() {
     note "the services name $path, which this system lacks"
 }
 
+# Usage: fence_agents PATH... The record lacks an agent that was a link, or came from a vendor's package.
+fence_agents() {
+    local path
+    for path; do
+        { [ -f "$path" ] && [ -x "$path" ]; } ||
+            fail "the fence agent $path is missing or not executable: install its package, or copy your own there"
+    done
+}
+
 # Usage: link PATH TARGET, unless PATH exists, or TARGET does not.
 link() {
     [ -e "$1" ] || [ ! -e "$2" ] || { try mkdir -p -- "${1%/*}" && try ln -sT -- "$2" "$1"; }
