@@ -18,6 +18,7 @@ from lab.sweep.hazards import HAZARDS
 RELAY_CRASHES = 10
 """The default of lab.regressions, on which the names of its cases depend."""
 PREPARE = "make setup-interop build-tests && "
+PREPARE_CONTAINERS = PREPARE + "scripts/setup containers && "
 
 
 @dataclass(frozen=True)
@@ -70,7 +71,7 @@ def _named_cases() -> Iterator[Stage]:
     yield Stage("applications", PREPARE + applications, needs="RINGBRIDGE_AGENTS")
     newcomer = 'python3 -m lab.newcomer --daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS" --output "$OUTPUT"'
     for case in ("course", "mistakes"):
-        yield Stage(f"newcomer-{case}", f"{PREPARE}{newcomer} {case}", needs="RINGBRIDGE_RHEL6")
+        yield Stage(f"newcomer-{case}", f"{PREPARE_CONTAINERS}{newcomer} {case}", needs="RINGBRIDGE_RHEL6")
     yield Stage("playbook", PREPARE + "scripts/setup playbook && python3 -m lab.playbook")
     yield Stage(
         "schedulers", PREPARE + 'python3 -m lab.schedulers --count 100 "$RINGBRIDGE_CIBS"', needs="RINGBRIDGE_CIBS"
@@ -105,7 +106,7 @@ def _further_builds() -> Iterator[Stage]:
     yield Stage("package", "make package")
     yield Stage("installation", "make test-package")
     upgrade = 'python3 -m lab.full_upgrade --package dist/ringbridge_*.deb --output "$OUTPUT"'
-    yield Stage("full-upgrade", f"{PREPARE}make package && {upgrade}")
+    yield Stage("full-upgrade", f"{PREPARE_CONTAINERS}make package && {upgrade}")
     yield Stage("reproducible", "make test-reproducible")
 
 
