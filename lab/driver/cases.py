@@ -91,6 +91,12 @@ CASES = {
     "ascs-ers": _modelled(Workload.ENQUEUE),
     "db2": _modelled(Workload.DB2),
     "sql-server": _modelled(Workload.SQL_SERVER),
+    # Only the hook `healthy` can see that the restored node's replica is stale.
+    "sql-server-stale-rollback": replace(
+        _modelled(Workload.SQL_SERVER),
+        ending=Ending.FIRST_NODE,
+        faults=(Fault(Mishap.STALE_REPLICA, "in", "restore-system"),),
+    ),
     "kill-everywhere": Plan(replace(TWO, delays=True), kill_everywhere=True),
     "plan-16-nodes": Plan(Layout(nodes=16, token=10_000, pacemaker=True, idle_resources=200), Ending.PLAN),
 }
