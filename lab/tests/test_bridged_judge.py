@@ -207,6 +207,19 @@ class MessageTests(JudgeTestCase):
         self.given.traffic[3].append((69, "connected 3.200"))
         self.assert_finds()
 
+    def test_nothing_is_owed_before_the_clients_own_join(self):
+        self.given.lose(0, 4)
+        self.given.traffic[3] = [line for line in self.given.traffic[3] if line[0] > 4 or "message" not in line[1]]
+        self.given.traffic[3].append((3, "joined 3"))
+        self.assert_finds()
+        self.given.lose(4, 6)
+        self.assert_finds(Check.SILENT_LOSS)
+
+    def test_an_own_join_after_a_delivery_excuses_nothing(self):
+        self.given.lose(0, 4)
+        self.given.traffic[3].append((3, "joined 3"))
+        self.assert_finds(Check.SILENT_LOSS)
+
     def test_a_stream_ends(self):
         self.given.lose(190, END)
         self.assert_finds(Check.NO_TRAFFIC)

@@ -47,11 +47,17 @@ def _check_receiver(evidence: Evidence, receiver: int, sent: SendTimes) -> Itera
     # The messages that a sender sent before this time may be missing.
     owed_since: dict[str, float] = {}
     connected = -math.inf
+    awaits_own_join = False
     for time, kind, (sender, *rest) in evidence.traffic[receiver]:
         if kind == "connected":
             streams = {}
             owed_since = {}
             connected = time + LOG_DELAY
+            awaits_own_join = True
+        elif kind == "joined" and sender == str(receiver) and awaits_own_join and not streams:
+            # cpg_join returns at once, but a ring that is still forming delivers nothing before the join itself.
+            connected = time + LOG_DELAY
+            awaits_own_join = False
         elif kind == "left":
             owed_since[sender] = math.inf
         elif kind == "joined":
