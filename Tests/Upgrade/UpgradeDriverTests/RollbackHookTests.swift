@@ -68,6 +68,18 @@ import Testing
         admin.expectRestored(isUpgraded: false)
     }
 
+    @Test func aNodeThatARetreatHasLeftInStandbyIsCheckedAfterItsReturn() throws {
+        let admin = Administrator.patching()
+        admin.cluster.hooks.insert(.healthy)
+        admin.cluster.update.defect = .failsToStart
+        try admin.apply()
+        try #require(UpgradeProgress(admin.cluster.journal).withdrawn == ["node1"])
+        admin.cluster.update.defect = nil
+        letReplicaLag(in: admin)
+        #expect(try admin.driver().rollBack(nil).gate == .next)
+        #expect(UpgradeProgress(admin.cluster.journal).visit?.purpose == .rollback)
+    }
+
     @Test func theBuiltInHookHasNoSay() throws {
         var admin = try afterTwoNodes()
         admin.plan.shippedHooks = [.healthy]

@@ -65,8 +65,9 @@ extension GateEvaluation {
     /// For some applications, only the hook can tell whether the replica that takes over is in sync.
     func applicationInRollback() -> [Obstacle] {
         let isLeaving = gate.name == .leave
-        // The hook may be unable to succeed while a node is in standby. That node's own return is checked later.
-        guard isLeaving ? mayHandDataOver : snapshot.progress.withdrawn.isEmpty else { return [] }
+        // The hook may be unable to succeed while another node is in standby. That node's return is checked later.
+        let areOthersBack = snapshot.progress.withdrawn.allSatisfy { $0 == gate.node?.name }
+        guard isLeaving ? mayHandDataOver : areOthersBack else { return [] }
         let returned = snapshot.plan.nodes.filter { snapshot.progress.abandoned.map(\.node).contains($0.name) }
         let nodes = gate.node.map { [$0] } ?? returned
         return ask(.healthy, about: nodes).map { failure in
