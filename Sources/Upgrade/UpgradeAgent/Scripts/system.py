@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+import traceback
 from typing import Any, Callable, Dict, List, Sequence
 
 Fields = Dict[str, Any]
@@ -49,7 +50,14 @@ def run_stage(stage: Callable[[Fields], None]) -> None:
     except Outcome as outcome:
         outcome.report()
     except OSError as error:
-        Outcome(Verdict.UNKNOWN, str(error)).report()
+        Outcome(Verdict.UNKNOWN, explain(error)).report()
+
+
+def explain(error: OSError) -> str:
+    """Many system calls name no file, so this adds the statement that has made the call."""
+    if error.filename:
+        return str(error)
+    return f"`{traceback.extract_tb(error.__traceback__)[-1].line}` fails: {error.strerror or error}"
 
 
 def next_stage(name: str, directory: str, request: Fields) -> List[str]:
