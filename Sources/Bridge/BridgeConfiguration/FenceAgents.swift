@@ -1,6 +1,6 @@
 /// The parameters of today's versions of the fence agents that RHEL 4 to 6 had (fence-agents 08047403,
 /// tests/data/metadata).
-enum FenceAgents {
+package enum FenceAgents {
     static let ipmi: Set = ["fence_ipmilan", "fence_idrac", "fence_ilo3", "fence_ilo4", "fence_imm"]
     static let virtual: Set = ["fence_xvm", "fence_virt"]
     /// The prefixes of agents for management controllers, which serve one host and ignore `nodename`.
@@ -59,6 +59,8 @@ enum FenceAgents {
                 + "multicast_ttl retrans serial_device serial_params timeout use_uuid vsock"
         ),
     ]
+
+    package static func isKnown(_ agent: String) -> Bool { parameters[agent] != nil }
 
     /// By agent.
     static let parameters = Dictionary(

@@ -61,7 +61,7 @@ package struct FenceParameters: Sendable {
     }
 
     /// Whether its parameters were checked. Those of any other agent are passed on as they are.
-    package var isKnown: Bool { FenceAgents.parameters[agent] != nil }
+    package var isKnown: Bool { FenceAgents.isKnown(agent) }
 
     /// Whether the parameters select the host. Otherwise the agent may go by the node's name.
     package var namesTarget: Bool {

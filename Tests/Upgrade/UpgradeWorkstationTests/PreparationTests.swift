@@ -57,6 +57,23 @@ import UpgradeDriver
         #expect(try shop.lacks() == ["for fencing, \(lack)"])
     }
 
+    @Test func theScriptNamesAProgramWithoutItsLoaderAndMissingHostKeys() throws {
+        let shop = try RecordedShop()
+        try shop.elm.must(
+            #"cd /opt/till/bin; printf '\177ELF\0/lib/ld-absent.so.2\0' > old; chmod +x old; cp /bin/cat ."#
+        )
+        try #require(try shop.record() == [:])
+        let notes = try shop.prepare().output.split(separator: "\n").filter { $0.hasPrefix("note: ") }
+        let unfit = notes.filter { $0.contains("cannot run") }
+        #expect(unfit.count == 1 && unfit[0].contains("/opt/till/bin/old cannot run without /lib/ld-absent.so.2"))
+        #expect(notes.contains { $0.contains("no host key") })
+    }
+
+    @Test func onlyAKnownAgentIsLookedForInThePackageOfAllAgents() {
+        #expect(PackageNames.fenceAgent("fence_apc")?.apt == ["fence-agents-apc,fence-agents"])
+        #expect(PackageNames.fenceAgent("fence_site")?.apt == ["fence-agents-site"])
+    }
+
     @Test func aSystemFromOtherHandsIsHeldOnlyForWhatItLacks() throws {
         let shop = try RecordedShop()
         try #require(try shop.record() == [:])

@@ -1,3 +1,4 @@
+import BridgeConfiguration
 import CmanConversion
 
 /// What today's distributions call the software of an old node. In a list, `a,b` is the first that a system can get.
@@ -107,7 +108,9 @@ enum PackageNames {
         guard type.hasPrefix("fence_"), type != AgentInstaller.confirmingAgent else { return nil }
         let name = String(type.dropFirst("fence_".count))
         let family = fenceFamilies[name] ?? name.replacing("_", with: "-")
-        let apt = ["xvm", "virt"].contains(name) ? "fence-virt" : "fence-agents-\(family),fence-agents"
+        // On Debian 13, this package installs every agent and a gigabyte of libraries, but not a site's own agent.
+        let fallback = FenceAgents.isKnown(type) ? ",fence-agents" : ""
+        let apt = ["xvm", "virt"].contains(name) ? "fence-virt" : "fence-agents-\(family)\(fallback)"
         return Software(type, apt: apt + (family == "ipmilan" ? " ipmitool" : ""), dnf: "/usr/sbin/\(type)")
     }
 

@@ -105,10 +105,11 @@ host() {
 
 # Only the keys that today's sshd accepts.
 host_keys() {
-    local type key draft=$state/key is_changed=false
+    local type key draft=$state/key is_changed=false has_key=false
     for type in rsa ecdsa ed25519; do
         key=/etc/ssh/ssh_host_${type}_key
         (umask 077 && tar -xOf "$here/etc.tar" ".$key" > $draft 2> /dev/null) || continue
+        has_key=true
         [ "$(cat $draft)" != "$(cat $key 2> /dev/null)" ] || continue
         ssh-keygen -y -P '' -f $draft > $draft.pub ||
             { note "ssh rejects the old $key: update known_hosts" && continue; }
@@ -117,6 +118,7 @@ host_keys() {
         is_changed=true
     done
     rm -f $draft $draft.pub
+    $has_key || note "the record has no host key that today's sshd accepts: update known_hosts"
     if $is_changed && is_active sshd; then try systemctl restart sshd; fi
 }
 
@@ -164,7 +166,24 @@ restore() {
     local source="$here/$1"
     shift
     put restore "$source.tar" "$@" --stock="$(cat "$source.stock")"
-    for source; do relabel "$source"; done
+    for source; do
+        relabel "$source"
+        note_missing_loaders "$source"
+    done
+}
+
+# A program of a 32-bit node does not start on a 64-bit system without its loader. The file's start has that path.
+note_missing_loaders() {
+    local program loader
+    case $1 in /*) ;; *) return 0 ;; esac
+    while IFS= read -r program; do
+        [ -f "$program" ] && [ "$(head -c 4 -- "$program" | tr -cd ELF)" = ELF ] || continue
+        loader=$(head -c 1024 -- "$program" | grep -aom 1 '/lib[0-9]*/ld[[:alnum:]._-]*') || continue
+        [ -e "$loader" ] ||
+            note "$(say "$program" | tr -c '[:print:]\n' '?') cannot run without $loader: rebuild it, or install that"
+    done << END
+$(find "$1" -xdev -type f -perm /111 2> /dev/null)
+END
 }
 
 relabel() {
