@@ -105,6 +105,7 @@ OF_LEAVING = [
     Hazard("lost-node/fenced", "rolling last", a.state(fenced="node2"), f"{MOVE}.*trial.node2|node1: systemctl stop"),
     Hazard("disconnected/remote", "restart last/end", a.state(is_frozen=True), "node3: systemctl stop"),
     Hazard("dc-known/no-dc", "undo rollback", a.says(r"node1: pacemakerd", "", 1), STANDBY),
+    Hazard("healthy-in-rollback/hook", "undo rollback", a.says("workstation: healthy", "lags\n", 1), STANDBY),
 ]
 
 OF_RETURNING = [
