@@ -177,7 +177,8 @@ note_missing_loaders() {
     local program loader
     case $1 in /*) ;; *) return 0 ;; esac
     while IFS= read -r program; do
-        [ -f "$program" ] && [ "$(head -c 4 -- "$program" | tr -cd ELF)" = ELF ] || continue
+        [ -f "$program" ] || continue
+        [ "$(head -c 4 -- "$program" | tr -cd ELF)" = ELF ] || continue
         loader=$(head -c 1024 -- "$program" | grep -aom 1 '/lib[0-9]*/ld[[:alnum:]._-]*') || continue
         [ -e "$loader" ] ||
             note "$(say "$program" | tr -c '[:print:]\n' '?') cannot run without $loader: rebuild it, or install that"
