@@ -50,9 +50,43 @@ func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "s
 /// The commit of the checkout, for `ringbridge --version`.
 let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.hasUncommittedChanges ? "+" : "")" } ?? ""
 
+// MARK: Protocols
+
+Part.protocols.systemLibrary("CCrypto", pkgConfig: "libcrypto")
+Part.protocols.module("WireFormat", isHot: true)
+Part.protocols.module("EngineKit", ["WireFormat"], isHot: true)
+Part.protocols.module("TotemWire", ["WireFormat"], isHot: true)
+Part.protocols.module("TotemNode", ["EngineKit", "TotemWire", "WireFormat"], isHot: true)
+Part.protocols.module("ClusterServices", ["EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
+Part.protocols.module("CmanWire", ["WireFormat"], isHot: true)
+Part.protocols.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], isHot: true)
+Part.protocols.module("TotemSecurity", ["CCrypto", "WireFormat"], isHot: true)
+Part.protocols.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
+
+Part.protocols.tests(
+    "ClusterServices",
+    ["ClusterServices", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
+)
+Part.protocols.tests(
+    "CmanNode",
+    ["Captures", "CmanNode", "CmanWire", "EngineKit", "TestSupport", "VirtualNetworking", "WireFormat"]
+)
+Part.protocols.tests("CmanWire", ["Captures", "CmanWire", "TestSupport", "WireFormat"])
+Part.protocols.tests("EngineKit", ["EngineKit", "WireFormat"])
+Part.protocols.tests(
+    "KnetNode",
+    ["Captures", "EngineKit", "KnetNode", "TestSupport", "TotemSecurity", "TotemWire", "WireFormat"]
+)
+Part.protocols.tests(
+    "TotemNode",
+    ["Captures", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
+)
+Part.protocols.tests("TotemSecurity", ["Captures", "TestSupport", "TotemSecurity", "WireFormat"])
+Part.protocols.tests("TotemWire", ["Captures", "TestSupport", "TotemWire", "WireFormat"])
+Part.protocols.tests("WireFormat", ["WireFormat"])
+
 // MARK: Core
 
-Part.core.systemLibrary("CCrypto", pkgConfig: "libcrypto")
 Part.core.systemLibrary("CExpat", pkgConfig: "expat")
 Part.core.systemLibrary("CLZ4", pkgConfig: "liblz4")
 Part.core.systemLibrary("CLibYAML", pkgConfig: "yaml-0.1")
@@ -60,16 +94,7 @@ Part.core.cModule("CLinuxNet")
 Part.core.systemLibrary("CPcap", pkgConfig: "libpcap")
 Part.core.systemLibrary("CZlib", pkgConfig: "zlib")
 Part.core.systemLibrary("CZstd", pkgConfig: "libzstd")
-Part.core.module("WireFormat", isHot: true)
 Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], isHot: true)
-Part.core.module("EngineKit", ["WireFormat"], isHot: true)
-Part.core.module("TotemWire", ["WireFormat"], isHot: true)
-Part.core.module("TotemNode", ["EngineKit", "TotemWire", "WireFormat"], isHot: true)
-Part.core.module("ClusterServices", ["EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
-Part.core.module("CmanWire", ["WireFormat"], isHot: true)
-Part.core.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], isHot: true)
-Part.core.module("TotemSecurity", ["CCrypto", "WireFormat"], isHot: true)
-Part.core.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
 Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
 Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], isHot: true)
 Part.core.module("YAMLReading", ["CLibYAML"])
@@ -115,21 +140,12 @@ Part.core.testSupport(
 Part.core.testSupport("LaboratorySupport", ["Laboratory", "TestSupport"])
 Part.core.tests("Captures", ["CLZ4", "CPcap", "CZstd", "Captures", "TestSupport", "WireFormat"])
 Part.core.tests(
-    "ClusterServices",
-    ["ClusterServices", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
-)
-Part.core.tests(
     "ClusterTransport",
     [
         "Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TestSupport", "TotemNode",
         "TotemWire", "WireFormat", logging,
     ]
 )
-Part.core.tests(
-    "CmanNode",
-    ["Captures", "CmanNode", "CmanWire", "EngineKit", "TestSupport", "VirtualNetworking", "WireFormat"]
-)
-Part.core.tests("CmanWire", ["Captures", "CmanWire", "TestSupport", "WireFormat"])
 Part.core.tests(
     "Configuration",
     [
@@ -138,11 +154,6 @@ Part.core.tests(
     ]
 )
 Part.core.tests("DaemonQueries", ["DaemonQueries", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeModel"])
-Part.core.tests("EngineKit", ["EngineKit", "WireFormat"])
-Part.core.tests(
-    "KnetNode",
-    ["Captures", "EngineKit", "KnetNode", "TestSupport", "TotemSecurity", "TotemWire", "WireFormat"]
-)
 Part.core.tests("Laboratory", ["EngineKit", "Laboratory", "LaboratorySupport", "TestSupport", "ringbridge-lab"])
 Part.core.tests(
     "LinuxRuntime",
@@ -156,14 +167,7 @@ Part.core.tests(
 Part.core.tests("Reporting", ["Reporting"])
 Part.core.tests("StatusAPI", ["LinuxRuntime", "StatusAPI", "TestSupport"])
 Part.core.tests("TestSupport", ["TestSupport"])
-Part.core.tests(
-    "TotemNode",
-    ["Captures", "EngineKit", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"]
-)
-Part.core.tests("TotemSecurity", ["Captures", "TestSupport", "TotemSecurity", "WireFormat"])
-Part.core.tests("TotemWire", ["Captures", "TestSupport", "TotemWire", "WireFormat"])
 Part.core.tests("UpgradeModel", ["Reporting", "UpgradeModel"], exclude: ["Recorded"])
-Part.core.tests("WireFormat", ["WireFormat"])
 
 // MARK: Bridge
 
@@ -175,11 +179,6 @@ Part.bridge.module(
         "BridgeStandby", "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting",
         "TotemNode", "TotemWire", "WireFormat",
     ]
-)
-Part.bridge.module(
-    "CmanConversion",
-    ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
-    embedsFiles: true
 )
 Part.bridge.module(
     "BridgeStatusAPI",
@@ -234,7 +233,6 @@ Part.bridge.tests(
     ]
 )
 Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit"])
-Part.bridge.tests("CmanConversion", ["CmanConversion", "Configuration", "EngineKit", "Reporting", "WireFormat"])
 Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
 Part.bridge.tests(
     "Sides",
@@ -454,6 +452,11 @@ Part.upgrade.module(
     ]
 )
 Part.upgrade.module(
+    "CmanConversion",
+    ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
+    embedsFiles: true
+)
+Part.upgrade.module(
     "CmanTools",
     ["CmanConversion", "Configuration", "DaemonQueries", "Reporting", "WireFormat"],
     embedsFiles: true
@@ -486,6 +489,7 @@ Part.upgrade.module(
 )
 
 Part.upgrade.tests("Applications", ["Applications", "EngineKit"])
+Part.upgrade.tests("CmanConversion", ["CmanConversion", "Configuration", "EngineKit", "Reporting", "WireFormat"])
 Part.upgrade.tests(
     "PacemakerPreflight",
     [
@@ -644,6 +648,7 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
 
 /// The directories of Sources and Tests. scripts/check-imports says which may import which.
 @MainActor enum Part: String {
+    case protocols = "Protocols"
     case core = "Core"
     case bridge = "Bridge"
     case relay = "Relay"

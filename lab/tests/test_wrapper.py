@@ -7,7 +7,7 @@ from pathlib import Path
 
 from lab.harness import REPOSITORY, Output, run
 
-WRAPPER = REPOSITORY / "Sources/Bridge/CmanConversion/Agents/wrapper.sh"
+WRAPPER = REPOSITORY / "Sources/Upgrade/CmanConversion/Agents/wrapper.sh"
 AGENT = """#!/bin/bash
 cd "${{0%/*}}"
 case $1 in
