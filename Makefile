@@ -87,7 +87,7 @@ help:
 
 build:
 	@scripts/setup build
-	swift build $(RELEASE) $(FLAGS) --product ringbridge
+	RINGBRIDGE_COLD_OPTIONS="$$(scripts/compiler-options cold)" swift build $(RELEASE) $(FLAGS) --product ringbridge
 
 # Not optimised, which is fast enough for six nodes.
 demo: CAPTURE := captures/bridge/kernel-changes-sides.pcap.gz

@@ -53,15 +53,15 @@ let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.ha
 // MARK: Protocols
 
 Part.protocols.systemLibrary("CCrypto", pkgConfig: "libcrypto")
-Part.protocols.module("WireFormat", isHot: true)
-Part.protocols.module("EngineKit", ["WireFormat"], isHot: true)
-Part.protocols.module("TotemWire", ["WireFormat"], isHot: true)
-Part.protocols.module("TotemNode", ["EngineKit", "TotemWire", "WireFormat"], isHot: true)
-Part.protocols.module("ClusterServices", ["EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
-Part.protocols.module("CmanWire", ["WireFormat"], isHot: true)
-Part.protocols.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], isHot: true)
-Part.protocols.module("TotemSecurity", ["CCrypto", "WireFormat"], isHot: true)
-Part.protocols.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
+Part.protocols.module("WireFormat", heat: .hot)
+Part.protocols.module("EngineKit", ["WireFormat"], heat: .hot)
+Part.protocols.module("TotemWire", ["WireFormat"], heat: .hot)
+Part.protocols.module("TotemNode", ["EngineKit", "TotemWire", "WireFormat"], heat: .hot)
+Part.protocols.module("ClusterServices", ["EngineKit", "TotemNode", "TotemWire", "WireFormat"], heat: .hot)
+Part.protocols.module("CmanWire", ["WireFormat"], heat: .hot)
+Part.protocols.module("CmanNode", ["CmanWire", "EngineKit", "WireFormat"], heat: .hot)
+Part.protocols.module("TotemSecurity", ["CCrypto", "WireFormat"], heat: .hot)
+Part.protocols.module("KnetNode", ["EngineKit", "TotemSecurity", "TotemWire", "WireFormat"], heat: .hot)
 
 Part.protocols.tests(
     "ClusterServices",
@@ -94,9 +94,9 @@ Part.core.cModule("CLinuxNet")
 Part.core.systemLibrary("CPcap", pkgConfig: "libpcap")
 Part.core.systemLibrary("CZlib", pkgConfig: "zlib")
 Part.core.systemLibrary("CZstd", pkgConfig: "libzstd")
-Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], isHot: true)
+Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], heat: .hot)
 Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
-Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], isHot: true)
+Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], heat: .hot)
 Part.core.module("YAMLReading", ["CLibYAML"])
 Part.core.module(
     "Configuration",
@@ -111,23 +111,27 @@ Part.core.module(
         "CLinuxNet", "Captures", "ClusterServices", "CmanNode", "Configuration", "EngineKit", "KnetNode",
         "LinuxRuntime", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", logging,
     ],
-    isHot: true
+    heat: .hot
 )
-Part.core.module("PacemakerConfiguration", ["Configuration", "Reporting"])
+Part.core.module("PacemakerConfiguration", ["Configuration", "Reporting"], heat: .cold)
 Part.core.module("UpgradeModel", ["EngineKit", "Reporting"])
-Part.core.module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"])
-Part.core.module("Laboratory")
+Part.core.module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"], heat: .cold)
+Part.core.module("Laboratory", heat: .cold)
 Part.core.module(
     "NodeProgram",
     [
         "ClusterServices", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "KnetNode",
         "LinuxRuntime", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", logging,
     ],
-    isHot: true
+    heat: .hot
 )
-Part.core.module("PreflightKit", ["ClusterTransport", "Configuration", "Reporting", "TotemSecurity", "WireFormat"])
+Part.core.module(
+    "PreflightKit",
+    ["ClusterTransport", "Configuration", "Reporting", "TotemSecurity", "WireFormat"],
+    heat: .cold
+)
 Part.core.module("StatusAPI", ["CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime"])
-Part.core.module("VirtualNetworking", ["EngineKit", "WireFormat"], isHot: true)
+Part.core.module("VirtualNetworking", ["EngineKit", "WireFormat"], heat: .hot)
 Part.core.executable("ringbridge-lab", ["Laboratory"])
 
 Part.core.testSupport(
@@ -171,8 +175,8 @@ Part.core.tests("UpgradeModel", ["Reporting", "UpgradeModel"], exclude: ["Record
 
 // MARK: Bridge
 
-Part.bridge.module("Bridging", ["EngineKit"], isHot: true)
-Part.bridge.module("BridgeStandby", ["Bridging", "EngineKit"], isHot: true)
+Part.bridge.module("Bridging", ["EngineKit"], heat: .hot)
+Part.bridge.module("BridgeStandby", ["Bridging", "EngineKit"], heat: .hot)
 Part.bridge.module(
     "BridgeConfiguration",
     [
@@ -189,17 +193,18 @@ Part.bridge.module(
     [
         "BridgeConfiguration", "BridgeStatusAPI", "ClusterServices", "Configuration", "DaemonQueries", "EngineKit",
         "LinuxRuntime", "PacemakerConfiguration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat",
-    ]
+    ],
+    heat: .cold
 )
 Part.bridge.module(
     "Sides",
     ["Bridging", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "TotemNode", "TotemWire", "WireFormat"],
-    isHot: true
+    heat: .hot
 )
 Part.bridge.module(
     "BridgeDecisions",
     ["BridgeStandby", "Bridging", "CmanNode", "CmanWire", "EngineKit", "Sides", "TotemNode", "WireFormat"],
-    isHot: true
+    heat: .hot
 )
 Part.bridge.module(
     "BridgeProgram",
@@ -209,7 +214,7 @@ Part.bridge.module(
         "KnetNode", "LinuxRuntime", "PreflightKit", "Reporting", "Sides", "StatusAPI", "TotemNode", "TotemSecurity",
         "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
-    isHot: true
+    heat: .hot
 )
 
 Part.bridge.tests(
@@ -245,19 +250,19 @@ Part.bridge.tests(
 // MARK: Relay
 
 Part.relay.systemLibrary("CSSL", pkgConfig: "openssl")
-Part.relay.module("RingRelay", ["EngineKit", "KnetNode", "TotemWire", "WireFormat"], isHot: true)
+Part.relay.module("RingRelay", ["EngineKit", "KnetNode", "TotemWire", "WireFormat"], heat: .hot)
 Part.relay.module(
     "RelayStatusAPI",
     ["EngineKit", "LinuxRuntime", "Reporting", "RingRelay", "StatusAPI", "UpgradeModel"]
 )
-Part.relay.module("RingGateway", ["ClusterServices", "EngineKit", "TotemNode", "TotemWire", "WireFormat"], isHot: true)
+Part.relay.module("RingGateway", ["ClusterServices", "EngineKit", "TotemNode", "TotemWire", "WireFormat"], heat: .hot)
 Part.relay.module(
     "GatewayProgram",
     [
         "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "RelayStatusAPI",
         "Reporting", "RingGateway", "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
-    isHot: true
+    heat: .hot
 )
 Part.relay.module(
     "RelayConfiguration",
@@ -270,7 +275,7 @@ Part.relay.module(
         "RelayConfiguration", "RelayStatusAPI", "Reporting", "RingRelay", "StatusAPI", "TotemNode", "TotemSecurity",
         "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
-    isHot: true
+    heat: .hot
 )
 
 Part.relay.testSupport("RelayTestSupport", ["RelayStatusAPI", "TestSupport", "UpgradeModel"])
@@ -299,7 +304,7 @@ Part.relay.tests(
         "ClusterServices", "EngineKit", "RingGateway", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking",
         "WireFormat",
     ],
-    isHot: true
+    heat: .hot
 )
 Part.relay.tests(
     "RingRelay",
@@ -314,7 +319,7 @@ Part.simulator.module(
         "BridgeDecisions", "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire",
         "EngineKit", "KnetNode", "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ],
-    isHot: true
+    heat: .hot
 )
 
 Part.simulator.tests(
@@ -332,14 +337,14 @@ Part.decoder.cModule("CCompat")
 Part.decoder.module(
     "Dissection",
     ["CBzip2", "Captures", "CmanWire", "TotemSecurity", "TotemWire", "WireFormat"],
-    isHot: true
+    heat: .hot
 )
 Part.decoder.module(
     "Crossing",
     ["Captures", "CmanWire", "Dissection", "Reporting", "TotemWire", "WireFormat"],
-    isHot: true
+    heat: .hot
 )
-Part.decoder.module("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"], isHot: true)
+Part.decoder.module("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"], heat: .hot)
 Part.decoder.module(
     "Fixtures",
     [
@@ -353,6 +358,7 @@ Part.decoder.module(
         "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "Laboratory",
         "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
     ],
+    heat: .cold,
     embedsFiles: true
 )
 Part.decoder.module(
@@ -362,6 +368,7 @@ Part.decoder.module(
 Part.decoder.module(
     "WiresharkPlugin",
     ["CmanWire", "Dissection", "TotemWire", "WireFormat"],
+    heat: .cold,
     embedsFiles: true
 )
 
@@ -396,7 +403,7 @@ Part.decoder.tests(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "EngineKit", "RecorderProgram", "TestSupport", logging]
 )
-Part.decoder.tests("WiresharkPlugin", ["Captures", "Dissection", "TestSupport", "WiresharkPlugin"], isHot: true)
+Part.decoder.tests("WiresharkPlugin", ["Captures", "Dissection", "TestSupport", "WiresharkPlugin"], heat: .hot)
 
 // MARK: Outages
 
@@ -422,10 +429,11 @@ Part.outages.tests(
 
 // MARK: Upgrade
 
-Part.upgrade.module("Applications", ["Reporting"], embedsFiles: true)
+Part.upgrade.module("Applications", ["Reporting"], heat: .cold, embedsFiles: true)
 Part.upgrade.module(
     "PacemakerPreflight",
     ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerConfiguration", "Reporting"],
+    heat: .cold,
     embedsFiles: true
 )
 Part.upgrade.module(
@@ -433,7 +441,8 @@ Part.upgrade.module(
     [
         "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "PacemakerPreflight", "PreflightKit",
         "RelayConfiguration", "Reporting", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat",
-    ]
+    ],
+    heat: .cold
 )
 Part.upgrade.module(
     "Rehearsal",
@@ -442,6 +451,7 @@ Part.upgrade.module(
         "PacemakerPreflight", "Preflight", "RelayConfiguration", "Reporting", "RingRelay", "Sides", "Simulation",
         "TotemNode", "TotemWire", "UpgradeModel",
     ],
+    heat: .cold,
     embedsFiles: true
 )
 Part.upgrade.module(
@@ -449,23 +459,27 @@ Part.upgrade.module(
     [
         "Applications", "BridgeStatusAPI", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight",
         "RelayStatusAPI", "Reporting", "StatusAPI", "UpgradeModel",
-    ]
+    ],
+    heat: .cold
 )
 Part.upgrade.module(
     "CmanConversion",
     ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
+    heat: .cold,
     embedsFiles: true
 )
 Part.upgrade.module(
     "CmanTools",
     ["CmanConversion", "Configuration", "DaemonQueries", "Reporting", "WireFormat"],
+    heat: .cold,
     embedsFiles: true
 )
 Part.upgrade.module(
     "UpgradeDriver",
-    ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeModel", "WireFormat"]
+    ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeModel", "WireFormat"],
+    heat: .cold
 )
-Part.upgrade.module("ModelClusters", ["Applications", "CmanTools", "UpgradeDriver", "UpgradeModel"])
+Part.upgrade.module("ModelClusters", ["Applications", "CmanTools", "UpgradeDriver", "UpgradeModel"], heat: .cold)
 Part.upgrade.module(
     "UpgradeAgent",
     [
@@ -475,6 +489,7 @@ Part.upgrade.module(
         "Reporting", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel",
         "WireFormat",
     ],
+    heat: .cold,
     embedsFiles: true
 )
 Part.upgrade.module(
@@ -485,6 +500,7 @@ Part.upgrade.module(
         "PacemakerPreflight", "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
     ],
+    heat: .cold,
     embedsFiles: true
 )
 
@@ -538,9 +554,14 @@ Part.command.module(
     [
         "BridgeProgram", "BridgeStatusAPI", "Captures", "ClusterTransport", "EngineKit", "LinuxRuntime", "NodeProgram",
         "StatusAPI", "WireFormat",
-    ]
+    ],
+    heat: .cold
 )
-Part.command.module("DemoProgram", ["CmanConversion", "DemoCluster", "ModelClusters", "Reporting", "UpgradeDriver"])
+Part.command.module(
+    "DemoProgram",
+    ["CmanConversion", "DemoCluster", "ModelClusters", "Reporting", "UpgradeDriver"],
+    heat: .cold
+)
 // For `make demo`. Each further import delays a new user's first result.
 Part.command.executable(
     "ringbridge-demo",
@@ -556,6 +577,7 @@ Part.command.module(
         "Reporting", "StatusAPI", "StatusQueries", "UpgradeModel", "WireFormat", logging, nio("NIOCore"),
         nio("NIOHTTP1"), nio("NIOPosix"),
     ],
+    heat: .cold,
     embedsFiles: true
 )
 Part.command.executable(
@@ -629,9 +651,17 @@ func variable(_ name: String) -> String? {
     Context.environment[name].flatMap { $0.isEmpty ? nil : $0 }
 }
 
-/// A hot module is on the packet path. The slow tests run those on millions of packets, so their debug build optimises
-/// them; for other modules that would cost more time than it saves.
-func settings(isHot: Bool = false) -> [SwiftSetting] {
+/// How much a module's speed matters, which decides in which builds the optimiser is worth its time.
+enum Heat {
+    /// On the packet path. The slow tests run these on millions of packets, so even their debug build optimises them.
+    case hot
+    /// Reads large inputs, or runs in a daemon's event loop. Optimised in a release.
+    case warm
+    /// Reads configuration files, or waits for other programs. `make build` and `make package` do not optimise these.
+    case cold
+}
+
+func settings(heat: Heat = .warm) -> [SwiftSetting] {
     var settings: [SwiftSetting] = [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
@@ -639,9 +669,12 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
     ]
     // Only on request, so that the new warnings of a later compiler do not stop a user's build.
     if variable("RINGBRIDGE_STRICT") != nil { settings.append(.treatAllWarnings(as: .error)) }
-    // Unsafe flags make a package unusable as a dependency, so they depend on a variable that other users do not set.
-    if isHot, variable("RINGBRIDGE_OPTIMISED") != nil {
+    // Unsafe flags make a package unusable as a dependency, so they depend on variables that other users do not set.
+    if heat == .hot, variable("RINGBRIDGE_OPTIMISED") != nil {
         settings.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
+    }
+    if heat == .cold, let options = variable("RINGBRIDGE_COLD_OPTIONS") {
+        settings.append(.unsafeFlags(options.split(separator: " ").map(String.init)))
     }
     return settings
 }
@@ -662,13 +695,13 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
 
     private func sources(_ name: String) -> String { "Sources/\(rawValue)/\(name)" }
 
-    func module(_ name: String, _ imports: Imports = [], isHot: Bool = false, embedsFiles: Bool = false) {
+    func module(_ name: String, _ imports: Imports = [], heat: Heat = .warm, embedsFiles: Bool = false) {
         package.targets.append(
             .target(
                 name: name,
                 dependencies: imports,
                 path: sources(name),
-                swiftSettings: settings(isHot: isHot),
+                swiftSettings: settings(heat: heat),
                 plugins: embedsFiles ? ["EmbedFiles"] : []
             )
         )
@@ -701,14 +734,14 @@ func settings(isHot: Bool = false) -> [SwiftSetting] {
         )
     }
 
-    func tests(_ name: String, _ imports: Imports = [], isHot: Bool = false, exclude: [String] = []) {
+    func tests(_ name: String, _ imports: Imports = [], heat: Heat = .warm, exclude: [String] = []) {
         package.targets.append(
             .testTarget(
                 name: "\(name)Tests",
                 dependencies: imports,
                 path: "Tests/\(rawValue)/\(name)Tests",
                 exclude: exclude,
-                swiftSettings: settings(isHot: isHot)
+                swiftSettings: settings(heat: heat)
             )
         )
     }
