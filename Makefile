@@ -60,7 +60,8 @@ help:
 	@echo "make test-long  the simulator, the fixture library, fuzz seeds, programs, earlier releases and the judges; SAMPLE=n"
 	@echo "make test-interop  real corosync in namespaces, and Pacemaker's schedulers (root)"
 	@echo "make test-all  test, test-long and test-interop"
-	@echo "make release-check  everything, in stages that resume (root, many hours); STAGES=..., OPTIONS=--list"
+	@echo "make release-check  the gate of a release, on the package (root, two hours); CASES=..., OPTIONS=--list"
+	@echo "make soak   all other cases, for MINUTES=n (root); CASES=..., OPTIONS=--list"
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
@@ -75,6 +76,7 @@ help:
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  test and lint, with warnings as errors"
 	@echo "make build  the program: .build/release/ringbridge"
+	@echo "make install  the program, its units, manual and fixtures; PREFIX=/usr/local, DESTDIR=..."
 	@echo "make package  the static executable, its packages, an SBOM and SHA256SUMS, in dist/"
 	@echo "make test-package  build the packages, and install, upgrade and remove them (root); PROGRAM=FILE skips the build"
 	@echo "make test-reproducible  build the packages again in a fresh clone, and compare them with dist/"
@@ -214,15 +216,23 @@ measure-rates: setup-interop build-tests
 test-machines: setup-interop build-tests package
 	python3 -m lab.machines $(SCENARIOS)
 
-.PHONY: release-check
+.PHONY: release-check soak setup-cases
 release-check:
-	@python3 -m lab.release_check $(OPTIONS) $(foreach stage,$(STAGES),'$(stage)')
+	@exec python3 -m lab.release_check gate $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+soak:
+	@exec python3 -m lab.release_check soak $(addprefix --minutes=,$(MINUTES)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+# What the gate and the soak need besides the package.
+setup-cases:
+	@scripts/setup test-package
+	@scripts/setup containers
+	@swift build $(DEBUG) --product ringbridge-lab $(QUIET)
 
 check: export RINGBRIDGE_STRICT = 1
 check: test lint
 
-MINUTES ?= 12
-
+fuzz: MINUTES ?= 12
 fuzz:
 	@scripts/setup build
 	scripts/fuzz all $$(($(MINUTES) * 60))
@@ -243,6 +253,21 @@ check-api: build-tests
 package:
 	@scripts/setup package
 	scripts/package
+
+PREFIX ?= /usr/local
+# Only the static executable can be uploaded to the nodes, and only Debian has all the libraries for it.
+INSTALLED = $(or $(PROGRAM),$(if $(wildcard /etc/debian_version),dist/ringbridge,.build/release/ringbridge))
+
+.PHONY: install
+install: $(INSTALLED)
+	scripts/install-files '$<' '$(PREFIX)' '$(DESTDIR)'
+
+# These are files, so that `sudo make install` needs no Swift after a build as another user.
+SOURCES := Package.swift $(if $(filter install,$(MAKECMDGOALS)),$(shell find Sources Plugins))
+dist/ringbridge: $(SOURCES)
+	$(MAKE) package
+.build/release/ringbridge: $(SOURCES)
+	$(MAKE) build
 
 # It compiles the whole program a second time, so CI leaves it out.
 test-package:

@@ -9,7 +9,7 @@ from lab.bridged.administrator import Administrator, Stuck
 from lab.bridged.cluster import BridgedCluster
 from lab.bridged.configuration import PASSWORD
 from lab.bridged.faults import Faults
-from lab.bridged.judge import judge
+from lab.bridged.judge import deliveries, judge
 from lab.bridged.judge.evidence import Evidence
 from lab.bridged.judge.fencing import spares_healthy_nodes
 from lab.bridged.observer import Observer
@@ -19,6 +19,7 @@ from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
 from lab.cluster.installation import Installation
 from lab.cluster.journal import Journal
+from lab.figures import report_figures
 from lab.harness import Laboratory, LaboratoryError
 
 
@@ -97,5 +98,7 @@ class Trial:
             has_begun = (directory / "journal.ndjson").exists()
             if not (has_begun and any(spares_healthy_nodes(Evidence.read(directory)))):
                 raise
-        verdict = judge(Evidence.read(directory))
+        evidence = Evidence.read(directory)
+        verdict = judge(evidence)
+        report_figures(runs=1, damage=verdict.damage, deliveries=deliveries(evidence))
         return Result(Outcome.FAIL if verdict.findings else Outcome.PASS, verdict.lines)

@@ -69,7 +69,7 @@ class Results:
 
 
 @contextlib.contextmanager
-def claim(output: Path) -> Iterator[Path]:
+def claim(output: Path, remedy: str = "wait for it, or pass another --output") -> Iterator[Path]:
     """Keeps other campaigns out of `output`, and provides a directory for the installation."""
     output.mkdir(parents=True, exist_ok=True)
     with (
@@ -79,9 +79,7 @@ def claim(output: Path) -> Iterator[Path]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise LaboratoryError(
-                f"another campaign is using {output}: wait for it, or pass another --output"
-            ) from None
+            raise LaboratoryError(f"another campaign is using {output}: {remedy}") from None
         yield Path(scratch)
 
 

@@ -15,6 +15,7 @@ from lab.campaign.plan import Plan
 from lab.campaign.run import Run, run
 from lab.campaign.shrink import shrink
 from lab.cluster.installation import Installation
+from lab.figures import has_runner, report_figures
 from lab.harness import LaboratoryError
 from lab.judge import Finding, Kind
 
@@ -81,10 +82,11 @@ def discard(spoiled: Result, directory: Path) -> list[str]:
     return [*spoiled.repeats, f"spoiled, see {kept}"]
 
 
-def repeat_while_spoiled(attempt: Callable[[], Result], directory: Path, attempts: int = ATTEMPTS) -> Result:
+def repeat_while_spoiled(attempt: Callable[[], Result], directory: Path) -> Result:
     """Repeats a run that says nothing about the product. `attempt` leaves its evidence in `directory`."""
     repeats: list[str] = []
-    for remaining in reversed(range(attempts)):
+    # The runner of the gate repeats a case itself, and gives it more room.
+    for remaining in reversed(range(1 if has_runner() else ATTEMPTS)):
         try:
             result = replace(attempt(), repeats=repeats)
         except Exception as error:  # One broken run must not end a campaign.
@@ -125,6 +127,7 @@ class Trial:
         def once() -> Result:
             shutil.rmtree(directory, ignore_errors=True)
             first = run(plan, stack, self.installation, directory / "run")
+            report_figures(runs=1, damage=first.verdict.is_damaged)
             result = self._result(first, plan, stack, directory, may_doubt)
             return replace(result, answers=first.verdict.answers, unknown=first.verdict.unknown)
 

@@ -11,6 +11,7 @@ from random import Random
 
 from lab.campaign import command
 from lab.degraded import frames, judge, recorders
+from lab.figures import report_figures
 from lab.harness import BUILD, LaboratoryError, run
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -107,6 +108,12 @@ def main() -> int:
                         print(wrong)
                         status = 1
     print(", ".join(f"{count} {what}" for what, count in counts.items()))
+    report_figures(
+        captures=counts["degraded captures"],
+        alarms=counts["with a failure or a critical finding"],
+        altered=counts["altered messages in sight"],
+        found=counts["found"],
+    )
     return status
 
 

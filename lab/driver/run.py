@@ -19,6 +19,7 @@ from lab.driver.administrator import Administrator
 from lab.driver.plan import Ending, Plan
 from lab.driver.runbook import Runbook
 from lab.driver.site import Site
+from lab.figures import report_figures
 from lab.harness import Laboratory
 from lab.judge import judge
 from lab.judge.evidence import read
@@ -125,6 +126,7 @@ def lost_key_race(directory: Path) -> bool:
 def judged(directory: Path) -> Result:
     """What the judge and the list of expected failures make of a run."""
     verdict = judge(directory)
+    report_figures(damage=verdict.is_damaged)
     if verdict.spoiled and not verdict.is_damaged:
         return Result(Outcome.SPOILED, [verdict.spoiled, *map(str, verdict.findings)])
     if verdict.findings and not verdict.is_damaged and lost_key_race(directory):
@@ -136,6 +138,7 @@ def judged(directory: Path) -> Result:
         # The client logs a pause only when it is over, and only if it took a second.
         unfinished = [event["time"] - evidence.writes[-1][0] for event in evidence.events("rows-asked")[-1:]]
         longest = max([0, *evidence.pauses, *unfinished])
+        report_figures(writes=len(evidence.writes), longest_pause=longest)
         pause = f"{longest:.1f} s" if longest >= 1 else "below 1 s"
         lines.append(f"the client's longest pause was {pause}, in {len(evidence.writes)} writes")
     known = sorted({name for name in names.values() if name})

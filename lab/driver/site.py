@@ -163,7 +163,7 @@ class Site(Cluster):
         if program != "systemctl":
             return self._operate_guest(is_start=units == ["start"])
         units = [unit for unit in units if unit != "--"]
-        if verb == "show":
+        if verb in ("show", "is-enabled"):
             return node.systemctl.run(verb, *units)
         names, started = [unit.removesuffix(".service") for unit in units], time.time()
         if verb == "stop" and (active := [name for name in names if name in STACK and node.services.is_active(name)]):

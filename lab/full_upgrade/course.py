@@ -5,6 +5,7 @@ import math
 import time
 
 from lab.conversion.simulation import require
+from lab.figures import report_figures
 from lab.full_upgrade import output
 from lab.full_upgrade.site import DATABASE, NODES, WEB, PcsSite
 from lab.machines.images import NEW_RELEASE
@@ -66,6 +67,7 @@ def _pauses(site: PcsSite, service: str, start: float) -> list[float]:
     gaps = (round(later - earlier, 1) for earlier, later in itertools.pairwise(moments))
     pauses = [gap for gap in gaps if gap >= _SHORTEST_PAUSE]
     print(f"all pauses of {service}, in seconds: {pauses}", flush=True)
+    report_figures(longest_pause=max(pauses, default=0))
     require(max(pauses, default=0) <= _LONGEST_PAUSE, f"{service} has paused for more than {_LONGEST_PAUSE} s")
     return pauses
 
@@ -75,6 +77,9 @@ def _check_commits(site: PcsSite, power_cut: float = math.inf) -> None:
     lost = sorted(acknowledged.keys() - site.stored(DATABASE))
     print(f"{len(lost)} of {len(acknowledged)} acknowledged commits are lost", flush=True)
     is_excused = all(abs(acknowledged[number] - power_cut) < _REPLICATION_LAG for number in lost)
+    # The check after the power cut covers all commits again.
+    if math.isfinite(power_cut) or not is_excused:
+        report_figures(writes=len(acknowledged), lost=len(lost), damage=not is_excused)
     require(is_excused, f"these commits are lost: {lost}")
 
 

@@ -13,6 +13,7 @@ import tempfile
 from pathlib import Path
 
 from lab.conversion.files import program as tested_program
+from lab.figures import report_figures
 from lab.harness import Laboratory
 from lab.isolation import request
 from lab.isolation.request import MOUNT
@@ -76,6 +77,7 @@ class Escapes:
 
     def _expect(self, holds: bool, text: str) -> None:
         print(f"{'ok' if holds else 'FAILED'}: {text}", flush=True)
+        report_figures(checks=1, held=holds)
         self.failures += not holds
 
     async def _observe(self, command: str) -> str:

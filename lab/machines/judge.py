@@ -42,6 +42,10 @@ class Verdict:
     # What went wrong in the laboratory, if the result is SPOILED.
     reasons: tuple[str, ...] = ()
 
+    @property
+    def damage(self) -> int:
+        return sum(finding.check in _DATA_CHECKS for finding in self.findings)
+
 
 @dataclass(frozen=True)
 class Pause:

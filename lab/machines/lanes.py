@@ -6,6 +6,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
+from lab.figures import report_figures
 from lab.machines import images, report
 from lab.machines.judge import Result, judge
 from lab.machines.plan import Plan
@@ -39,6 +40,7 @@ def _try(name: str, plan: Plan, systems: Systems, keep: bool, is_quiet: bool) ->
     print(f"{name}: logs in {directory}", flush=True)
     evidence = run(plan, systems, directory, is_quiet)
     verdict = judge(evidence)
+    report_figures(damage=verdict.damage, writes=len(evidence.acknowledgements))
     if verdict.result is Result.PASS and not keep:
         shutil.rmtree(directory)
     kept = f"; the logs are kept in {directory}" if directory.exists() else ""

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import zip_longest
 
 from lab.bridged.plan import BridgedShape
 from lab.legacy.system import Generation
@@ -85,17 +86,18 @@ FOR_BOTH_METHODS = (
     Course.KILLED_DRIVER,
 )
 STORAGE = Case(Generation.RHEL6, 2, Course.UPGRADE, has_storage=True, is_measured=True)
+_LATE_MISTAKES = [mistake for mistake in MISTAKES.values() if not mistake.is_in_data]
+"""Each case `first-*` also makes one of these on the last node, which saves a cluster."""
 CASES = {
     **{f"cutover-{course}": Case(Generation.RHEL6, 2, course) for course in FOR_BOTH_METHODS},
     # CI runs this one on a busy machine.
     "cutover-upgrade": replace(STORAGE, is_measured=False),
-    **{
-        f"lvm-{course}": replace(STORAGE, course=course)
-        for course in (Course.UPGRADE, Course.ROLLBACK, Course.FAILOVER)
-    },
+    **{f"lvm-{course}": replace(STORAGE, course=course) for course in (Course.ROLLBACK, Course.FAILOVER)},
     **{f"lvm-{variant}": replace(STORAGE, variant=variant) for variant in Variant if variant is not Variant.PLAIN},
-    **{f"first-{name}": replace(STORAGE, first_mistake=mistake) for name, mistake in MISTAKES.items()},
-    **{f"last-{name}": replace(STORAGE, last_mistake=each) for name, each in MISTAKES.items() if not each.is_in_data},
+    **{
+        f"first-{first.name}": replace(STORAGE, first_mistake=first, last_mistake=last)
+        for first, last in zip_longest(MISTAKES.values(), reversed(_LATE_MISTAKES))
+    },
     **{f"bridge-{course}": Case(Generation.RHEL4, 3, course) for course in FOR_BOTH_METHODS},
     **{
         f"{generation}-{course}": Case(generation, 3, course)

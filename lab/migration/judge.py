@@ -186,9 +186,21 @@ def findings(evidence: Evidence) -> list[str]:
     return [*general_findings(evidence), *(finding for rule in rules for finding in rule(evidence))]
 
 
+def damage(found: list[str]) -> int:
+    """The number of findings that no load excuses."""
+    return sum(finding.startswith(("lost-", "service-twice", "two-owners", "wrong-side")) for finding in found)
+
+
+def totals(evidence: Evidence) -> dict[str, float]:
+    """The acknowledged writes, and the longest pause in a handover."""
+    ledgers = evidence.ledgers.values()
+    pauses = [ledger.pause(instance) or 0 for ledger in ledgers for instance in evidence.crossings(ledger)]
+    return {"writes": sum(len(ledger.acknowledged) for ledger in ledgers), "longest_pause": max(pauses, default=0)}
+
+
 def figures(evidence: Evidence) -> str:
     """How much was checked, and the clients' pauses, which depend on the machine's load and fail no run."""
-    writes = sum(len(ledger.acknowledged) for ledger in evidence.ledgers.values())
+    writes = totals(evidence)["writes"]
     kills = sum(event["outcome"] == "killed" for event in evidence.events("driver"))
     pauses = [
         f"{name} to node{instance.node} {pause:.1f} s"

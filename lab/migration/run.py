@@ -10,6 +10,7 @@ from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
 from lab.cluster.installation import Installation
 from lab.cluster.journal import Journal
+from lab.figures import report_figures
 from lab.harness import Laboratory, LaboratoryError
 from lab.migration import courses, judge
 from lab.migration.administrator import Administrator, Stuck
@@ -61,7 +62,10 @@ class Trial:
         if case.has_storage:
             run = storage_judge.Run.read(directory)
             findings, figures = storage_judge.findings(run), list(storage_judge.figures(run))
+            totals = storage_judge.totals(run)
         else:
             evidence = Evidence.read(directory)
             findings, figures = judge.findings(evidence), [judge.figures(evidence)]
+            totals = judge.totals(evidence)
+        report_figures(damage=judge.damage(findings), **totals)
         return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)

@@ -5,6 +5,7 @@ import time
 
 from lab.cluster.waiting import wait_until
 from lab.conversion.simulation import require
+from lab.figures import report_figures
 from lab.newcomer import administrator
 from lab.newcomer.container import Container
 from lab.newcomer.site import RECOVERY_TIME, CmanSite, Site
@@ -45,6 +46,7 @@ def check_writes(site: Site) -> None:
     for service in site.services:
         acknowledged = site.acknowledged(service.name).keys()
         lost = acknowledged - site.stored(service)
+        report_figures(writes=len(acknowledged), lost=len(lost), damage=len(lost))
         require(not lost, f"{service.name} has lost the writes {sorted(lost)}")
         print(f"{service.name} has all {len(acknowledged)} acknowledged writes", flush=True)
 
@@ -53,5 +55,7 @@ def check_clients(site: Site, title: str, start: float) -> None:
     silent = site.unserved()
     require(not silent, f"after {title}, the clients of {', '.join(silent)} are not served")
     require(not site.wrongly_fenced, f"running nodes were fenced: {site.wrongly_fenced}")
-    pauses = (f"{name} {longest_pause(site, name, start, time.time()):.0f} s" for name, *_ in site.services)
+    seconds = {name: longest_pause(site, name, start, time.time()) for name, *_ in site.services}
+    report_figures(longest_outage=max(seconds.values()))
+    pauses = (f"{name} {pause:.0f} s" for name, pause in seconds.items())
     print(f"longest pauses during {title}: {', '.join(pauses)}", flush=True)

@@ -1,5 +1,6 @@
 """The containers' systems, and the packages that apt finds on them. All are cached."""
 
+import fcntl
 import hashlib
 import shutil
 from collections.abc import Callable, Sequence
@@ -107,11 +108,14 @@ def _bootstrap(suite: str, names: Sequence[str], target: Path) -> None:
 
 def _cached(name: str, names: Sequence[str], build: Callable[[Path], None]) -> Path:
     entry = CACHE / f"{name}.{hashlib.sha256(' '.join(names).encode()).hexdigest()[:12]}"
-    if not entry.exists():
-        print(f"building {entry}", flush=True)
-        work = CACHE / f"{name}-partial"
-        shutil.rmtree(work, ignore_errors=True)
-        work.mkdir(parents=True)
-        build(work)
-        work.rename(entry)
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / f"{name}-lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not entry.exists():
+            print(f"building {entry}", flush=True)
+            work = CACHE / f"{name}-partial"
+            shutil.rmtree(work, ignore_errors=True)
+            work.mkdir()
+            build(work)
+            work.rename(entry)
     return entry

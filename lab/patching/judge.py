@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lab.judge import availability, database, fencing, messages, upgrade
-from lab.judge.evidence import Event, Evidence
+from lab.judge.evidence import Event, Evidence, Kind
 
+GENERAL = (messages, fencing, availability, database, upgrade)
 LONGEST_PAUSE = 60
 """For how many seconds the writer may pause. A move takes far less, even on a loaded machine."""
 
@@ -76,9 +77,13 @@ def read_requests(directory: Path) -> list[Request]:
 
 def check(evidence: Evidence, requests: list[Request], expected_runs: int) -> list[str]:
     """All violations."""
-    general = (messages, fencing, availability, database, upgrade)
-    findings = [str(finding) for checks in general for finding in checks.check(evidence)]
+    findings = [str(finding) for checks in GENERAL for finding in checks.check(evidence)]
     return findings + check_runs(evidence, requests, expected_runs)
+
+
+def damage(evidence: Evidence) -> int:
+    """The number of findings that no load excuses."""
+    return sum(finding.kind is Kind.DAMAGE for checks in GENERAL for finding in checks.check(evidence))
 
 
 def check_runs(evidence: Evidence, requests: list[Request], expected_runs: int) -> list[str]:

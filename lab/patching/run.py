@@ -15,6 +15,7 @@ from lab.cluster.installation import Installation
 from lab.cluster.journal import Journal
 from lab.driver.command import WORKING_DIRECTORY, Command, Line
 from lab.driver.installation import USER
+from lab.figures import report_figures
 from lab.harness import REPOSITORY, Laboratory
 from lab.judge.evidence import read
 from lab.patching import judge
@@ -167,4 +168,5 @@ class Trial:
         if spoiled := evidence.events("spoiled"):
             return Result(Outcome.SPOILED, [spoiled[0]["text"]])
         findings = judge.check(evidence, judge.read_requests(directory), len(case.runs))
+        report_figures(writes=len(evidence.writes), damage=judge.damage(evidence))
         return Result(Outcome.FAIL if findings else Outcome.PASS, findings + judge.figures(evidence))

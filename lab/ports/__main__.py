@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab.campaign import campaign, command
+from lab.figures import report_figures
 from lab.harness import BUILD, REPOSITORY, Laboratory, LaboratoryError, run
 from lab.ports.cluster import PortCluster, Software
 from lab.ports.observations import differences
@@ -42,6 +43,7 @@ def _compare(seeds: range, software: Software, output: Path) -> int:
             lines = differences(expected, found)
             verdict = "FAILED" if lines else f"{sum(map(len, found.values()))} observations are equal"
             print(f"seed {seed}: {verdict}", *lines, sep="\n  ")
+            report_figures(scripts=1, equal=not lines)
             failures += bool(lines)
     return failures
 

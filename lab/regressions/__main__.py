@@ -1,20 +1,18 @@
 """Runs the regression suite: named faults of relay, guard and status on real clusters. See docs/internals/laboratory.md."""
 
 import argparse
+import functools
 import sys
-import tempfile
 import time
-from concurrent.futures import as_completed
 from pathlib import Path
 
 from lab.campaign import campaign, command
-from lab.campaign.trial import Outcome, Result, discard, repeat_while_spoiled
+from lab.campaign.campaign import Job
+from lab.campaign.cluster import Stack
+from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
 from lab.cluster.installation import Installation, install
 from lab.regressions.case import PROMTOOL, Case
-from lab.regressions.suite import cases
-
-ATTEMPTS = 2
-"""A spoiled run is repeated, and as often again when no other cluster runs. A failed one never is."""
+from lab.regressions.suite import CRASHES, cases
 
 
 def _options() -> argparse.Namespace:
@@ -22,7 +20,7 @@ def _options() -> argparse.Namespace:
     parser.add_names(metavar="NAME")
     parser.add_list()
     parser.add_argument(
-        "--crashes", type=int, default=10, metavar="N", help="relay crashes and hangs in `crashes-*` (default: 10)"
+        "--crashes", type=int, default=CRASHES, metavar="N", help="relay crashes and hangs in `crashes-*` (%(default)s)"
     )
     parser.add_package()
     parser.add_lanes(3, per_core=True)
@@ -50,47 +48,26 @@ def _lack(case: Case, installation: Installation) -> str | None:
     )
 
 
-def _attempt(
-    case: Case, installation: Installation, directory: Path, keeps: bool, delay: float
-) -> tuple[Result, float]:
-    time.sleep(delay)
-    started = time.monotonic()
-    result = repeat_while_spoiled(lambda: case.conduct(installation, directory, keeps), directory, ATTEMPTS)
-    return result, time.monotonic() - started
+def _attempt(installation: Installation, keeps: bool, case: Case, _: Stack, directory: Path) -> Result:
+    return repeat_while_spoiled(lambda: case.conduct(installation, directory, keeps), directory)
+
+
+def _repetition(job: Job[Case], _: Result) -> str:
+    return f"python3 -m lab.regressions {job.name}"
 
 
 def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     output: Path = options.output.resolve()
-    results: dict[str, Result] = {}
-
-    def report(case: Case, result: Result, seconds: float) -> None:
-        results[case.name] = result
-        lines = [*result.lines, f"evidence: {output / case.name}"] if result.lines else []
-        print(f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n")
-
-    with (
-        tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch,
-        campaign.pool(options.lanes) as pool,
-    ):
-        installation = install(Path(scratch), options.package)
-        running = {}
-        for index, case in enumerate(options.cases):
+    with campaign.claim(output) as scratch:
+        installation = install(scratch, options.package)
+        runnable = {}
+        for case in options.cases:
             if lack := _lack(case, installation):
                 print(f"{case.name}: skipped, because {lack}")
-                continue
-            delay = campaign.LANE_OFFSET * index * (index < options.lanes)
-            running[pool.submit(_attempt, case, installation, output / case.name, options.keep, delay)] = case
-        for future in as_completed(running):
-            report(running[future], *future.result())
-        for case in running.values():
-            if results[case.name].outcome is Outcome.SPOILED:
-                repeats = discard(results[case.name], output / case.name)
-                result, seconds = pool.submit(
-                    _attempt, case, installation, output / case.name, options.keep, 0
-                ).result()
-                result.repeats[:0] = repeats
-                report(case, result, seconds)
-    return results
+            else:
+                runnable[case.name] = case
+        trial = functools.partial(_attempt, installation, options.keep)
+        return campaign.conduct(campaign.jobs_of(runnable), trial, options.lanes, output, None, _repetition)
 
 
 def main() -> int:

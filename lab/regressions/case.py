@@ -17,6 +17,7 @@ from lab.campaign.trial import Outcome, Result, result_of
 from lab.cluster.installation import Installation
 from lab.cluster.node import Node
 from lab.cluster.waiting import wait_until
+from lab.figures import report_figures
 from lab.harness import REPOSITORY
 
 PROMTOOL = REPOSITORY / ".build/promtool"
@@ -110,6 +111,9 @@ class Case:
     sequel: Callable[[Stage], None] | None = None
     needs_promtool: bool = False
 
+    def __str__(self) -> str:
+        return str(self.plan)
+
     @property
     def plan(self) -> Plan:
         """What the script says."""
@@ -130,6 +134,7 @@ class Case:
             verdict = run(self.plan, Stack.RINGBRIDGE, installation, directory, sequel=sequel).verdict
         except Exception as error:  # One broken case must not end the suite.
             return result_of(error)
+        report_figures(damage=verdict.is_damaged, answers=verdict.answers)
         lines = [*unmet, *dict.fromkeys(map(str, verdict.findings))]
         if verdict.spoiled and not verdict.is_damaged:
             return Result(Outcome.SPOILED, [verdict.spoiled, *lines])

@@ -1,1 +1,1 @@
-"""The gate of a release, which runs all that CI only samples."""
+"""The gate of a release and the soak, which run the laboratories on one package and record the results."""

@@ -1,65 +1,199 @@
-"""Runs all suites and laboratories in stages; repeat the command to resume. See docs/internals/testing.md."""
+"""Runs the gate of a release or the soak on the package, and records the results. See docs/internals/testing.md."""
 
 import argparse
-import fcntl
+import contextlib
+import functools
+import math
+import operator
 import os
+import re
 import signal
 import subprocess
 import sys
-from fnmatch import fnmatch
+import tempfile
+from fnmatch import fnmatchcase
+from pathlib import Path
 
-from lab.harness import REPOSITORY
+from lab.campaign import campaign, command
+from lab.harness import REPOSITORY, LaboratoryError
+from lab.release_check import evidence, package, product, results, selection
+from lab.release_check.case import Case
+from lab.release_check.cases import all_cases
+from lab.release_check.claims import CLAIMS, GATE
+from lab.release_check.results import Outcome, Result
 from lab.release_check.runner import Runner
-from lab.release_check.stages import all_stages
 
-RESULTS = REPOSITORY / ".build/release-check"
-
-
-def _git(*words: str) -> str:
-    return subprocess.check_output(["git", *words], cwd=REPOSITORY, text=True).strip()
+LOGS = REPOSITORY / ".build/cases"
+CASES = all_cases()
 
 
-def _commit() -> str:
-    return _git("rev-parse", "--short=12", "HEAD")
+def _minutes(text: str) -> float:
+    with contextlib.suppress(ValueError):
+        if float(text) > 0:
+            return float(text)
+    raise argparse.ArgumentTypeError(f"{text!r} is no positive number of minutes")
+
+
+def _figure(text: str) -> tuple[str, float]:
+    if not (found := re.fullmatch(r"([a-z_]+)=([0-9]+(\.[0-9]+)?)", text)):
+        raise argparse.ArgumentTypeError(f"{text!r} is no figure such as writes=1403 or longest_pause=6.5")
+    return found[1], float(found[2]) if found[3] else int(found[2])
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m lab.release_check", description=__doc__)
+    actions = parser.add_subparsers(required=True)
+    gate = actions.add_parser("gate", help="run the gate's cases that have not passed with this product")
+    gate.add_argument("--again", action="store_true", help="also run those that have")
+    gate.set_defaults(action=_gate, minutes=math.inf)
+    soak = actions.add_parser("soak", help="run the other cases: the failed, those never run, then the oldest")
+    soak.add_argument("--minutes", type=_minutes, default=60, help="start no case after that time (default: 60)")
+    soak.set_defaults(action=_soak)
+    for each in (gate, soak):
+        each.add_argument("names", nargs="*", metavar="CASE", help="with wildcards, or a claim (default: all)")
+        each.add_argument("--list", action="store_true", help="print each case's state and command, and run nothing")
+        each.add_argument("--package", type=Path, metavar="DEB", help="(default: that in dist/, built if necessary)")
+    record = actions.add_parser("record", help="enter the result of a run by hand")
+    record.add_argument("name", metavar="CASE", help="a case, or a claim that has none")
+    record.add_argument("outcome", choices=(Outcome.PASSED.value, Outcome.FAILED.value))
+    record.add_argument("figures", nargs="*", type=_figure, metavar="FIGURE=NUMBER")
+    record.add_argument("--package", type=Path, required=True, metavar="DEB", help="the package that ran")
+    record.add_argument("--load", type=float, required=True, help="the highest load average")
+    record.add_argument("--note", default="", help="the conditions, or the cause of a failure")
+    record.set_defaults(action=_record_by_hand)
+    page = actions.add_parser("evidence", help="write the tables of docs/evidence.md from the results")
+    page.set_defaults(action=lambda _: _write_evidence())
+    return parser.parse_args()
+
+
+def _choose(names: list[str], is_gate: bool) -> list[Case]:
+    cases = [case for case in CASES if (case.name in GATE) == is_gate]
+    claims = {claim.id: evidence.cases_of(claim, cases) for claim in CLAIMS}
+    chosen = set()
+    for name in names or ["*"]:
+        if not (matches := claims.get(name) or [case for case in cases if fnmatchcase(case.name, name)]):
+            raise LaboratoryError(f"the {'gate' if is_gate else 'soak'} has no case {name}: see OPTIONS=--list")
+        chosen.update(matches)
+    return [case for case in cases if case in chosen]
+
+
+def _write_evidence() -> None:
+    page = evidence.PAGE.read_text(encoding="utf-8")
+    results.replace_file(evidence.PAGE, evidence.render(page, CASES, results.load()))
+
+
+def _record(result: Result) -> None:
+    results.add(result)
+    _write_evidence()
+
+
+def _record_by_hand(options: argparse.Namespace) -> None:
+    claims = [claim.id for claim in CLAIMS if claim.by_hand]
+    if options.name not in [*claims, *(case.name for case in CASES)]:
+        raise LaboratoryError(f"{options.name} is neither a case nor one of {', '.join(claims)}")
+    with tempfile.TemporaryDirectory() as scratch:
+        tested = package.unpack(options.package, Path(scratch, "package"))
+    result = Result(
+        options.name,
+        Outcome(options.outcome),
+        commit=tested.commit,
+        build=tested.build,
+        by_hand=True,
+        load=options.load,
+        figures=dict(options.figures),
+        note=options.note,
+    )
+    _record(result)
+
+
+def _lack(case: Case) -> str:
+    return "needs " + " and ".join(f"{need.value} in {need.name}" for need in case.lacks)
+
+
+def _state(case: Case, result: Result | None, head: str) -> str:
+    state = str(result.outcome if result else Outcome.NOT_RUN)
+    if result and result.has_verdict:
+        if selection.is_current(case, result, head):
+            return state
+        state += " by hand" if result.by_hand else " before a change"
+    return state + f"; {_lack(case)}" * bool(case.lacks)
+
+
+def _list(cases: list[Case], head: str) -> int:
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    known = results.load()
+    for case in cases:
+        print(f"{case.name}: {_state(case, known.get(case.name), head)}\n    {case.command}")
+    return 0
+
+
+def _prepare(cases: list[Case], head: str, named: Path | None, scratch: Path) -> package.Package:
+    if os.geteuid() != 0:
+        raise LaboratoryError("the cases create namespaces and install tools: run this as root")
+    parts = functools.reduce(operator.or_, (case.parts for case in cases))
+    tested = package.provide(named, head, parts, scratch / "package")
+    subprocess.run(["make", "--no-print-directory", "setup-cases"], cwd=REPOSITORY, check=True)
+    os.environ.setdefault("RINGBRIDGE_LAB", str(REPOSITORY / ".build/debug/ringbridge-lab"))
+    print(f"testing the package of {tested.commit}; the logs are in {LOGS}")
+    return tested
+
+
+def _run(cases: list[Case], head: str, options: argparse.Namespace) -> None:
+    if changed := [file for file in product.uncommitted_files() if product.part_of(file)]:
+        raise LaboratoryError(f"results belong to a commit, but {changed[0]} has changed: commit or stash it")
+    with campaign.claim(LOGS, remedy="wait for it") as scratch:
+        known = results.load()
+        runnable = [case for case in cases if not case.lacks]
+        # This comes first, because a package is built only from a checkout without changes.
+        tested = _prepare(runnable, head, options.package, scratch) if runnable else None
+        for case in cases:
+            if case.lacks:
+                print(f"{case.name}: {Outcome.NOT_RUN}; {_lack(case)}")
+                if case.name not in known:
+                    _record(Result(case.name, Outcome.NOT_RUN, note=_lack(case)))
+        if tested:
+            jobs = [selection.job_of(case, known.get(case.name)) for case in runnable]
+            Runner(tested, LOGS, _record).run(jobs, options.minutes)
+
+
+def _report_blockers() -> bool:
+    names = selection.blockers(results.load())
+    for name in names:
+        print(f"{name} has failed, which blocks a release")
+    return bool(names)
+
+
+def _gate(options: argparse.Namespace) -> int:
+    chosen, head = _choose(options.names, is_gate=True), product.commit_of("HEAD")
+    if options.list:
+        return _list(chosen, head)
+    _run(selection.open_cases(chosen, {} if options.again else results.load(), head), head, options)
+    known = results.load()
+    passed = len(GATE) - len(selection.open_cases(_choose([], is_gate=True), known, head))
+    print(f"\n{passed} of the gate's {len(GATE)} cases have passed with the product of {head}")
+    remaining = selection.open_cases(chosen, known, head)
+    for case in remaining:
+        print(f"{case.name}: {_state(case, known.get(case.name), head)}")
+    return int(_report_blockers() or bool(remaining))
+
+
+def _soak(options: argparse.Namespace) -> int:
+    cases = selection.soak_order(_choose(options.names, is_gate=False), results.load())
+    head = product.commit_of("HEAD")
+    if options.list:
+        return _list(cases, head)
+    _run(cases, head, options)
+    judged = {name for name, result in results.load().items() if result.has_verdict}
+    print(f"\n{sum(case.name in judged for case in cases)} of these {len(cases)} cases have a verdict")
+    return int(_report_blockers())
 
 
 def main() -> int:
-    """Returns 0 if the chosen stages have passed, and 1 if one has failed or was not checked."""
-    parser = argparse.ArgumentParser(prog="python3 -m lab.release_check", description=__doc__)
-    parser.add_argument("patterns", nargs="*", default=["*"], metavar="STAGE", help="with wildcards (default: all)")
-    parser.add_argument("--list", action="store_true", help="print each stage's state and command, and run nothing")
-    options = parser.parse_args()
-    stages = all_stages()
-    for pattern in options.patterns:
-        if not any(fnmatch(stage.name, pattern) for stage in stages):
-            parser.error(f"no stage matches {pattern}; `make release-check OPTIONS=--list` names them")
-    chosen = [stage for stage in stages if any(fnmatch(stage.name, pattern) for pattern in options.patterns)]
-    commit = _commit()
-    runner = Runner(RESULTS / commit, lambda: _commit() == commit and not _git("status", "--porcelain"))
-    if options.list:
-        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-        for stage in chosen:
-            print(f"{'passed' if runner.has_passed(stage) else 'open':6}  {stage.name}: {stage.command}")
-        return 0
-    if _git("status", "--porcelain"):
-        parser.error("results count for a commit, but this checkout has changes: commit or stash them")
-    if os.geteuid() != 0:
-        parser.error("run it as root: otherwise missing tools are not installed, and their tests are skipped")
-    RESULTS.mkdir(parents=True, exist_ok=True)
-    with (RESULTS / "lock").open("w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            parser.error("another release check runs in this checkout: wait for it")
-        has_passed = runner.run(chosen)
-    print(f"release-check: {sum(map(runner.has_passed, stages))} of all {len(stages)} stages have passed on {commit}")
-    return int(not has_passed)
+    """Returns 1 if something blocks a release. Exits with 2 if the cases could not be started."""
+    options = _options()
+    with command.running("release-check", [subprocess.CalledProcessError], "repeat the command to resume"):
+        return options.action(options) or 0
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit("release-check: interrupted; repeat the command to resume")
-    except (subprocess.CalledProcessError, OSError) as error:
-        sys.exit(f"release-check: {error}")
+    sys.exit(main())

@@ -1,83 +1,83 @@
-"""Runs stages, and remembers those that have passed."""
+"""Runs cases side by side as far as the cores allow, and repeats those that are spoiled."""
 
-import os
-import shutil
-import subprocess
+import math
 import time
-from collections.abc import Callable, Sequence
-from enum import StrEnum
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from pathlib import Path
 
-from lab.harness import REPOSITORY
-from lab.release_check.stages import Stage
+from lab.release_check import overload
+from lab.release_check.attempt import Attempt, Job
+from lab.release_check.package import Package
+from lab.release_check.results import Outcome, Result
 
-LONGEST_MINUTES = 25
-SKIPPED_CASE = "skipped, because"
-"""What a laboratory prints for a case whose daemons this host lacks."""
-NARROWING = (
-    *("MAKEFLAGS", "CASES", "EXCEPT", "FULL", "OPTIONS", "PART", "PREPARED", "SAMPLE", "SEEDS", "SUITES", "TESTS"),
-    *("RINGBRIDGE", "RINGBRIDGE_INTEROP", "RINGBRIDGE_SAMPLE", "RINGBRIDGE_SUITES"),
-    *("SIMULATION_SCENARIO", "SIMULATION_SEED", "SIMULATION_SEEDS"),
-)
-"""With one of these variables, a stage could pass without having run its checks on this commit."""
+ATTEMPTS = 3
+STAGGER = 3.0
+"""Seconds between two starts, because clusters that boot at the same moment starve each other."""
 
 
-class Outcome(StrEnum):
-    PASSED = "passed"
-    FAILED = "FAILED"
-    NOT_CHECKED = "NOT CHECKED"
+def _cores(job: Job) -> float:
+    """A second attempt gets twice the room, and the last has the machine to itself."""
+    attempt = len(job.discarded) + 1
+    return overload.CORES if attempt == ATTEMPTS else min(job.case.cores * attempt, overload.CORES)
 
 
 class Runner:
-    def __init__(self, directory: Path, is_unchanged: Callable[[], bool]) -> None:
-        """`directory` belongs to one commit, and `is_unchanged` tells whether the checkout is still exactly that."""
-        self._is_unchanged = is_unchanged
+    def __init__(self, package: Package, directory: Path, record: Callable[[Result], None]) -> None:
+        self._package = package
         self._directory = directory
+        self._record = record
+        self._waiting: deque[Job] = deque()
+        self._running: list[Attempt] = []
 
-    def has_passed(self, stage: Stage) -> bool:
-        return self._mark(stage).exists()
+    def run(self, jobs: Iterable[Job], minutes: float = math.inf) -> None:
+        """Starts no new case after `minutes`. An interrupted run leaves no result."""
+        self._waiting.extend(jobs)
+        next_start = time.monotonic()
+        deadline = next_start + minutes * 60
+        try:
+            while self._waiting or self._running:
+                if time.monotonic() > deadline:
+                    self._waiting = deque(job for job in self._waiting if job.discarded)
+                if time.monotonic() >= next_start and (job := self._next_job()):
+                    self._waiting.remove(job)
+                    self._running.append(Attempt(job, self._package, self._directory))
+                    print(f"{job.case.name}: started", flush=True)
+                    next_start = time.monotonic() + STAGGER
+                self._watch()
+        finally:
+            for attempt in self._running:
+                attempt.interrupt()
+            for attempt in self._running:
+                attempt.wait()
 
-    def run(self, stages: Sequence[Stage]) -> bool:
-        """Goes on after a failure, because all stages take hours. Returns whether each has passed, now or earlier."""
-        for stage in stages:
-            if self.has_passed(stage):
-                continue
-            outcome, detail = self._attempt(stage)
-            if not self._is_unchanged():
-                print(f"release-check: the checkout has changed, so {stage.name} does not count; use a separate clone")
-                return False
-            if outcome is Outcome.PASSED:
-                self._mark(stage).write_text(f"{detail}\n")
-            print(f"release-check: {stage.name} {outcome}: {detail}", flush=True)
-        return all(map(self.has_passed, stages))
+    def _next_job(self) -> Job | None:
+        """The first that waits. A later one may pass it only on cores that it will not need."""
+        if not self._waiting:
+            return None
+        taken = sorted(_cores(attempt.job) for attempt in self._running)
+        room = overload.CORES - sum(taken)
+        needed = _cores(self._waiting[0])
+        if needed > round(room, 2):
+            # Enough must be free for it once the largest of the running cases has ended.
+            room = min(room, room + taken[-1] - needed)
+        return next((job for job in self._waiting if _cores(job) <= round(room, 2)), None)
 
-    def _mark(self, stage: Stage) -> Path:
-        return self._directory / f"{stage.name}.passed"
+    def _watch(self) -> None:
+        sample = overload.sample()
+        for attempt in list(self._running):
+            attempt.gauge.add(sample)
+            if attempt.has_ended:
+                self._running.remove(attempt)
+                self._conclude(attempt)
 
-    def _attempt(self, stage: Stage) -> tuple[Outcome, str]:
-        if stage.needs and not os.environ.get(stage.needs):
-            return Outcome.NOT_CHECKED, f"set {stage.needs} (docs/internals/testing.md)"
-        log = self._directory / f"{stage.name}.log"
-        print(f"release-check: {stage.name} is running; its output goes to {log}", flush=True)
-        started = time.monotonic()
-        status = self._execute(stage, log)
-        seconds = round(time.monotonic() - started)
-        if status != 0:
-            return Outcome.FAILED, f"exit status {status}; repeat it with: make release-check STAGES={stage.name}"
-        if skipped := [line for line in log.read_text(errors="replace").splitlines() if SKIPPED_CASE in line]:
-            return Outcome.NOT_CHECKED, "; ".join(skipped)
-        excess = f", which is more than {LONGEST_MINUTES} minutes" if seconds > LONGEST_MINUTES * 60 else ""
-        return Outcome.PASSED, f"{seconds} s{excess}"
-
-    def _execute(self, stage: Stage, log: Path) -> int:
-        output = self._directory / stage.name
-        shutil.rmtree(output, ignore_errors=True)
-        output.mkdir(parents=True)
-        environment = {name: value for name, value in os.environ.items() if name not in NARROWING}
-        # With CI, a test against real daemons fails instead of being skipped.
-        environment |= {"CI": "1", "OUTPUT": os.path.relpath(output, REPOSITORY)}
-        with log.open("w") as file:
-            command = ["sh", "-xc", stage.command]
-            return subprocess.call(
-                command, cwd=REPOSITORY, env=environment, stdin=subprocess.DEVNULL, stdout=file, stderr=file
-            )
+    def _conclude(self, attempt: Attempt) -> None:
+        result = attempt.result()
+        details = [result.note, f"see {attempt.log}"] if result.outcome is not Outcome.PASSED else []
+        headline = f"{result.case}: {result.outcome} ({result.seconds} s, load {result.load})"
+        print(headline, *details, sep="\n    ", flush=True)
+        self._record(result)
+        discarded = [*attempt.job.discarded, result.note]
+        if result.outcome is Outcome.SPOILED and len(discarded) < ATTEMPTS:
+            self._waiting.appendleft(replace(attempt.job, discarded=discarded))

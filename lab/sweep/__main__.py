@@ -11,6 +11,7 @@ from concurrent.futures import as_completed
 from pathlib import Path
 
 from lab.campaign import campaign, command
+from lab.figures import report_figures
 from lab.harness import LaboratoryError
 from lab.sweep import snapshots
 from lab.sweep.hazards import CHECKS, HAZARDS, OF_DATA, omissions
@@ -29,6 +30,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--faults", default="", metavar="PATTERN", help="try only the faults whose description matches")
     parser.add_argument("--telling", action="store_true", help="break only the stand-ins whose answer shows the hazard")
     parser.add_argument("--count", type=int, help="try only so many faults with each hazard")
+    parser.add_argument("--seed", type=int, default=0, help="chooses the faults of --count")
+    parser.add_argument("--data", action="store_true", help="take only the hazards to data")
     parser.add_argument("--sample", type=int, metavar="SEED", help="draw as few hazards and faults as CI has time for")
     parser.add_argument(
         "--any-check", action="store_true", help="for an earlier release, whose checks have other names"
@@ -37,6 +40,10 @@ def _options() -> argparse.Namespace:
     parser.add_output()
     options = parser.parse_and_check_lanes()
     options.names = list(parser.select(HAZARDS, options.names))
+    if options.data:
+        options.names = [hazard.name for hazard in OF_DATA if hazard.name in options.names]
+        if not options.names:
+            parser.error("none of these is a hazard to data: leave out --data")
     if options.sample is not None:
         quick = [hazard.name for hazard in OF_DATA if hazard.name in options.names and not hazard.spoils_baseline]
         if not quick:
@@ -48,6 +55,7 @@ def _options() -> argparse.Namespace:
 
 
 def _record(scratch: Path, course: str, names: list[str]) -> None:
+    print(f"recording the course {course}")
     try:
         snapshots.record(
             _lane(scratch), course, {HAZARDS[name].point for name in names if HAZARDS[name].course == course}
@@ -58,7 +66,7 @@ def _record(scratch: Path, course: str, names: list[str]) -> None:
 
 
 def _sweep(scratch: Path, name: str, options: argparse.Namespace) -> Result:
-    selection = Selection(options.faults, options.telling, options.count, options.sample or 0)
+    selection = Selection(options.faults, options.telling, options.count, options.sample or options.seed)
     with contextlib.closing(Sweep(_lane(scratch), HAZARDS[name])) as sweep:
         return sweep.conduct(selection, knows_checks=not options.any_check)
 
@@ -78,7 +86,11 @@ def _conduct(options: argparse.Namespace, scratch: Path) -> list[Result]:
                 continue
             results.append(result)
             print(json.dumps({"hazard": jobs[job], **dataclasses.asdict(result)}), file=file, flush=True)
-            print(f"{'FAIL' if result.opened else 'ok':5} {jobs[job]}: {_counts([result])}")
+            print(
+                f"{'FAIL' if result.opened else 'ok':5} {jobs[job]}: {_counts([result])} ({len(results)}/{len(jobs)})"
+            )
+            opened = len(result.opened)
+            report_figures(faults=len(result.closed) + opened, opened=opened, damage=opened)
             for fault in result.opened:
                 print(f"        the dangerous step is taken if {fault}")
             for fault in result.endless:

@@ -75,7 +75,7 @@ class ResultTests(unittest.TestCase):
             case = mock.Mock()
             case.conduct.side_effect = [Result(first, ["overloaded"]), Result(Outcome.PASS, [])]
             with contextlib.redirect_stdout(io.StringIO()) as output:
-                result, _ = _attempt(case, mock.Mock(), Path("unused"), False, 0)
+                result = _attempt(mock.Mock(), False, case, Stack.RINGBRIDGE, Path("unused"))
             self.assertIs(result.outcome, last)
             self.assertEqual("RETRY" in output.getvalue(), first is Outcome.SPOILED)
 

@@ -6,6 +6,11 @@ from dataclasses import dataclass
 from lab.bridged.judge import fencing, messages, services, standby, status
 from lab.bridged.judge.evidence import Check, Evidence, Finding
 
+_OF_TIMING = {
+    *(Check.STUCK, Check.SERVICE_DOWN, Check.SERVICE_INTERRUPTED, Check.HEALTHY_NODE_FENCED),
+    *(Check.NO_TRAFFIC, Check.PROXY_EXPELLED, Check.WRONG_STATUS, Check.NO_TAKEOVER),
+}
+
 
 @dataclass(frozen=True)
 class Verdict:
@@ -14,6 +19,11 @@ class Verdict:
     findings: list[Finding]
     lines: list[str]
     """The first finding of each kind in each step, and then how much was checked."""
+
+    @property
+    def damage(self) -> int:
+        """The number of findings that no load excuses."""
+        return sum(finding.check not in _OF_TIMING for finding in self.findings)
 
 
 def _reaches_its_end(evidence: Evidence) -> Iterator[Finding]:
@@ -59,9 +69,14 @@ def judge(evidence: Evidence) -> Verdict:
     return Verdict(findings, [*lines.values(), *standby.timings(evidence), _extent(evidence)])
 
 
+def deliveries(evidence: Evidence) -> int:
+    """On both sides, whether or not the message has crossed."""
+    return sum(line.kind == "message" for lines in evidence.traffic.values() for line in lines)
+
+
 def _extent(evidence: Evidence) -> str:
     counts = {
-        "deliveries": sum(line.kind == "message" for lines in evidence.traffic.values() for line in lines),
+        "deliveries": deliveries(evidence),
         "writes": sum(map(len, evidence.writes.values())),
         "answers of status": len(evidence.events("status")),
         "failed nodes": len(evidence.events("failed")),

@@ -8,6 +8,7 @@ from typing import Self
 
 from lab.bridged.judge.evidence import FRESH, Evidence
 
+MORE_FENCES = "more fences"
 MISSING_FENCE = "a fence is missing"
 LATER = 15
 """By how many seconds a failover, or the next message, may be later than in the control."""
@@ -70,7 +71,7 @@ class Harm:
             yield "a healthy node was fenced"
         # A control that stalls for good lacks a fence itself.
         if self.fences > max(max(control.fences, math.isinf(control.silence)) for control in controls):
-            yield "more fences"
+            yield MORE_FENCES
         if self.fences < min(control.fences for control in controls):
             yield MISSING_FENCE
         if self.silence > max(control.silence for control in controls) + LATER:

@@ -9,6 +9,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+from lab.figures import report_figures
 from lab.harness import BUILD, Laboratory, LaboratoryError
 from lab.machines import images
 from lab.machines.cman import control, judge, mounts
@@ -107,6 +108,12 @@ def _run(options: argparse.Namespace) -> int:
     if options.mounts:
         findings += judge.storage_findings(recorder.evidence, expectation(features))
     print(*findings, *judge.figures(recorder.evidence), "FAIL" if findings else "PASS", sep="\n")
+    attempts = [event.detail.split()[2] for event in recorder.evidence.events if event.kind is Kind.MOUNT]
+    report_figures(
+        damage=sum(not finding.startswith(("stuck", "not-checked")) for finding in findings),
+        mounts=len(attempts),
+        refused=attempts.count("refused"),
+    )
     if options.control:
         is_detected = control.is_detected(findings)
         print(f"control: the judge has {'found' if is_detected else 'MISSED'} the double mount")

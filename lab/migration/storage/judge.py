@@ -289,6 +289,12 @@ def findings(run: Run) -> list[str]:
     return [*judge.general_findings(run.evidence), *(finding for rule in rules for finding in rule(run))]
 
 
+def totals(run: Run) -> dict[str, float]:
+    """The acknowledged rows, and the longest pause while the driver ran."""
+    pauses = [paused for _, paused, _ in _comparisons(run)]
+    return {"writes": len(run.clients["db"].acknowledged), "longest_pause": max(pauses, default=0)}
+
+
 def figures(run: Run) -> Iterator[str]:
     """What became of each mistake, and the pauses."""
     yield ", ".join(f"{name} acknowledged {len(client.acknowledged)} times" for name, client in run.clients.items())

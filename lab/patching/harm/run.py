@@ -11,6 +11,7 @@ from lab.cluster.installation import Installation
 from lab.driver.command import Line
 from lab.driver.plan import Plan
 from lab.driver.run import cluster
+from lab.figures import report_figures
 from lab.judge.actions import log_time
 from lab.judge.evidence import read
 from lab.patching.harm import judge
@@ -60,6 +61,8 @@ def _attempt(harm: Harm, installation: Installation, directory: Path) -> Result:
         standby=tuple(administrator.standby),
     )
     findings = list(judge.check(harm, facts))
+    damage = sum(when < facts.excused for when in facts.lost)
+    report_figures(writes=len(evidence.writes), lost=len(facts.lost), damage=damage)
     if harm.accident is Accident.PEER_TO_FENCE and not evidence.events("fence"):
         findings.append("the lost node was not fenced")
     if judge.is_spoiled_by_clock(clock_step, findings):

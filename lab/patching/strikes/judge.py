@@ -28,6 +28,12 @@ class Cost:
         pauses = ", ".join(f"{name} paused {seconds:.1f} s" for name, seconds in self.outages.items())
         return f"{pauses}, {len(self.lost)} writes lost"
 
+    @property
+    def figures(self) -> dict[str, float]:
+        """As in any failover, an asynchronous replica may lack the very last writes."""
+        damage = sum(age > REPLICATION_DELAY for age in self.lost)
+        return {"lost": len(self.lost), "damage": damage, "longest_pause": max(self.outages.values())}
+
 
 @dataclass(frozen=True)
 class Facts:

@@ -13,6 +13,7 @@ from lab.driver.command import Line
 from lab.driver.plan import Plan
 from lab.driver.run import cluster
 from lab.driver.site import Site
+from lab.figures import report_figures
 from lab.judge.evidence import read
 from lab.patching.harm.administrator import LAST_WRITES, Administrator
 from lab.patching.harm.cases import Harm
@@ -121,6 +122,7 @@ def _attempt(strike: Strike, installation: Installation, directory: Path) -> Res
     )
     stock = control.measure(strike, striker.load, installation, directory.parent / "controls")
     findings = list(judge.check(strike, facts, stock))
+    report_figures(writes=len(evidence.writes), **facts.cost.figures)
     figures = [str(strike), f"driver: {facts.cost}", f"control: {stock}", facts.message]
     return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)
 

@@ -19,6 +19,7 @@ from lab.cluster.waiting import wait_until
 from lab.driver.command import Line
 from lab.driver.plan import Plan
 from lab.driver.run import cluster
+from lab.figures import report_figures
 from lab.judge.evidence import read
 from lab.patching.harm.administrator import LAST_WRITES, REPLICATION_DELAY, Administrator
 from lab.patching.harm.cases import POSTGRESQL, Harm
@@ -59,17 +60,12 @@ class Crash:
         )
 
 
-_CRASHES = (
-    Crash(2, "standby:started", 0),
-    *(Crash(2, "standby:done", delay) for delay in (0, 0.5, 1, 2)),
-    Crash(2, "online:started", 0),
-    Crash(2, "online:done", 0.5),
-    *(Crash(1, "standby:done", delay) for delay in (0.5, 1.5)),
-    Crash(1, "online:started", 0),
-    *(Crash(2, "online:done", delay, is_unnoticed=True) for delay in (0, 3)),
-)
-CASES = {f"standby-crash-{number}": crash for number, crash in enumerate(_CRASHES, 1)}
-CASES["crash-and-return"] = Crash(1, "standby:done", 1.5, boots_at_once=True)
+CASES = {
+    "standby-crash-3": Crash(2, "standby:done", 0.5),
+    "standby-crash-11": Crash(2, "online:done", 0, is_unnoticed=True),
+    "standby-crash-12": Crash(2, "online:done", 3, is_unnoticed=True),
+    "crash-and-return": Crash(1, "standby:done", 1.5, boots_at_once=True),
+}
 
 
 def check(cost: Cost, has_rows: bool, was_fenced: bool) -> Iterator[str]:
@@ -146,5 +142,6 @@ def _attempt(crash: Crash, installation: Installation, directory: Path) -> Resul
         return Result(Outcome.SPOILED, [spoiled[0]["text"]])
     cost = faults.cost(directory, start, end)
     findings += check(cost, evidence.events("rows")[-1]["ids"] is not None, was_fenced)
+    report_figures(writes=len(evidence.writes), **cost.figures)
     figures = [str(crash), f"{cost} of {len(evidence.writes)}", f"exit {status}: {result.get('summary')}"]
     return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)

@@ -1,1 +1,0 @@
-"""Records what real corosync daemons make of generated quorum configurations."""

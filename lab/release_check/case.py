@@ -1,0 +1,50 @@
+"""What the runner knows about a case."""
+
+import os
+from dataclasses import dataclass
+from enum import Enum
+
+from lab.release_check.product import Part
+
+WHOLE_MACHINE = float("inf")
+
+
+class Need(Enum):
+    """A variable that must name something which neither the repository nor Debian 12 has."""
+
+    RINGBRIDGE_DAEMON = "corosync 2.4"
+    RINGBRIDGE_PACEMAKER = "Pacemaker 1.1"
+    RINGBRIDGE_RELEASE = "an earlier release's package"
+    RINGBRIDGE_CMAN2005 = "the cman daemon of 2005"
+    RINGBRIDGE_RHEL6 = "RHEL 6's daemons"
+    RINGBRIDGE_AGENTS = "rgmanager's agents"
+    RINGBRIDGE_CIBS = "Pacemaker's test CIBs"
+
+
+@dataclass(frozen=True)
+class Case:
+    name: str
+    """LABORATORY/CASE"""
+    command: str
+    """For the shell, which has $PACKAGE, its executable $RINGBRIDGE, its $COMMIT, a $SEED and a directory $OUTPUT."""
+    parts: Part
+    """Those that it exercises."""
+    cores: float
+    """What the runner sets aside for it."""
+    minutes: float
+    """Its timeout."""
+    needs: tuple[Need, ...] = ()
+    has_timers: bool = True
+    """Otherwise no load can spoil it."""
+    is_from_source: bool = False
+    """It builds what it tests, and so does not run the package."""
+    printed: str = ""
+    """For a program that cannot import lab.figures: a pattern for its output, whose named groups are figures."""
+
+    @property
+    def laboratory(self) -> str:
+        return self.name.partition("/")[0]
+
+    @property
+    def lacks(self) -> list[Need]:
+        return [need for need in self.needs if not os.environ.get(need.name)]
