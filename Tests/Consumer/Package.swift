@@ -2,11 +2,11 @@
 
 import PackageDescription
 
-// A third-party program that uses the library products. scripts/test-consumer places a clone of Ringbridge beside it.
+// A third-party program that uses the library products. scripts/test-consumer fills in the URL and the commit.
 let package = Package(
     name: "consumer",
     dependencies: [
-        .package(name: "ringbridge", path: "../ringbridge")
+        .package(url: "URL", revision: "COMMIT")
     ],
     targets: [
         .executableTarget(
