@@ -191,6 +191,8 @@ def _soak(options: argparse.Namespace) -> int:
 def main() -> int:
     """Returns 1 if something blocks a release. Exits with 2 if the cases could not be started."""
     options = _options()
+    # A shell starts a background job with this signal ignored, but the runner ends its cases with it.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     with command.running("release-check", [subprocess.CalledProcessError], "repeat the command to resume"):
         return options.action(options) or 0
 

@@ -22,8 +22,9 @@ DRIVER = Part.DRIVER | Part.CHECKS
 CAPTURES = Part.DECODER | Part.ANALYSIS
 ANY_METHOD = DRIVER | Part.BRIDGE | Part.RELAY
 # The cores that one cluster keeps busy, with a margin for its bursts.
-RING_CORES = 0.25
-DRIVEN_CORES = 0.4
+RING_CORES = 0.3
+DRIVEN_CORES = 0.5
+GUEST_CORES = 1.5
 OUTPUT = '--output "$OUTPUT"'
 PACKAGED = f'--package "$PACKAGE" {OUTPUT}'
 COROSYNC2 = (Need.RINGBRIDGE_DAEMON,)
@@ -49,8 +50,8 @@ def _guests() -> Iterator[Case]:
     machines = _lab("machines", '--package "$PACKAGE" --program "$RINGBRIDGE"')
     for name, plan in sorted(FIXED_SCENARIOS.items(), key=lambda item: not item[1].method):
         needs = COROSYNC2 * (plan.rings > 1)
-        yield Case(f"machines/{name}", f"{machines} {name}", DRIVER | RELAY, 1, 40, needs)
-    yield Case("machines/seeded", f"{machines} {SEEDED_SCENARIO} --seed $SEED", RELAY, 1, 40)
+        yield Case(f"machines/{name}", f"{machines} {name}", DRIVER | RELAY, GUEST_CORES, 40, needs)
+    yield Case("machines/seeded", f"{machines} {SEEDED_SCENARIO} --seed $SEED", RELAY, GUEST_CORES, 40)
     yield Case("machines/isolation", _lab("isolation"), DRIVER, 0.5, 20)
     mounts = "--mounts --reset --no-ports"
     for name, options in {
@@ -58,7 +59,7 @@ def _guests() -> Iterator[Case]:
         "mounts-drbd": f"{mounts} gfs2-on-drbd",
         "mounts-control": "--control plain-gfs2",
     }.items():
-        yield Case(f"machines/{name}", _lab("machines.cman", options), DRIVER, 1.5, 45)
+        yield Case(f"machines/{name}", _lab("machines.cman", options), DRIVER, GUEST_CORES, 45)
     for name, options in {
         "mounts": f"{mounts} {' '.join(GFS2_LAYOUTS)}",
         **{f"death-{death}": f"--no-ports --death {death} own-agent" for death in Death},
