@@ -64,9 +64,12 @@ class Attempt:
         self._started = time.monotonic()
         # timeout(1) passes a signal to the whole process group, also the one that it gets if the runner is killed.
         limits = f"setpriv --pdeathsig INT timeout --signal INT --kill-after {CLEAN_UP_SECONDS} {job.case.minutes}m"
+        # It signals its own child twice, which would cut a clean-up short. `exit` keeps the shell in that place.
+        script = f"{job.case.command}\nexit"
         with self.log.open("w") as log:
+            print(job.case.command, file=log, flush=True)
             self._process = subprocess.Popen(
-                [*limits.split(), "bash", "-xc", job.case.command],
+                [*limits.split(), "bash", "-c", script],
                 cwd=REPOSITORY,
                 env=self._environment(),
                 stdin=subprocess.DEVNULL,

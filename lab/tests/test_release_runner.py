@@ -9,6 +9,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+from lab.figures import report_figures
 from lab.cluster.waiting import wait_until
 from lab.release_check import overload, runner
 from lab.release_check.attempt import Job
@@ -62,7 +63,7 @@ class RunnerTests(unittest.TestCase):
         self.assertEqual(self.results[0].figures, {"writes": 5, "longest_pause": 4, "ok": 9})
 
     def test_a_failure_is_not_repeated(self):
-        self.assertEqual(self.outcomes(case("echo cause; exit 2")), [Outcome.FAILED])
+        self.assertEqual(self.outcomes(case("echo ca''use; exit 2")), [Outcome.FAILED])
         self.assertIn("cause", self.results[0].note)
 
     def test_a_spoiled_run_is_repeated_and_never_passes(self):
