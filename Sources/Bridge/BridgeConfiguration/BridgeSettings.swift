@@ -5,7 +5,7 @@ import LinuxRuntime
 import Reporting
 import WireFormat
 
-/// The settings of `ringbridge run`: bridge.yaml and the two files that it names (docs/reference/configuration.md).
+/// The settings of `ringbridge bridge`: bridge.yaml and the files that it names (docs/reference/configuration.md).
 public struct BridgeSettings: Sendable {
     /// A node of the cluster, with its identity on both sides.
     public struct Node: Sendable, Hashable {

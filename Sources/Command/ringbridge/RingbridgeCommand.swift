@@ -9,20 +9,29 @@ struct RingbridgeCommand: ParsableCommand {
         commandName: "ringbridge",
         abstract: "Rolling upgrades of cman, corosync and Pacemaker clusters, even across incompatible wire protocols.",
         discussion: """
-            Upgrades or patches a cluster one node at a time, or moves it from cman and rgmanager to Pacemaker. It \
-            also decodes cluster traffic, diagnoses outages and tests wire compatibility. Exit \
-            status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on \
-            standard error. See \(Documentation.path("docs/README.md")), and for a bug report \
+            The bridge translates membership and messages between kernel cman (RHEL 4) and Totem (corosync), so that \
+            old and new nodes form one cluster. You need it if your own programs use cman during an upgrade. The \
+            decoder reads both protocols from pcap files, and checks that what entered the bridge came out on the \
+            other side. The fixtures are real captures, which test that a build is still compatible on the wire.
+
+            `ringbridge upgrade` upgrades or patches a whole cluster over ssh, one node at a time, with or without \
+            the bridge.
+
+            Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line \
+            on standard error. See \(Documentation.path("docs/README.md")), and for a bug report \
             \(Documentation.path("docs/troubleshooting.md#report-a-bug")).
 
             Examples:
               ringbridge demo
+              ringbridge bridge --config bridge.yaml
+              ringbridge decode cluster.pcap
+              ringbridge decode -z crossing --key authkey bridge.pcap
+              ringbridge fixtures verify cman-kernel/01-form-join-leave
               ringbridge upgrade plan --ssh root@node1 --release rhel-9 --output move/
-              ringbridge upgrade plan --ssh root@node1 --patch --output december/
-              ringbridge analyze sosreport-node1.tar.xz sosreport-node2.tar.xz
             """,
         version: Version.text,
         groupedSubcommands: [
+            CommandGroup(name: "Main", subcommands: [BridgeCommand.self, DecodeCommand.self, FixturesCommand.self]),
             CommandGroup(
                 name: "Upgrade",
                 subcommands: [
@@ -34,7 +43,7 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Service",
                 subcommands: [
-                    RelayCommand.self, GuardCommand.self, RunCommand.self, GatewayCommand.self, MonitorCommand.self,
+                    RelayCommand.self, GuardCommand.self, GatewayCommand.self, MonitorCommand.self,
                     WaitForRingCommand.self,
                     SetCIBAsideCommand.self,
                 ]
@@ -42,16 +51,12 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Analysis",
                 subcommands: [
-                    RecordCommand.self, AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self,
-                    DialectsCommand.self,
+                    RecordCommand.self, AnalyzeCommand.self, FieldsCommand.self, DialectsCommand.self,
                     WiresharkPluginCommand.self,
                     ExtcapCommand.self,
                 ]
             ),
-            CommandGroup(
-                name: "Test",
-                subcommands: [CompatCommand.self, DemoCommand.self, NodeSubcommand.self, FixturesCommand.self]
-            ),
+            CommandGroup(name: "Test", subcommands: [CompatCommand.self, DemoCommand.self, NodeSubcommand.self]),
             CommandGroup(name: "Installation", subcommands: [ManualCommand.self]),
         ]
     )

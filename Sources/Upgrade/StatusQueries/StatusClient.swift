@@ -54,7 +54,7 @@ public struct StatusClient: Sendable {
             cause = error.reason
         }
         guard needsNoRelay else {
-            let advice = "check that `ringbridge run` or `ringbridge relay` runs, and that you may read its socket"
+            let advice = "check that `ringbridge bridge` or `ringbridge relay` runs, and that you may read its socket"
             throw NoAnswer(at: path, cause: "no answer at \(path)")
                 ?? Failure(description: "no bridge answers at \(path), and no relay (\(cause)): \(advice)")
         }

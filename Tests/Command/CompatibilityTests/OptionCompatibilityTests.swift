@@ -12,6 +12,9 @@ import Testing
         var commandName: String
         var subcommands: [Command]?
         var arguments: [Argument]?
+        var aliases: [String]?
+
+        var names: Set<String> { Set([commandName] + (aliases ?? [])) }
     }
 
     private struct Argument: Decodable {
@@ -55,7 +58,7 @@ import Testing
             if argument.kind == "option" { #expect(found.defaultValue == argument.defaultValue, "default of \(title)") }
         }
         for command in old.subcommands ?? [] {
-            guard let found = new.subcommands?.first(where: { $0.commandName == command.commandName }) else {
+            guard let found = new.subcommands?.first(where: { $0.names.isSuperset(of: command.names) }) else {
                 Issue.record("\(path) \(command.commandName) is gone")
                 continue
             }

@@ -74,6 +74,12 @@ import Testing
         }
     }
 
+    @Test func theHelpListsTheBridgeTheDecoderAndTheFixturesFirst() throws {
+        let lists = try run([BuiltProgram.path, "--help"]).output.split(separator: "SUBCOMMANDS:").dropFirst()
+        #expect(lists.first?.matches(of: /\n  ([a-z]+)/).map(\.1) == ["bridge", "decode", "fixtures"])
+        #expect(try run([BuiltProgram.path, "run", "--help"]) == run([BuiltProgram.path, "bridge", "--help"]))
+    }
+
     @Test func whatTheDiscussionTellsHasItsSection() throws {
         let text = try page("man1/ringbridge-status.1")
         #expect(
@@ -84,7 +90,9 @@ import Testing
         #expect(text.contains(".Sh FILES\n.Bl -tag -width Ds\n.It Pa \"\\&/run/ringbridge/*.sock\"\n"))
     }
 
-    @Test(arguments: ["upgrade", "analyze", "decode", "check", "convert", "status", "compat", "run", "relay", "record"])
+    @Test(arguments: [
+        "upgrade", "analyze", "decode", "check", "convert", "status", "compat", "bridge", "relay", "record",
+    ])
     func mainCommandsHaveExamplesAndNameAnInstalledPage(command: String) throws {
         let text = try page("man1/ringbridge-\(command).1")
         #expect(text.contains(".Sh EXAMPLES\n.Bd -literal"))

@@ -6,7 +6,7 @@ public struct UpgradeSchedule: Sendable {
     public enum Kind: String, Sendable, Hashable, Encodable {
         /// `ringbridge relay`: from corosync 2 to 3, or from udpu to knet.
         case relay
-        /// `ringbridge run`: from cman to Totem.
+        /// `ringbridge bridge`: from cman to Totem.
         case bridge
     }
 

@@ -8,7 +8,7 @@ import TotemNode
 import UpgradeModel
 
 extension UpgradeRehearsal {
-    /// An upgrade from cman to corosync with the bridge, from the settings of `ringbridge run`.
+    /// An upgrade from cman to corosync with the bridge, from the settings of `ringbridge bridge`.
     public init(bridge settings: BridgeSettings) throws(ConfigurationError) {
         guard settings.nodes.count > 1 else {
             throw ConfigurationError(

@@ -4,10 +4,10 @@ import BridgeProgram
 import Configuration
 import Reporting
 
-/// `ringbridge run`: the bridge.
-struct RunCommand: ParsableCommand {
+/// `ringbridge bridge`. Released units call it `run`.
+struct BridgeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run",
+        commandName: "bridge",
         abstract: "Run the bridge, which joins a kernel cman cluster and a corosync ring into one cluster.",
         discussion: """
             Runs on an upgraded node, or on another host that reaches both sides. Each node gets a proxy on the \
@@ -17,7 +17,7 @@ struct RunCommand: ParsableCommand {
             withdraws all proxies cleanly and \
             releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
             before all proxies were withdrawn, 2 a file or an address cannot be used. See \
-            \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
+            \(Documentation.path("docs/upgrade/bridge.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME
@@ -31,7 +31,7 @@ struct RunCommand: ParsableCommand {
               ringbridge bridge --config bridge.yaml --restart
               systemctl enable --now ringbridge-bridge@alpha
             """,
-        aliases: ["bridge"]
+        aliases: ["run"]
     )
 
     @Option(
