@@ -13,7 +13,8 @@ struct UpgradeCommand: ParsableCommand {
         commandName: "upgrade",
         abstract: "Upgrade or patch a cluster, or move it from cman to Pacemaker, one node at a time over ssh.",
         discussion: """
-            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated.
+            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated, but \
+            services that are in a handover from rgmanager to Pacemaker stay down until you repeat it.
 
             On a Pacemaker cluster, it installs patches, upgrades the operating system or the transport, or changes \
             the ring's key or addresses. See \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
@@ -42,7 +43,8 @@ struct UpgradeCommand: ParsableCommand {
             discussion: """
                 For each node, it moves the resources away, stops the cluster stack, runs the hooks, and brings the \
                 node back. It holds before the point of no return and, except in a patch run, after the first node, so \
-                that you can test it. In a move from cman, it also hands the services over from rgmanager to Pacemaker.
+                that you can test it. In a move from cman, it also hands the services over from rgmanager to \
+                Pacemaker. If you interrupt a handover, its services stay down until you repeat the command.
 
                 Examples:
                   ringbridge upgrade apply trixie/ --dry-run

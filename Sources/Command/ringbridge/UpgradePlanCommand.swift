@@ -15,13 +15,19 @@ struct UpgradePlanCommand: ParsableCommand {
             Runs the preflight checks on every node, and prints the order of the nodes and the expected moves of \
             services. It writes the plan and a report to the --output directory, and changes nothing in the cluster. \
             See \(Documentation.path("docs/upgrade/driver.md")), and for a cman cluster \
-            \(Documentation.path("docs/upgrade/cman-to-pacemaker.md")).
+            \(Documentation.path("docs/upgrade/cman-to-pacemaker.md")). The last two examples move from cman, without \
+            and with the bridge.
 
             Examples:
               ringbridge upgrade plan --ssh root@node1 --patch --output december/
               ringbridge upgrade plan --ssh root@node1 --hooks hooks/ \\
                   --release debian-13 --output trixie/
               ringbridge upgrade plan --ssh root@node1 --keep-system --output knet/
+              ringbridge upgrade plan --ssh root@node1 --release rhel-9 --output move/
+              ringbridge upgrade plan --ssh root@node1 --release rhel-9 --output move/ \\
+                  --new-address node1=10.0.0.21 --new-address node2=10.0.0.22 \\
+                  --new-address node3=10.0.0.23 \\
+                  --spare-address 10.0.0.11 --spare-address 10.0.0.12
             """
     )
 
