@@ -2,7 +2,7 @@ import Bridging
 import EngineKit
 import WireFormat
 
-/// The interface of a side for `BridgeEngine`, which tests for abilities, never for a particular side.
+/// The interface of a side for `BridgeEngine`. `Bridging` knows only its abilities, and never which side it is.
 protocol SideAdapter: SideSuccession, SideResumption {
     /// The side's abilities, and the properties of its protocol that the core depends on.
     var traits: SideTraits { get }

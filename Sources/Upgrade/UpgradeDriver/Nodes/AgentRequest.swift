@@ -26,7 +26,7 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
-    /// The node's shell answers these seven, without the agent. The probes are those of `CmanPlan.Service`.
+    /// The node's shell answers these eight, without the agent. The probes are those of `CmanPlan.Service`.
     case observeCman
     case probeByShell([String: ShellProbe])
     case readFacts(ServiceStorage)

@@ -65,7 +65,7 @@ extension VisitProcedure {
         return gate(.corosync, [.system, .prerequisites] + restored + setup + compatibility)
     }
 
-    /// A node that has lost something is still better than none, so this applies only while the cluster can wait.
+    /// Skipped if the cluster needs the node now, because a degraded node is better than none.
     var comparisonGates: [GateDefinition] {
         let checks = (comparesCapabilities ? [.capabilities] : []) + fencing
         return checks.isEmpty ? [] : [gate(.online, [.joinedPacemaker] + checks, if: .canWaitInStandby)]

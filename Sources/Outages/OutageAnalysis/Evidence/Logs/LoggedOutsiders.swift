@@ -121,8 +121,8 @@ struct LoggedOutsiders {
             counts[reason, default: 0] += 1
             sender = address ?? sender
         }
-        // corosync guesses a sender from the first bytes of a packet, which are random if it is encrypted. So a rare
-        // reason is chance.
+        // corosync guesses a sender from the first bytes of a packet, which are random if it is encrypted. A reason
+        // that is seldom logged therefore means nothing.
         func isCommon(_ reason: LogEvent.Rejection) -> Bool { counts[reason, default: 0] * 8 > rejections.count }
         if isCommon(.version) { return ([.version], sender) }
         if isCommon(.transport) { return ([.transport], sender) }
