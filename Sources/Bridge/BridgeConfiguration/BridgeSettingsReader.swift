@@ -33,7 +33,7 @@ struct BridgeSettingsReader {
             "corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses",
         ])
 
-        let clusterPath = FilePaths.resolve(try legacy.requiredText("clusterConf"), from: directory)
+        let clusterPath = try legacy.requiredFile("clusterConf", from: directory)
         let files = try Self.both(
             { () throws(ConfigurationError) in try ClusterConf(contentsOf: clusterPath) },
             { () throws(ConfigurationError) in try BridgedRingReader(section: totem, directory: directory).read() }

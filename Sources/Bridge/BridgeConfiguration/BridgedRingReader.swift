@@ -1,5 +1,4 @@
 import Configuration
-import LinuxRuntime
 import TotemWire
 import WireFormat
 
@@ -27,10 +26,7 @@ struct BridgedRingReader {
             )
         }
         let dialect = try readDialect(hasCman: hasCman)
-        let path = FilePaths.resolve(
-            try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"),
-            from: directory
-        )
+        let path = try section.requiredFile(hasCman ? "clusterConf" : "corosyncConf", from: directory)
         var ring: Ring
         if hasCman {
             let clusterConf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true)

@@ -1,4 +1,5 @@
 import EngineKit
+import LinuxRuntime
 import Reporting
 import WireFormat
 import YAMLReading
@@ -104,6 +105,22 @@ package struct YAMLSection {
             throw ConfigurationError(place, "\(qualified(key)) is missing", remedy: "add it")
         }
         return text
+    }
+
+    /// The file that a required key names. Of a list of paths, it is the first that exists.
+    package func requiredFile(_ key: String, from directory: String) throws(ConfigurationError) -> String {
+        guard let names = node[key]?.sequence?.map({ $0.text ?? "" }), !names.isEmpty, !names.contains("") else {
+            return FilePaths.resolve(try requiredText(key), from: directory)
+        }
+        let paths = names.map { FilePaths.resolve($0, from: directory) }
+        guard let path = paths.first(where: { !FilePaths.isAbsent($0) }) else {
+            throw ConfigurationError(
+                place(of: key),
+                "\(qualified(key)): there is no file \(paths.joined(separator: " or "))",
+                remedy: "copy the file to this host, or correct the path"
+            )
+        }
+        return path
     }
 
     /// The number of `key`; nil if it is absent.

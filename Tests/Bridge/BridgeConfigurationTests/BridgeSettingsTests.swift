@@ -40,6 +40,17 @@ import WireFormat
         return try BridgeSettings(contentsOf: try folder.write("bridge.yaml", yaml))
     }
 
+    @Test func readsTheFirstFileOfAListThatExists() throws {
+        func read(_ list: String) throws -> BridgeSettings {
+            try Self.read(yaml: Self.yaml.replacing("corosync.conf", with: list))
+        }
+        #expect(try read("[absent, corosync.conf, cluster.conf]").corosyncConf.place.file.hasSuffix("/corosync.conf"))
+        for (list, reason) in [("[a, b]", "there is no file"), ("[]", "not a string"), ("[[a]]", "not a string")] {
+            let error = #expect(throws: ConfigurationError.self) { try read(list) }
+            #expect(error?.description.contains(reason) == true)
+        }
+    }
+
     @Test func bringsTheFilesTogether() throws {
         let settings = try Self.read()
         #expect(settings.nodes.map(\.id) == [1, 2])

@@ -93,6 +93,20 @@ import Testing
         let checked = try run(["check", "--config", "new/bridge.yaml", "--cib", "new/cib.xml"])
         #expect(checked.status == 0, "\(checked.output)\(checked.errors)")
         #expect(checked.output.contains("the CIB excludes n1 and n2"))
+
+        // The manual copies the files to a node's /etc, which is below the folder here.
+        let etc = "\(folder.path)/etc/"
+        for directory in ["cluster", "corosync", "ringbridge"] {
+            try FileManager.default.createDirectory(atPath: etc + directory, withIntermediateDirectories: true)
+        }
+        let places = ["cluster.conf": "cluster/cluster.conf", "new/corosync.conf": "corosync/corosync.conf"]
+        for (name, place) in places {
+            try FileManager.default.moveItem(atPath: "\(folder.path)/\(name)", toPath: etc + place)
+        }
+        let text = try String(contentsOfFile: "\(folder.path)/new/bridge.yaml", encoding: .utf8)
+        try folder.write("etc/ringbridge/shop.yaml", text.replacing("/etc/", with: etc))
+        let installed = try run(["check", "--config", "etc/ringbridge/shop.yaml", "--cib", "new/cib.xml"])
+        #expect(installed.status == 0, "\(installed.output)\(installed.errors)")
     }
 
     @Test func keepsAFileThatIsThere() throws {

@@ -13,6 +13,12 @@ package enum FilePaths {
         path.hasPrefix("/") ? path : "\(directory)/\(path)"
     }
 
+    /// False also for a broken link, and if a directory cannot be searched.
+    package static func isAbsent(_ path: String) -> Bool {
+        var status = stat()
+        return lstat(path, &status) != 0 && errno == ENOENT
+    }
+
     /// Whether the file at `path` is a program that this process may run.
     package static func isExecutable(_ path: String) -> Bool {
         var status = stat()

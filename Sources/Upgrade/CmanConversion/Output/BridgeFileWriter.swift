@@ -7,6 +7,8 @@ package enum BridgeFileWriter {
     private static let fewestNodes = 3
     /// The default of `fencing.timeout`, in seconds.
     private static let usualTimeout = 120
+    private static let installedClusterConf = "/etc/cluster/cluster.conf"
+    private static let installedCorosyncConf = "/etc/corosync/corosync.conf"
 
     /// Why the bridge cannot join the cluster that `root` describes, or nil.
     static func obstacle(in root: SourceElement, file: String) -> String? {
@@ -18,14 +20,18 @@ package enum BridgeFileWriter {
             ? nil : "the file has settings of RHEL 5 or 6, and the bridge joins only kernel cman"
     }
 
-    /// `path` is the absolute path of cluster.conf.
+    /// `path` is the absolute path of cluster.conf. The result works where it is written, and also in /etc/ringbridge
+    /// on a node, where the installed files count.
     static func text(of conf: ClusterConf, at path: String, bridge: BridgeRequest) -> String {
-        var lines = ["cluster: \(quoted(conf.name))", "legacy:", "  clusterConf: \(quoted(path))"]
+        let clusterConf = path == installedClusterConf ? path : "[\(installedClusterConf), \(quoted(path))]"
+        let corosyncConf = "[\(ClusterConversion.File.corosyncConf.rawValue), \(installedCorosyncConf)]"
+        var lines = ["# Of a list of paths, the bridge reads the first that exists."]
+        lines += ["cluster: \(quoted(conf.name))", "legacy:", "  clusterConf: \(clusterConf)"]
         if !bridge.oldAddresses.isEmpty { lines.append("  addresses:") }
         for node in conf.nodes {
             if let address = bridge.oldAddresses[node.name] { lines.append("    \(quoted(node.name)): \"\(address)\"") }
         }
-        lines += ["totem:", "  corosyncConf: \(ClusterConversion.File.corosyncConf.rawValue)"]
+        lines += ["totem:", "  corosyncConf: \(corosyncConf)"]
         lines += ["fencing:", "  method: \(canFence(conf) ? "agents" : "manual")"]
         let calls = conf.fencing.methods.values.joined().flatMap(\.calls)
         let limits = calls.compactMap { call in
