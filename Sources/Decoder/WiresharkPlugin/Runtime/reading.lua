@@ -170,8 +170,10 @@ local function show_bytes(s, name, range, style)
   local field = s.names[name][1]
   if not field then return end
   if style and style.address then
-    if range:len() == 4 then
-      s.tree:add(field.proto, range, field.kind == "string" and tostring(range:ipv4()) or nil)
+    if field.kind ~= "string" then
+      s.tree:add(field.proto, range)
+    elseif range:len() == 4 then
+      s.tree:add(field.proto, range, tostring(range:ipv4()))
     else
       s.tree:add(field.proto, range, tostring(range:ipv6()))
     end
