@@ -403,7 +403,11 @@ Part.decoder.tests(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "EngineKit", "RecorderProgram", "TestSupport", logging]
 )
-Part.decoder.tests("WiresharkPlugin", ["Captures", "Dissection", "TestSupport", "WiresharkPlugin"], heat: .hot)
+Part.decoder.tests(
+    "WiresharkPlugin",
+    ["Captures", "Dissection", "TestSupport", "TotemSecurity", "WiresharkPlugin"],
+    heat: .hot
+)
 
 // MARK: Outages
 

@@ -3,6 +3,7 @@ import BridgeConfiguration
 import Captures
 import Crossing
 import Dissection
+import PreflightKit
 import Reporting
 import TotemSecurity
 
@@ -23,6 +24,7 @@ struct DecodeCommand: ParsableCommand {
               ringbridge decode cluster.pcap -Y cpg.procjoin
               ringbridge decode cluster.pcap -q -z ring -z members
               ringbridge decode bridge.pcap -z crossing --config /etc/ringbridge/alpha.yaml
+              ringbridge decode bridge.pcap --key authkey --decrypt -w plain.pcapng
             """
     )
 
@@ -62,6 +64,10 @@ struct DecodeCommand: ParsableCommand {
     func run() throws {
         if listsInterfaces { return try listInterfaces() }
         for path in self.input.files { try MisplacedFile.refuse(at: path) }
+        if output.decrypt, let file = output.file, file != "-" {
+            let captures = self.input.paths.map { $0 == "-" ? "/dev/stdin" : $0 }
+            try NewFile.refuse(file, ifItIsOneOf: captures + self.keys.files + [configuration].compactMap(\.self))
+        }
         let bridge = try configuration.map { try BridgeSettings(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
         let offsets = output.crossingOptions == nil ? [] : input.clockOffsets()
@@ -92,9 +98,11 @@ struct DecodeCommand: ParsableCommand {
         } catch {
             // Print the packets that were decoded before reporting the error.
             try run.end()
+            run.file?.warnOfEncryptedPackets()
             input.reportOtherFailures()
             throw error
         }
+        try run.file?.finish()
         switch crossing?.verdict {
         case .bad: throw ExitCode(1)
         case .notChecked: throw ExitCode(2)
@@ -140,9 +148,7 @@ private struct DecodeRun {
     private var statistics: [any PacketStatistics]
     private let crossing: CrossingOutput?
     /// The file of -w, for the packets that match the filter.
-    private let file: String?
-    private var writer: PacketFileWriter?
-    private let source: any PacketSource
+    let file: PacketFile?
     private var output = StandardOutput()
     private var decodability = Decodability()
     /// The packets that the filter has rejected although no key decrypts them.
@@ -161,11 +167,11 @@ private struct DecodeRun {
         renderer = try output.makeRenderer(catalogue, captureFile: source.inputs.joined(separator: ", "))
         statistics = output.statistics.compactMap { $0.makeStatistics() }
         self.crossing = crossing
-        file = output.file
-        self.source = source
+        file = output.file.map { PacketFile(path: $0, source: source, decrypts: output.decrypt) }
         dissector = PacketDissector(source: source, keys: keys)
         dissector.interest = statistics.reduce(renderer?.interest ?? []) { $0.union($1.interest) }
         if crossing != nil { dissector.interest.formUnion(CrossingCheck.interest) }
+        if output.decrypt { dissector.interest.formUnion(DecryptedFrames.interest) }
         dissector.keepsFrames = renderer?.needsFrames == true
         let references = (renderer?.references ?? []) + (filter?.references ?? [])
         if !references.isEmpty { dissector.selection = FieldSelection(references) }
@@ -184,18 +190,11 @@ private struct DecodeRun {
             if dissection.message.isEqual(to: "encrypted"), dissection.envelope == nil { hiddenEncrypted += 1 }
             return
         }
-        if file != nil { try write(packet) }
+        try file?.write(packet, dissection)
         renderer?.append(dissection, to: &output.text)
         for index in statistics.indices { statistics[index].count(dissection) }
         crossing?.process(dissection, to: &output.text)
         if output.isFull { try output.flush() }
-    }
-
-    private mutating func write(_ packet: CapturedPacket) throws {
-        guard let file else { return }
-        let writer = try writer ?? PacketFileWriter(path: file, source: source, linkType: packet.linkType)
-        self.writer = writer
-        try writer.write(packet, of: source)
     }
 
     mutating func flush() throws {
@@ -219,25 +218,6 @@ private struct DecodeRun {
         }
         if let warning = decodability.warning {
             StandardError.report("ringbridge: warning: \(warning); \(Decodability.advice)")
-        }
-    }
-}
-
-/// The file of `-w`: pcapng if its name ends in .pcapng or several interfaces are captured, and otherwise pcap.
-private enum PacketFileWriter {
-    case pcap(CaptureWriter)
-    case pcapng(PcapngWriter)
-
-    init(path: String, source: any PacketSource, linkType: LinkType) throws(CaptureError) {
-        self =
-            source is LiveCaptures || path.hasSuffix(".pcapng")
-            ? .pcapng(try PcapngWriter(path: path)) : .pcap(try CaptureWriter(path: path, linkType: linkType))
-    }
-
-    func write(_ packet: CapturedPacket, of source: any PacketSource) throws(CaptureError) {
-        switch self {
-        case .pcap(let writer): try writer.write(packet)
-        case .pcapng(let writer): try writer.write(packet, from: packet.interface.map { source.interfaces[$0] })
         }
     }
 }

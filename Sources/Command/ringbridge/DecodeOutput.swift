@@ -70,6 +70,9 @@ struct DecodeOutput: ParsableArguments {
     )
     var file: String?
 
+    @Flag(help: "With -w: write the packets decrypted, for Wireshark, to a file that only you can read.")
+    var decrypt = false
+
     @Flag(name: .customShort("n"), help: "No effect: names are never resolved.")
     var resolvesNothing = false
 
@@ -96,6 +99,9 @@ struct DecodeOutput: ParsableArguments {
     var crossingOptions: Set<CrossingOutput.Option>? { statistics.compactMap(\.crossingOptions).last }
 
     func validate() throws {
+        guard file != nil || !decrypt else {
+            throw ValidationError("--decrypt needs -w FILE; to print decrypted packets, --key is enough")
+        }
         if let crossingOptions {
             guard format == .text, !showsFields, !showsBytes, openedProtocols == nil else {
                 throw ValidationError("-z crossing prints no packets; for JSON, use -z crossing,json")

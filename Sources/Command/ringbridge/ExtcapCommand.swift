@@ -131,13 +131,14 @@ struct ExtcapCommand: ParsableCommand {
         let capture = try LiveCapture(interface: device, options: options, stop: StopSignals())
         let writer = try CaptureWriter(path: output, linkType: capture.interfaces[0].linkType)
         var dissector = PacketDissector(source: capture, keys: keys)
-        dissector.interest = keys.isEmpty ? .message : [.message, .fields]
+        dissector.interest = keys.isEmpty ? .message : DecryptedFrames.interest
+        var frames = DecryptedFrames()
         let dissection = Dissection()
         while let packet = try capture.next() {
             dissector.dissect(packet, into: dissection)
             // With a filter from the user, keep every packet that it matches.
             if filter?.isEmpty != false, dissection.isUnrelatedTraffic { continue }
-            if try !writer.write(decrypted: dissection) { try writer.write(packet) }
+            try frames.withFrame(for: packet, dissection) { try writer.write($0) }
         }
     }
 }
@@ -146,27 +147,5 @@ extension Dissection {
     /// Whether it is a whole datagram on a cluster's port, but of no cluster protocol.
     fileprivate var isUnrelatedTraffic: Bool {
         content.kind == .datagram && dialect == nil && message.description == "unknown"
-    }
-}
-
-extension CaptureWriter {
-    /// corosync 2's header for unencrypted packets (docs/protocol/totem-security.md#corosync-2).
-    private static let plainHeader: [UInt8] = [0xFE, 0xFE, 0, 0]
-
-    /// Writes a decrypted packet as if it had been sent without encryption. Returns false if it was not decrypted.
-    fileprivate func write(decrypted packet: Dissection) throws(CaptureError) -> Bool {
-        guard let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint,
-            let run = packet.tree.runs.firstIndex(where: { $0.origin == .decrypted })
-        else { return false }
-        var datagram = packet.dialect == .corosync2 ? Self.plainHeader : []
-        packet.tree.withBytes(ofRun: run) { datagram += $0 }
-        var failure: CaptureError?
-        datagram.withUnsafeBytes { bytes in
-            do throws(CaptureError) { try write(bytes, from: source, to: destination, time: packet.time) } catch {
-                failure = error
-            }
-        }
-        if let failure { throw failure }
-        return true
     }
 }

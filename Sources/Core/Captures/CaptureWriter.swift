@@ -21,6 +21,26 @@ public final class CaptureWriter {
     public init(path: String, linkType: LinkType = .rawIP) throws(CaptureError) {
         self.path = path
         self.linkType = linkType
+        (handle, dumper) = try Self.open(path, linkType) { pcap_dump_open($0, path) }
+        try flush()
+    }
+
+    /// Replaces the file `path` with one that only its owner can read.
+    package init(privatePath path: String, linkType: LinkType) throws(CaptureError) {
+        self.path = path
+        self.linkType = linkType
+        let descriptor = try PrivateFile.create(path)
+        guard let file = fdopen(descriptor, "w") else {
+            defer { close(descriptor) }
+            throw CaptureError(path: path, reason: String(cString: strerror(errno)))
+        }
+        (handle, dumper) = try Self.open(path, linkType) { pcap_dump_fopen($0, file) }
+        try flush()
+    }
+
+    private static func open(_ path: String, _ linkType: LinkType, _ makeDumper: (OpaquePointer) -> OpaquePointer?)
+        throws(CaptureError) -> (OpaquePointer, OpaquePointer)
+    {
         guard
             let handle = pcap_open_dead_with_tstamp_precision(
                 linkType.dataLink,
@@ -28,14 +48,12 @@ public final class CaptureWriter {
                 UInt32(PCAP_TSTAMP_PRECISION_NANO)
             )
         else { throw CaptureError(path: path, reason: "not enough memory to write it") }
-        guard let dumper = pcap_dump_open(handle, path) else {
+        guard let dumper = makeDumper(handle) else {
             let reason = String(cString: pcap_geterr(handle))
             pcap_close(handle)
             throw CaptureError(path: path, reason: reason)
         }
-        self.handle = handle
-        self.dumper = dumper
-        try flush()
+        return (handle, dumper)
     }
 
     deinit {

@@ -1,13 +1,15 @@
 import WireFormat
 
 /// Makes link-layer frames of UDP datagrams, for capture files. The memory is reused.
-struct DatagramFrame {
+package struct DatagramFrame {
     /// The most recently built frame.
     var bytes: [UInt8] = []
     private var identification: UInt16 = 0
 
     /// The largest UDP payload that fits in an IPv4 packet.
     static let payloadLimit = 65535 - IPv4Header.size - UDPHeader.size
+
+    package init() {}
 
     /// Wraps a datagram in one IP packet with checksums; on Ethernet, the MAC addresses are derived from the IP
     /// addresses. Returns the reason for a failure, or nil on success.
@@ -33,14 +35,57 @@ struct DatagramFrame {
                 )
             )
         }
-        appendInternetHeader(
-            from: source.address,
-            to: destination.address,
-            payloadCount: UDPHeader.size + payload.count
-        )
-        appendUDPHeader(from: source, to: destination, payload: payload)
-        bytes.append(contentsOf: payload)
+        if source.address.family == .ipv4 { identification &+= 1 }
+        appendDatagram(payload, missing: 0, from: source, to: destination)
         return nil
+    }
+
+    /// Calls `body` with a copy of `packet` whose datagram has `payload`, which must be no longer than its own, and
+    /// lacks `missing` bytes at its end. The copy keeps the link layer and the IP identification, by which the
+    /// recordings of one packet are matched. It has neither fragments nor tunnels.
+    package mutating func withCopy(
+        of packet: CapturedPacket,
+        _ content: Decapsulation,
+        payload: [UInt8],
+        missing: Int,
+        _ body: (CapturedPacket) throws -> Void
+    ) rethrows {
+        guard let source = content.sourceEndpoint, let destination = content.destinationEndpoint else {
+            return try body(packet)
+        }
+        copyLinkLayer(of: packet, content, type: source.address.family == .ipv4 ? EtherType.ipv4 : EtherType.ipv6)
+        identification = content.identification
+        payload.withUnsafeBytes { appendDatagram($0, missing: missing, from: source, to: destination) }
+        var copy = packet
+        copy.originalLength = bytes.count + missing
+        try bytes.withUnsafeBytes {
+            copy.bytes = $0
+            try body(copy)
+        }
+    }
+
+    /// Begins the frame with the outermost link header and its VLAN tags, the last of which announces `type`.
+    private mutating func copyLinkLayer(of packet: CapturedPacket, _ content: Decapsulation, type: UInt16) {
+        var (size, typeOffset): (Int, Int?) =
+            switch packet.linkType {
+            case .ethernet: (EthernetHeader.size, 12)
+            case .linuxCooked: (16, 14)
+            case .linuxCooked2: (20, 0)
+            case .loopback, .openBSDLoopback: (4, nil)
+            case .rawIP, .unsupported: (0, nil)
+            }
+        for layer in content.protocols.dropFirst() {
+            guard layer == .vlan else { break }
+            (size, typeOffset) = (size + 4, size + 2)
+        }
+        bytes.removeAll(keepingCapacity: true)
+        bytes.append(contentsOf: packet.bytes[..<size])
+        if let typeOffset { store(type, at: typeOffset) }
+    }
+
+    private mutating func store(_ number: UInt16, at offset: Int) {
+        bytes[offset] = UInt8(number >> 8)
+        bytes[offset + 1] = UInt8(number & 255)
     }
 
     private mutating func appendHeader(_ header: some WireStructure) {
@@ -58,9 +103,8 @@ struct DatagramFrame {
 
     private mutating func appendInternetHeader(from source: IPAddress, to destination: IPAddress, payloadCount: Int) {
         if let source = source.ipv4Number, let destination = destination.ipv4Number {
-            identification &+= 1
             var header = IPv4Header()
-            header.totalLength = UInt16(IPv4Header.size + payloadCount)
+            header.totalLength = UInt16(clamping: IPv4Header.size + payloadCount)
             header.identification = identification
             header.nextProtocol = IPProtocol.udp
             header.source = source
@@ -82,28 +126,27 @@ struct DatagramFrame {
         }
     }
 
-    private mutating func appendUDPHeader(
+    private mutating func appendDatagram(
+        _ payload: UnsafeRawBufferPointer,
+        missing: Int,
         from source: Endpoint,
-        to destination: Endpoint,
-        payload: UnsafeRawBufferPointer
+        to destination: Endpoint
     ) {
         var header = UDPHeader()
         header.sourcePort = source.port
         header.destinationPort = destination.port
-        header.length = UInt16(UDPHeader.size + payload.count)
-        var checksum = InternetChecksum()
-        checksum.add(source.address.networkBytes)
-        checksum.add(destination.address.networkBytes)
-        checksum.add(
-            [0, IPProtocol.udp]
-                + [header.length, header.sourcePort, header.destinationPort, header.length].flatMap {
-                    [UInt8($0 >> 8), UInt8($0 & 255)]
-                }
-        )
-        checksum.add(payload)
-        // Zero would mean that there is no checksum (RFC 768).
-        header.checksum = checksum.value == 0 ? 0xFFFF : checksum.value
+        header.length = UInt16(clamping: UDPHeader.size + payload.count + missing)
+        appendInternetHeader(from: source.address, to: destination.address, payloadCount: Int(header.length))
+        // Both IP headers end with the two addresses, which the checksum covers.
+        let addresses = bytes.count - (source.address.family == .ipv4 ? 8 : 32)
         appendHeader(header)
+        let checksumOffset = bytes.count - 2
+        bytes.append(contentsOf: payload)
+        var checksum = InternetChecksum()
+        withUnsafeBytes(of: (UInt16(IPProtocol.udp).bigEndian, header.length.bigEndian)) { checksum.add($0) }
+        checksum.add(bytes[addresses...])
+        // Zero would mean that there is no checksum (RFC 768).
+        store(checksum.value == 0 ? 0xFFFF : checksum.value, at: checksumOffset)
     }
 
     /// A locally administered address for a host, or the group address of a multicast (RFC 1112 section 6.4, RFC 2464

@@ -19,6 +19,17 @@ public final class PcapngWriter {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw CaptureError(path: path, reason: String(cString: strerror(errno))) }
+        try beginSection()
+    }
+
+    /// Replaces the file `path` with one that only its owner can read.
+    package init(privatePath path: String) throws(CaptureError) {
+        self.path = path
+        descriptor = try PrivateFile.create(path)
+        try beginSection()
+    }
+
+    private func beginSection() throws(CaptureError) {
         try write(PcapngBlockType.sectionHeader, PcapngSectionHeader.size) { block in
             let header = PcapngSectionHeader(magic: PcapngSectionHeader.magic, majorVersion: 1, sectionLength: -1)
             block.append(header, PcapngSectionHeader.size)

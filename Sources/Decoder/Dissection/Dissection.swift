@@ -278,7 +278,7 @@ public final class Dissection {
         ownNodes = 0
         isOpaque = false
         if !carries.isEmpty { carries.removeAll(keepingCapacity: true) }
-        if interest.contains(.facts) || interest.contains(.payloads) {
+        if interest.contains(.facts) || interest.contains(.payloads) || interest.contains(.plaintext) {
             facts.removeAll()
             payloads.removeAll()
         }

@@ -20,6 +20,8 @@ public struct Interest: OptionSet, Sendable {
     public static let facts = Interest(rawValue: 32)
     /// The bytes of cman's data and of the services' messages (`Dissection.payloads`). It needs `carried`.
     package static let payloads = Interest(rawValue: 64)
+    /// The datagram inside a security envelope (`Dissection.payloads`).
+    static let plaintext = Interest(rawValue: 128)
     /// All that can be shown.
     public static let everything: Interest = [.message, .origin, .carried, .text, .fields]
 }

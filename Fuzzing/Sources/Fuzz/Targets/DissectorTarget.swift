@@ -12,6 +12,8 @@ struct DissectorTarget: FuzzTarget {
         let linkType: LinkType = choices.choice(2) == 0 ? .ethernet : .rawIP
         var dissector = PacketDissector()
         dissector.interest.formUnion(CrossingCheck.interest)
+        dissector.interest.formUnion(DecryptedFrames.interest)
+        var decrypted = DecryptedFrames()
         let crossing = CrossingCheck()
         defer { crossing.finish() }
         let dissection = Dissection()
@@ -19,16 +21,19 @@ struct DissectorTarget: FuzzTarget {
         var traffic = TrafficReader(capture: "", nodes: [1, 2, 3])
         var text = TextBuffer()
         for (index, bytes) in PacketRun(choices.rest).enumerated() {
-            dissector.dissect(
-                CapturedPacket(
-                    frame: index + 1,
-                    time: Int64(index) * 100_000_000,
-                    linkType: linkType,
-                    originalLength: bytes.count,
-                    bytes: bytes
-                ),
-                into: dissection
+            let packet = CapturedPacket(
+                frame: index + 1,
+                time: Int64(index) * 100_000_000,
+                linkType: linkType,
+                originalLength: bytes.count,
+                bytes: bytes
             )
+            dissector.dissect(packet, into: dissection)
+            decrypted.withFrame(for: packet, dissection) {
+                var decapsulator = Decapsulator()
+                guard $0.bytes.baseAddress != bytes.baseAddress else { return }
+                if decapsulator.decapsulate($0).source == nil { fatalError("a decrypted frame is no IP packet") }
+            }
             crossing.process(dissection)
             traffic.read(dissection, from: 1, step: "") { _ in "old" }
             text.removeAll()

@@ -211,6 +211,7 @@ struct TotemDissector {
         case .unknownKey(let suspicion):
             return .encrypted(suspicion)
         case .opened(let content):
+            if result.interest.contains(.plaintext) { result.payloads.add(opened: content) }
             let apart = splitOffDigest(content, &arrival, into: result)
             return dissect(apart, payload, arrival, into: result) ? .recognised : .foreign
         case .damaged(let scheme, let keyName):

@@ -1,0 +1,68 @@
+import ArgumentParser
+import Captures
+import Dissection
+import Reporting
+
+/// The file of `decode -w`: pcapng if its name ends in .pcapng or several interfaces are captured, and otherwise pcap.
+final class PacketFile {
+    private enum Writer {
+        case pcap(CaptureWriter)
+        case pcapng(PcapngWriter)
+    }
+
+    private let path: String
+    private let source: any PacketSource
+    private let decrypts: Bool
+    private var frames = DecryptedFrames()
+    /// Nil until the first packet tells the link type.
+    private var writer: Writer?
+
+    init(path: String, source: any PacketSource, decrypts: Bool) {
+        self.path = path
+        self.source = source
+        self.decrypts = decrypts
+    }
+
+    func write(_ packet: CapturedPacket, _ dissection: Dissection) throws {
+        if decrypts { try frames.withFrame(for: packet, dissection) { try write($0) } } else { try write(packet) }
+    }
+
+    /// Reports what was decrypted, and fails if no key has fitted.
+    func finish() throws {
+        guard decrypts else { return }
+        // An earlier file must not pass for the result.
+        if writer == nil { writer = try open(linkType: .rawIP) }
+        StandardError.report("\(Phrase.count(frames.count, "packet")) written, \(frames.decrypted) decrypted")
+        warnOfEncryptedPackets()
+        if frames.decrypted == 0, frames.stillEncrypted > 0 { throw ExitCode(2) }
+    }
+
+    func warnOfEncryptedPackets() {
+        guard frames.stillEncrypted > 0 else { return }
+        StandardError.report(
+            "ringbridge: warning: \(Phrase.count(frames.stillEncrypted, "packet")) stayed encrypted, "
+                + "because of damage or a missing key; pass each key of the cluster with --key"
+        )
+    }
+
+    private func write(_ packet: CapturedPacket) throws(CaptureError) {
+        let writer = if let writer { writer } else { try open(linkType: packet.linkType) }
+        self.writer = writer
+        switch writer {
+        case .pcap(let writer): try writer.write(packet)
+        case .pcapng(let writer):
+            var interface = packet.interface.map { source.interfaces[$0] }
+            // A datagram that came in fragments can exceed it.
+            if decrypts { interface?.snapLength = 0 }
+            try writer.write(packet, from: interface)
+        }
+    }
+
+    private func open(linkType: LinkType) throws(CaptureError) -> Writer {
+        if source is LiveCaptures || path.hasSuffix(".pcapng") {
+            return .pcapng(try decrypts ? PcapngWriter(privatePath: path) : PcapngWriter(path: path))
+        }
+        guard decrypts else { return .pcap(try CaptureWriter(path: path, linkType: linkType)) }
+        return .pcap(try CaptureWriter(privatePath: path, linkType: linkType))
+    }
+}
