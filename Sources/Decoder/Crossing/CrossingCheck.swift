@@ -25,6 +25,7 @@ package final class CrossingCheck {
     private var senders = PerSide<[UInt32: MessagePairing]>([:])
     private var lastSweep: Mark?
     private var clocks: InputClocks
+    private var sight: Sight
     private var unreadablePackets = 0
     private var truncatedPackets = 0
     private var malformedPackets = 0
@@ -32,9 +33,7 @@ package final class CrossingCheck {
     /// Whether a native member of the ring has sent a readable packet.
     private var hasReadableNative = false
     /// In seconds.
-    private static let sweepPeriod = 1.0
-    /// At the start of a capture, an idle ring can take this many seconds to show.
-    private static let briefSpell = RingReader.silence + sweepPeriod
+    static let sweepPeriod = 1.0
 
     /// `clockOffsets` are those that were added to the inputs' times, and nil for an input that could not be aligned.
     package init(_ description: BridgeDescription = BridgeDescription(), clockOffsets: [Int64?] = []) {
@@ -43,6 +42,7 @@ package final class CrossingCheck {
         legacy = LegacyReader(roster: shared.roster, digest: digest, cluster: description.clusterNumber)
         ring = RingReader(roster: shared.roster, digest: digest, description: description)
         changes = ChangePairing(shared)
+        sight = Sight(shared.roster)
     }
 
     /// Whether a node has been seen on both sides at once, or a member has sent what only proxies send.
@@ -88,7 +88,10 @@ package final class CrossingCheck {
         let now = Mark(packet)
         clocks.note(packet.input, at: now, hasBothSides: has(.legacy) && has(.ring))
         if dialect.generation == nil { legacy.process(packet) } else { ring.process(packet) }
-        if let sender, sender.side == .ring, sender.role == .native { hasReadableNative = true }
+        if let sender {
+            if sender.side == .ring, sender.role == .native { hasReadableNative = true }
+            sight.hear(sender, at: now)
+        }
         if !shared.roster.observations.isEmpty { applyObservations(at: now) }
         if lastSweep.map({ abs(now.seconds(since: $0)) >= Self.sweepPeriod }) ?? true { sweep(at: now) }
         if !shared.passages.isEmpty { handOut() }
@@ -103,8 +106,8 @@ package final class CrossingCheck {
             shared.roster.members[side].values.sorted { $0.node < $1.node }.map(CrossingSummary.Entry.init)
         }
         summary.notes = notes
-        summary.lacksKey = lacksKey
-        summary.hasMalformedPackets = malformedPackets > 0
+        summary.obstacle = obstacle
+        summary.lateSide = sight.lateSide
     }
 
     private func sweep(at now: Mark) {
@@ -132,7 +135,9 @@ package final class CrossingCheck {
             case .message(let message, let member, let role):
                 add(message, from: member, role: role)
                 continue
-            case .joined(let member): onMember(member)
+            case .joined(let member):
+                sight.add(member)
+                onMember(member)
             case .resumed: onResumption(now)
             case .departed(let member):
                 if member.role != .native { pairing(of: member.node, on: member.side.other).gaps.proxyLeft(at: now) }
@@ -187,6 +192,7 @@ package final class CrossingCheck {
                 passage = passage.doubted(.groupUnknown)
             }
             summary.count(passage)
+            sight.count(passage)
             onPassage(passage)
         }
         shared.passages.removeAll(keepingCapacity: true)
@@ -194,6 +200,16 @@ package final class CrossingCheck {
 
     /// A bridge records the packets between its proxies in the clear, so a part of the ring may be readable even then.
     private var lacksKey: Bool { unreadablePackets > 0 && !hasFittingKey && !hasReadableNative }
+
+    private var obstacle: String? {
+        if lacksKey { return "the ring is encrypted, and no key fits" }
+        if malformedPackets > 0 { return "some packets of the ring could not be read" }
+        if truncatedPackets > 0 { return "some packets are truncated" }
+        if shared.roster.hasTooManyNodes { return "not all nodes were followed" }
+        if let side = sight.hiddenSide { return "\(side.phrase) is out of sight for a part of the capture" }
+        if summary.messages.doubts[.groupUnknown] != nil { return "the cman port of some messages is unknown" }
+        return sight.firstHiddenResult.map { "the capture does not show the counterpart of frame \($0.frame)" }
+    }
 
     /// What kept the check from seeing everything, with the remedies.
     private var notes: [String] {
@@ -220,10 +236,19 @@ package final class CrossingCheck {
                     + "several as one; use the bridge's own recording"
             )
         }
-        let spells = shared.roster.blindSpells.filter { $0.duration ?? .infinity > Self.briefSpell }
+        let spells = sight.ringSpells
         if has(.ring), !spells.isEmpty {
             let frames = spells.map { "from frame \($0.first.frame) " + ($0.last.map { "to \($0.frame)" } ?? "on") }
             notes.append("the ring is out of sight \(Phrase.list(frames)); add the recording of the active bridge")
+        }
+        for side in Side.allCases where side == .legacy || (spells.isEmpty && !lacksKey) {
+            let late = sight.lateSide == side ? shared.roster.conditions[side].firstPacket : nil
+            let times = [
+                late.map { "before frame \($0.frame)" }, sight.silences[side].map { "after frame \($0.frame)" },
+            ]
+            .compactMap(\.self)
+            guard !times.isEmpty else { continue }
+            notes.append("\(side.phrase) is out of sight \(Phrase.list(times)); add the recording of the active bridge")
         }
         if shared.roster.hasUnknownGroup {
             notes.append("proxies use a CPG group whose cman port is unknown; pass bridge.yaml with --config")

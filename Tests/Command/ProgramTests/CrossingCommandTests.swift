@@ -49,6 +49,7 @@ import Testing
 
     @Test(arguments: [
         ("bridge/refused.pcap.gz", 0, "good"), ("bridge/drops.pcap.gz", 1, "bad"), ("token.pcap", 2, "not-checked"),
+        ("bridge/own-first.pcapng.gz", 2, "not-checked"),
     ])
     func theExitStatusFollowsTheVerdict(_ file: String, _ status: Int32, _ verdict: String) throws {
         let result = try crossing("crossing,json", file)
@@ -64,12 +65,17 @@ import Testing
         #expect(result.status == 0 && result.output.contains(" 126 crossed\n"), "\(result.output)")
     }
 
+    @Test func theRecordingsOfBothBridgesShowEverything() throws {
+        let result = try crossing("crossing", "bridge/own-first.pcapng.gz", "bridge/own-second.pcapng.gz")
+        #expect(result.status == 0, "\(result.output)")
+    }
+
     @Test func theConfigurationSuppliesTheKey() throws {
         let folder = try TemporaryFolder()
         #expect(try crossing("crossing", Self.encrypted).status == 2)
         let result = try crossing("crossing", "--config", try configuration(of: "lab", in: folder), Self.encrypted)
         #expect(result.status == 0, "\(result.errors)")
-        #expect(result.output.contains("OK: the changes have crossed, but no message had to"))
+        #expect(result.output.contains("OK: since the ring came into sight, all changes of membership and votes"))
         withExtendedLifetime(folder) {}
     }
 

@@ -121,6 +121,44 @@ import WireFormat
         #expect(result.summary.notes.contains { $0.hasPrefix("the ring is out of sight") })
     }
 
+    @Test(arguments: ["own-first.pcapng", "own-second.pcapng", "own-takeover.pcapng", "wrong-group.pcap"])
+    func messagesThatCrossedDoNotVouchForTheOthers(_ file: String) throws {
+        let summary = try Recording(file).checked().summary
+        #expect(summary.messages[.crossed] > 0 && summary.verdict == .notChecked)
+    }
+
+    @Test(.slow, arguments: Side.allCases, [0..<30, 20..<35, 25..<99] as [Range<Int64>])
+    func eitherSideCanBeOutOfSightAtAnyTime(_ side: Side, _ seconds: Range<Int64>) throws {
+        var recording = try Recording("no-endtrans.pcap")
+        recording.hide(side, during: seconds)
+        let summary = recording.checked().summary
+        #expect(summary.verdict == .notChecked, "\(summary.lines)")
+    }
+
+    @Test(.slow, arguments: ["changes-sides", "node-dies"])
+    func theEdgesOfAWholeCaptureDoNotSpoilIt(_ name: String) throws {
+        let whole = try Recording(fixture: name)
+        for seed in 0..<20 as Range<UInt64> {
+            var random = RandomSource(seed: seed)
+            let cuts = (0..<2).map { _ in Int.random(in: 0..<whole.frames.count / 4, using: &random) }
+            var part = whole
+            part.frames = Array(whole.frames.dropFirst(cuts[0]).dropLast(cuts[1]))
+            let summary = part.checked().summary
+            #expect(summary.verdict == .good, "seed \(seed): \(summary.lines)")
+        }
+    }
+
+    /// The ring starts 9 s into the recording, which here is three times as long.
+    @Test func messagesFromBeforeTheRingExistedDoNotSpoilIt() throws {
+        var recording = try Recording(fixture: "first-node")
+        let ringStart = recording.frames[0].time + 9_000_000_000
+        for index in recording.frames.indices where recording.frames[index].time < ringStart {
+            recording.frames[index].time -= 2 * (ringStart - recording.frames[index].time)
+        }
+        let summary = recording.checked().summary
+        #expect(summary.messages.doubts[.sideMissing] != nil && summary.verdict == .good)
+    }
+
     /// The packets between the proxies are readable, and their messages pair.
     @Test func aRecordingOfAnEncryptedRingNeedsTheKey() throws {
         let summary = try Recording("own-group.pcap").checked().summary

@@ -45,6 +45,21 @@ struct Recording {
         }
     }
 
+    /// Removes a side's packets in a range of seconds from the first frame.
+    mutating func hide(_ side: Side, during seconds: Range<Int64>) {
+        let start = frames[0].time
+        var decapsulator = Decapsulator()
+        frames.removeAll { frame in
+            let content = frame.bytes.withUnsafeBytes {
+                decapsulator.decapsulate(
+                    CapturedPacket(frame: 0, time: 0, linkType: frame.linkType, originalLength: $0.count, bytes: $0)
+                )
+            }
+            let isLegacy = content.destinationPort == 6809
+            return isLegacy == (side == .legacy) && seconds.contains((frame.time - start) / 1_000_000_000)
+        }
+    }
+
     func checked(_ description: BridgeDescription = BridgeDescription()) -> Result {
         let check = CrossingCheck(description)
         var passages: [Passage] = []

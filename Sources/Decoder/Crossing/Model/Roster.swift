@@ -28,7 +28,7 @@ final class Roster {
     static let nodeLimit = 512
     /// An idle legacy member sends a HELLO every 5 s. After this many seconds, two are missing.
     static let longestPause = 12.0
-    private static let rollCall = 6.0
+    static let rollCall = 6.0
     private static let blindSpellLimit = 16
 
     /// The latest member of each node, present or not.

@@ -58,9 +58,10 @@ package struct CrossingSummary: Sendable {
     package internal(set) var members: [Entry] = []
     /// What limits the check, with the remedies.
     package internal(set) var notes: [String] = []
-    var lacksKey = false
-    /// Packets that were left out may have held a message, whose loss would then go unseen.
-    var hasMalformedPackets = false
+    /// Why a mistake could have gone unseen.
+    var obstacle: String?
+    /// The verdict covers only the time from this side's first packet.
+    var lateSide: Side?
 
     mutating func count(_ passage: Passage) {
         if passage.subject.isMessage { messages.count(passage) } else { changes.count(passage) }
@@ -76,26 +77,26 @@ package struct CrossingSummary: Sendable {
     /// Good needs something that was seen to cross: a message or, if none had to, a change.
     package var verdict: Verdict {
         if firstFault != nil { return .bad }
-        if lacksKey || hasMalformedPackets || suspicions > 0 { return .notChecked }
+        if obstacle != nil || suspicions > 0 { return .notChecked }
         if messages[.crossed] > 0 { return .good }
         return changes[.crossed] > 0 && messages[.notChecked] + messages[.lostInGap] == 0 ? .good : .notChecked
     }
 
     /// The verdict as a sentence.
     package var conclusion: String {
+        let opening = lateSide.map { "OK: since \($0.phrase) came into sight," } ?? "OK:"
         switch verdict {
-        case .good where messages[.crossed] == 0: return "OK: the changes have crossed, but no message had to"
+        case .good where messages[.crossed] == 0:
+            return "\(opening) all changes of membership and votes have crossed; no application message needed to cross"
         case .good:
             let lost = messages[.lostInGap]
             return lost == 0
-                ? "OK: everything that could be checked has crossed once, in order and unchanged"
-                : "OK: what crossed did so once, in order and unchanged, and every loss was announced"
+                ? "\(opening) everything that could be checked has crossed once, in order and unchanged"
+                : "\(opening) what crossed did so once, in order and unchanged, and every loss was announced"
         case .bad: return "FAILED: the bridge made \(Phrase.count(messages.faults + changes.faults, "mistake"))"
-        case .notChecked where lacksKey: return "NOT CHECKED: the ring is encrypted, and no key fits"
-        case .notChecked where hasMalformedPackets: return "NOT CHECKED: some packets of the ring could not be read"
-        case .notChecked where suspicions > 0:
+        case .notChecked where obstacle == nil && suspicions > 0:
             return "NOT CHECKED: the capture cannot rule out \(Phrase.count(suspicions, "mistake")) of the bridge"
-        case .notChecked: return "NOT CHECKED: the capture shows no message that crossed"
+        case .notChecked: return "NOT CHECKED: " + (obstacle ?? "the capture shows no message that crossed")
         }
     }
 

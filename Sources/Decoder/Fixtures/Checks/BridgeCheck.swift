@@ -28,7 +28,7 @@ final class BridgeCheck {
                 "no \(missing.kind.rawValue) of node \(missing.node) crosses from \(missing.side.phrase)\(reasons)"
             )
         }
-        guard summary.verdict == .good else { return .skipped("the capture shows no message that crossed") }
+        guard summary.verdict == .good else { return .skipped(summary.conclusion) }
         return .passed("\(summary.messages[.crossed]) messages and \(summary.changes[.crossed]) changes")
     }
 

@@ -1,0 +1,86 @@
+/// Tells what a capture hides from what only its beginning and its end cut off
+/// (docs/analysis/crossing.md#when-is-the-verdict-not-checked).
+struct Sight {
+    /// An idle ring can take this many seconds to show, and so can the second of two recorders.
+    static let edge = RingReader.silence + CrossingCheck.sweepPeriod
+
+    private let roster: Roster
+    private var start: Mark?
+    private var lastPackets = PerSide<Mark?>(nil)
+    /// The last packet before a side first fell silent while its nodes' proxies went on.
+    private(set) var silences = PerSide<Mark?>(nil)
+    /// Those from before the other side's first packet. Their roles may show much later.
+    private var earlyMembers: [Member] = []
+    /// From then on the ring's listeners are known, because its members exchange their groups.
+    private var firstRingJoin: Mark?
+    /// Whether results are unchecked that are harmless if no bridge was at work before both sides showed.
+    private var hasEarlyDoubts = false
+    private var firstHidden: Mark?
+
+    init(_ roster: Roster) { self.roster = roster }
+
+    /// Call it after the roster has heard a packet of `member`.
+    mutating func hear(_ member: Member, at now: Mark) {
+        if start == nil { start = now }
+        lastPackets[member.side] = now
+        let other = member.side.other
+        guard let last = lastPackets[other], now.seconds(since: last) > Roster.longestPause, silences[other] == nil,
+            member.role == .proxy, member.isPresent, let bridge = roster.bridgeActivity,
+            now.seconds(since: bridge.first) > Roster.longestPause
+        else { return }
+        silences[other] = last
+    }
+
+    mutating func add(_ member: Member) {
+        if firstRingJoin == nil, member.side == .ring, member.hasJoined { firstRingJoin = member.start }
+        if roster.conditions[member.side.other].firstPacket == nil, earlyMembers.count < Roster.nodeLimit {
+            earlyMembers.append(member)
+        }
+    }
+
+    mutating func count(_ passage: Passage) {
+        guard let doubt = passage.doubt, let mark = passage.mark, let start, mark.seconds(since: start) > Self.edge
+        else { return }
+        switch doubt {
+        case .captureBegins where mark.seconds(since: start) <= Circumstances.patience,
+            .sideMissing where Side.allCases.contains { roster.conditions[$0].firstPacket == nil }:
+            hasEarlyDoubts = true
+        case .noListener where passage.side == .ring || firstRingJoin?.frame ?? .max < mark.frame: break
+        case .captureBegins, .sideMissing, .noListener, .packetsMissing, .roleUnknown, .backlog:
+            if mark.frame < firstHidden?.frame ?? .max { firstHidden = mark }
+        // The summary counts these wherever they are.
+        case .listenerUnknown, .clocksUnknown, .groupUnknown: break
+        // The bridge owed nothing, or nothing yet.
+        case .captureEnds, .proxyJoining, .noBridge, .nodeStayed, .nodeAbsent, .superseded, .votesWithheld: break
+        }
+    }
+
+    var ringSpells: [Roster.BlindSpell] { roster.blindSpells.filter { $0.duration ?? .infinity > Self.edge } }
+
+    /// The side that shows only after its nodes have had proxies for a while.
+    var lateSide: Side? {
+        earlyMembers.first { member in
+            guard member.role == .proxy, let first = roster.conditions[member.side.other].firstPacket else {
+                return false
+            }
+            return first.seconds(since: member.start) > (member.side == .legacy ? Self.edge : Roster.rollCall)
+        }?.side.other
+    }
+
+    /// A side that went out of sight, or that came into sight too late for some messages.
+    var hiddenSide: Side? {
+        if let first = roster.conditions.ring.firstPacket,
+            ringSpells.contains(where: { $0.first.frame >= first.frame || $0.last == nil })
+        {
+            return .ring
+        }
+        return Side.allCases.first { silences[$0] != nil } ?? (hasEarlyDoubts ? lateSide : nil)
+    }
+
+    /// The first message or change between the capture's edges whose outcome it does not show.
+    var firstHiddenResult: Mark? {
+        guard let firstHidden else { return nil }
+        return Side.allCases.contains { lastPackets[$0]?.seconds(since: firstHidden) ?? 0 > Self.edge }
+            ? firstHidden : nil
+    }
+}
