@@ -55,7 +55,7 @@ public struct ProtocolStack: Sendable, Hashable, Sequence {
     }
 
     /// Ethernet, IPv4 and UDP: the stack of most packets.
-    static var ethernetDatagram: ProtocolStack {
+    package static var ethernetDatagram: ProtocolStack {
         @inline(__always) get {
             var stack = ProtocolStack()
             stack.append(.ethernet)

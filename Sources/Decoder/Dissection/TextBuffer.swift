@@ -238,7 +238,7 @@ public struct TextBuffer: Sendable {
         }
     }
 
-    private mutating func append(quoted text: UnsafeRawBufferPointer) {
+    mutating func append(quoted text: UnsafeRawBufferPointer) {
         append(byte: UInt8(ascii: "\""))
         append(escaped: text)
         append(byte: UInt8(ascii: "\""))

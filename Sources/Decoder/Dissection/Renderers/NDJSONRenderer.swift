@@ -99,10 +99,15 @@ public struct NDJSONRenderer {
     private func appendIdentity(of packet: Dissection, to line: inout TextWriter) {
         line.append(",\"protocols\":[")
         var isFirst = true
-        for layer in packet.content.protocols {
-            if !isFirst { line.append(byte: UInt8(ascii: ",")) }
+        if packet.content.protocols == .ethernetDatagram {
+            line.append("\"eth\",\"ip\",\"udp\"")
             isFirst = false
-            line.append(quoted: layer.name)
+        } else {
+            for layer in packet.content.protocols {
+                if !isFirst { line.append(byte: UInt8(ascii: ",")) }
+                isFirst = false
+                line.append(quoted: layer.name)
+            }
         }
         for name in packet.upperProtocols {
             if !isFirst { line.append(byte: UInt8(ascii: ",")) }
@@ -154,7 +159,7 @@ public struct NDJSONRenderer {
         text.append("[")
         for index in 0..<list.count {
             if index > 0 { text.append(",") }
-            text.append(quoted: list[index])
+            list.withBytes(at: index) { text.append(quoted: $0) }
         }
         text.append("]")
     }
