@@ -81,10 +81,10 @@ class FingerprintTests(unittest.TestCase):
             (VERSION, 'static let number = "2"\n', ""),
             ("docs/evidence.md", "", ""),
             ("packaging/README.md", "", ""),
-            ("Sources/Upgrade/UpgradeDriver/A.swift", "", "m"),
-            ("Sources/Bridge/Sides/A.swift", "", "bm"),
-            ("Sources/Relay/RingRelay/A.swift", "", "r"),
-            ("Sources/NewPart/A.swift", "", "brm"),
+            ("Sources/Upgrade/UpgradeDriver/Nodes/Hook.swift", "", "m"),
+            ("Sources/Bridge/Sides/BridgeEngine.swift", "", "bm"),
+            ("Sources/Relay/RingRelay/RelayEngine.swift", "", "r"),
+            ("Sources/Protocols/CmanNode/CmanNode.swift", "", "brm"),
             (VERSION, 'static let number = "2"\nexit(1)', "brm"),
         ):
             after = self.commit(path, text)
