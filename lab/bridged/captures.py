@@ -8,6 +8,7 @@ from pathlib import Path
 
 from lab.bridged.judge.capture import faults, mistakes
 from lab.bridged.judge.evidence import Evidence
+from lab.figures import report_figures
 from lab.harness import BUILD, run
 
 
@@ -19,7 +20,10 @@ def _mistakes(directory: Path, evidence: Evidence) -> list[str]:
         return [f"analyze failed: {analysis.errors.strip()}"]
     found = list(mistakes(evidence, json.loads(analysis.text)))
     crossing = run([program, "decode", "-z", "crossing", *capture])
-    if crossing.code:
+    # A fault can hide a side from the switch.
+    is_unchecked = any(faults(evidence)) and "\nNOT CHECKED" in crossing.text
+    report_figures(captures=1, unchecked=is_unchecked)
+    if crossing.code and not is_unchecked:
         found.append(f"the crossing check exits with {crossing.code}")
     return found
 

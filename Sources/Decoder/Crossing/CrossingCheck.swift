@@ -208,6 +208,7 @@ package final class CrossingCheck {
         if shared.roster.hasTooManyNodes { return "not all nodes were followed" }
         if let side = sight.hiddenSide { return "\(side.phrase) is out of sight for a part of the capture" }
         if summary.messages.doubts[.groupUnknown] != nil { return "the cman port of some messages is unknown" }
+        if ring.lacksMcasts { return "the capture lacks packets of the ring; see whether tcpdump has dropped any" }
         return sight.firstHiddenResult.map { "the capture does not show the counterpart of frame \($0.frame)" }
     }
 

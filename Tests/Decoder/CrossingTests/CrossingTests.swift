@@ -135,6 +135,20 @@ import WireFormat
         #expect(summary.verdict == .notChecked, "\(summary.lines)")
     }
 
+    @Test(arguments: Side.allCases, [("changes-sides", 5), ("takeover", 21)] as [(String, Int64)])
+    func aSideThatShowsLateHidesMessages(_ side: Side, _ cut: (fixture: String, seconds: Int64)) throws {
+        var recording = try Recording(fixture: cut.fixture)
+        recording.hide(side, during: 0..<cut.seconds)
+        #expect(recording.checked().summary.verdict == .notChecked)
+    }
+
+    @Test(arguments: [300..<600, 1136..<1705])
+    func aHoleInBothSidesIsNoticed(_ frames: Range<Int>) throws {
+        var recording = try Recording(fixture: "changes-sides")
+        recording.frames.removeSubrange(frames)
+        #expect(recording.checked().summary.verdict == .notChecked)
+    }
+
     @Test(.slow, arguments: ["changes-sides", "node-dies"])
     func theEdgesOfAWholeCaptureDoNotSpoilIt(_ name: String) throws {
         let whole = try Recording(fixture: name)

@@ -14,6 +14,7 @@ struct RingReader {
         var isInUse = false
         var hasNatives = false
         var highestSequence: UInt32?
+        var missing = MissingMcasts()
         var lastPacket: Mark
     }
 
@@ -43,6 +44,7 @@ struct RingReader {
     private var lastPacket: Mark?
     /// Since when the legacy proxies are known to have gone on without a packet of the ring.
     private var missedSince: Mark?
+    private var hasForgottenMcasts = false
 
     init(roster: Roster, digest: PayloadDigest, description: BridgeDescription) {
         self.roster = roster
@@ -95,6 +97,8 @@ struct RingReader {
         }
         roster.hear(member, at: now)
     }
+
+    var lacksMcasts: Bool { hasForgottenMcasts || rings.contains { !$0.missing.isEmpty } }
 
     /// Ends the members that have been silent for too long. A capture on a third node may show only their ring.
     mutating func advance(to now: Mark) {
@@ -207,7 +211,7 @@ struct RingReader {
     private mutating func select(_ id: RingID, at now: Mark) {
         guard rings.last?.id != id else { return }
         let known = rings.lastIndex { $0.id == id }.map { rings.remove(at: $0) }
-        if rings.count == Self.ringLimit { rings.removeFirst() }
+        if rings.count == Self.ringLimit, !rings.removeFirst().missing.isEmpty { hasForgottenMcasts = true }
         rings.append(known ?? Ring(id: id, lastPacket: now))
     }
 
@@ -225,6 +229,11 @@ struct RingReader {
         guard let sequence else {
             roster.lastToken = now
             return true
+        }
+        // A ring that shows only later has begun within the capture.
+        let isLate = now.seconds(since: roster.conditions.ring.firstPacket ?? now) > Sight.edge && index > 0
+        if let highest = rings[index].highestSequence ?? (isLate ? 0 : nil) {
+            rings[index].missing.record(sequence, after: highest)
         }
         let step = rings[index].highestSequence.map { Int32(bitPattern: sequence &- $0) }
         guard step ?? 1 > 0 else { return false }

@@ -16,6 +16,10 @@ struct Sight {
     /// Whether results are unchecked that are harmless if no bridge was at work before both sides showed.
     private var hasEarlyDoubts = false
     private var firstHidden: Mark?
+    /// The first message from each side whose copy has no original, although only a running side can have sent it.
+    private var firstOrphans = PerSide<Mark?>(nil)
+    private var firstMessage: Mark?
+    private var lastUncheckedMessage: Mark?
 
     init(_ roster: Roster) { self.roster = roster }
 
@@ -39,6 +43,7 @@ struct Sight {
     }
 
     mutating func count(_ passage: Passage) {
+        if case .message = passage.subject, let mark = passage.mark { note(message: passage, at: mark) }
         guard let doubt = passage.doubt, let mark = passage.mark, let start, mark.seconds(since: start) > Self.edge
         else { return }
         switch doubt {
@@ -53,6 +58,23 @@ struct Sight {
         // The bridge owed nothing, or nothing yet.
         case .captureEnds, .proxyJoining, .noBridge, .nodeStayed, .nodeAbsent, .superseded, .votesWithheld: break
         }
+    }
+
+    private mutating func note(message passage: Passage, at mark: Mark) {
+        if mark.frame < firstMessage?.frame ?? .max { firstMessage = mark }
+        guard passage.doubt != nil else { return }
+        if mark.frame > lastUncheckedMessage?.frame ?? 0 { lastUncheckedMessage = mark }
+        if passage.original == nil, mark.frame < firstOrphans[passage.side]?.frame ?? .max {
+            firstOrphans[passage.side] = mark
+        }
+    }
+
+    /// Whether the other side has messages well before this one's first packet, or unchecked ones well after its last.
+    private func missesMessages(_ side: Side) -> Bool {
+        guard let first = roster.conditions[side].firstPacket, let last = lastPackets[side] else { return false }
+        let early = lateSide == side ? firstMessage : firstOrphans[side]
+        return first.seconds(since: early ?? first) > Self.edge
+            || (lastUncheckedMessage ?? last).seconds(since: last) > Self.edge
     }
 
     var ringSpells: [Roster.BlindSpell] { roster.blindSpells.filter { $0.duration ?? .infinity > Self.edge } }
@@ -74,7 +96,7 @@ struct Sight {
         {
             return .ring
         }
-        return Side.allCases.first { silences[$0] != nil } ?? (hasEarlyDoubts ? lateSide : nil)
+        return Side.allCases.first { silences[$0] != nil || missesMessages($0) } ?? (hasEarlyDoubts ? lateSide : nil)
     }
 
     /// The first message or change between the capture's edges whose outcome it does not show.
