@@ -72,7 +72,8 @@ def _choose(names: list[str], is_gate: bool) -> list[Case]:
     chosen = set()
     for name in names or ["*"]:
         if not (matches := claims.get(name) or [case for case in cases if fnmatchcase(case.name, name)]):
-            raise LaboratoryError(f"the {'gate' if is_gate else 'soak'} has no case {name}: see OPTIONS=--list")
+            own, other = ("gate", "soak") if is_gate else ("soak", "release-check")
+            raise LaboratoryError(f"the {own} has no case {name}: see OPTIONS=--list, or try `make {other}`")
         chosen.update(matches)
     return [case for case in cases if case in chosen]
 
@@ -88,9 +89,12 @@ def _record(result: Result) -> None:
 
 
 def _record_by_hand(options: argparse.Namespace) -> None:
-    claims = [claim.id for claim in CLAIMS if claim.by_hand]
+    claims = {claim.id: claim.figures for claim in CLAIMS if claim.by_hand}
     if options.name not in [*claims, *(case.name for case in CASES)]:
         raise LaboratoryError(f"{options.name} is neither a case nor one of {', '.join(claims)}")
+    missing = claims.get(options.name, set()) - dict(options.figures).keys()
+    if missing and options.outcome == Outcome.PASSED:
+        raise LaboratoryError(f"add the figures {', '.join(sorted(missing))}")
     with tempfile.TemporaryDirectory() as scratch:
         tested = package.unpack(options.package, Path(scratch, "package"))
     result = Result(

@@ -1,5 +1,6 @@
 """Reads claims.toml, which has the rows of docs/evidence.md, and with them the cases of the gate."""
 
+import string
 import tomllib
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,6 +21,10 @@ class Claim:
     result: list[str] = field(default_factory=list)
     control: list[str] = field(default_factory=list)
     """Both have phrases with the names of figures in braces. A phrase whose figure is missing is left out."""
+
+    @property
+    def figures(self) -> set[str]:
+        return {name for _, name, _, _ in string.Formatter().parse("".join(self.result + self.control)) if name}
 
 
 _FILE = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))

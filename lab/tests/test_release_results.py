@@ -4,7 +4,6 @@ import contextlib
 import fnmatch
 import random
 import re
-import string
 import tempfile
 import unittest
 from dataclasses import replace
@@ -48,8 +47,7 @@ class TrackedFileTests(unittest.TestCase):
         for claim in CLAIMS:
             own = [known.get(name) for name in claim.gate or [claim.id]]
             if all(result and result.outcome is Outcome.PASSED for result in own):
-                fields = {name for _, name, _, _ in string.Formatter().parse("".join(claim.result + claim.control))}
-                self.assertEqual(fields - {None, *(name for result in own for name in result.figures)}, set())
+                self.assertEqual(claim.figures - {name for result in own for name in result.figures}, set())
 
     def test_the_gate_runs_only_the_package(self):
         self.assertEqual([name for name in GATE if NAMED[name].is_from_source or "make " in NAMED[name].command], [])
