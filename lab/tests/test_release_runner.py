@@ -9,7 +9,6 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from lab.figures import report_figures
 from lab.cluster.waiting import wait_until
 from lab.release_check import overload, runner
 from lab.release_check.attempt import Job
