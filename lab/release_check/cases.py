@@ -23,8 +23,8 @@ CAPTURES = Part.DECODER | Part.ANALYSIS
 ANY_METHOD = DRIVER | Part.BRIDGE | Part.RELAY
 # The cores that one cluster keeps busy, with a margin for its bursts.
 RING_CORES = 0.3
-DRIVEN_CORES = 0.5
-GUEST_CORES = 1.5
+DRIVEN_CORES = 0.4
+GUEST_CORES = 1.2
 OUTPUT = '--output "$OUTPUT"'
 PACKAGED = f'--package "$PACKAGE" {OUTPUT}'
 COROSYNC2 = (Need.RINGBRIDGE_DAEMON,)
