@@ -22,8 +22,8 @@ DRIVER = Part.DRIVER | Part.CHECKS
 CAPTURES = Part.DECODER | Part.ANALYSIS
 ANY_METHOD = DRIVER | Part.BRIDGE | Part.RELAY
 # The cores that one cluster keeps busy, with a margin for its bursts.
-RING_CORES = 0.3
-DRIVEN_CORES = 0.4
+RING_CORES = 0.25
+DRIVEN_CORES = 0.33
 GUEST_CORES = 1.2
 OUTPUT = '--output "$OUTPUT"'
 PACKAGED = f'--package "$PACKAGE" {OUTPUT}'
@@ -71,7 +71,7 @@ def _guests() -> Iterator[Case]:
 
 
 def _containers() -> Iterator[Case]:
-    yield Case("containers/full-upgrade", _lab("full_upgrade", PACKAGED), DRIVER | RELAY, 1, 45)
+    yield Case("containers/full-upgrade", _lab("full_upgrade", PACKAGED), DRIVER | RELAY, 0.6, 45)
     for name in ("course", "mistakes"):
         command = _lab("newcomer", '--daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS"', OUTPUT, name)
         yield Case(f"containers/newcomer-{name}", command, DRIVER, 1, 60, (*RHEL6, Need.RINGBRIDGE_AGENTS))
@@ -91,11 +91,11 @@ def _driver() -> Iterator[Case]:
         command = 'dpkg-deb -x "$RINGBRIDGE_RELEASE" "$OUTPUT" && '
         command += _lab("releases", f'"$OUTPUT/usr/bin/ringbridge" {name} hand-over {point}')
         yield Case(f"releases/{name}", command, ANY_METHOD, DRIVEN_CORES, 30, (Need.RINGBRIDGE_RELEASE,))
-    sweep = _lab("sweep", OUTPUT, "--seed $SEED --lanes 2")
-    yield Case("sweep/data", f"{sweep} --data --telling --count 2", ANY_METHOD, 1.5, 45)
+    sweep = _lab("sweep", OUTPUT, "--seed $SEED --lanes 4")
+    yield Case("sweep/data", f"{sweep} --data --telling --count 2", ANY_METHOD, 0.6, 45)
     for course in dict.fromkeys(hazard.course for hazard in HAZARDS.values()):
         hazards = " ".join(name for name, hazard in HAZARDS.items() if hazard.course == course)
-        yield Case(f"sweep/{course}", f"{sweep} --count 10 {hazards}", ANY_METHOD, 1.5, 60)
+        yield Case(f"sweep/{course}", f"{sweep} --count 10 {hazards}", ANY_METHOD, 0.6, 60)
 
 
 def _bridge() -> Iterator[Case]:
