@@ -45,7 +45,7 @@ def outcome_of(case: Case, status: int, reported: figures.Figures, is_overloaded
         return Outcome.SPOILED
     if is_overdue:
         return Outcome.FAILED
-    if status in COULD_NOT_TELL and "python3 -m lab." in case.command:
+    if status in COULD_NOT_TELL and case.runs_laboratory:
         return Outcome.SPOILED
     return Outcome.FAILED if status else Outcome.PASSED
 
@@ -86,7 +86,10 @@ class Attempt:
         variables |= {"CI": "1", "OUTPUT": str(self._output), "SEED": str(self.job.seed)}
         variables |= {"PACKAGE": str(self._package.file), "COMMIT": self._package.commit}
         if not case.is_from_source:
-            variables |= {"RINGBRIDGE": str(self._package.program), figures.VARIABLE: str(self._directory / "figures")}
+            variables["RINGBRIDGE"] = str(self._package.program)
+        # The laboratories' own tests would report figures too.
+        if case.runs_laboratory or not case.is_from_source:
+            variables[figures.VARIABLE] = str(self._directory / "figures")
         return variables
 
     @property

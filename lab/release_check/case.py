@@ -46,5 +46,9 @@ class Case:
         return self.name.partition("/")[0]
 
     @property
+    def runs_laboratory(self) -> bool:
+        return "python3 -m lab." in self.command
+
+    @property
     def lacks(self) -> list[Need]:
         return [need for need in self.needs if not os.environ.get(need.name)]

@@ -91,11 +91,16 @@ def _driver() -> Iterator[Case]:
         command = 'dpkg-deb -x "$RINGBRIDGE_RELEASE" "$OUTPUT" && '
         command += _lab("releases", f'"$OUTPUT/usr/bin/ringbridge" {name} hand-over {point}')
         yield Case(f"releases/{name}", command, ANY_METHOD, DRIVEN_CORES, 30, (Need.RINGBRIDGE_RELEASE,))
-    sweep = _lab("sweep", OUTPUT, "--seed $SEED --lanes 4")
-    yield Case("sweep/data", f"{sweep} --data --telling --count 2", ANY_METHOD, 0.6, 45)
-    for course in dict.fromkeys(hazard.course for hazard in HAZARDS.values()):
-        hazards = " ".join(name for name, hazard in HAZARDS.items() if hazard.course == course)
-        yield Case(f"sweep/{course}", f"{sweep} --count 10 {hazards}", ANY_METHOD, 0.6, 60)
+
+
+def _sweep() -> Iterator[Case]:
+    """It advances the program's clocks with LD_PRELOAD, which the package's static executable ignores."""
+    choices = {"data": "--data --telling --count 2"}
+    for name, hazard in HAZARDS.items():
+        choices[hazard.course] = f"{choices.get(hazard.course, '--count 10')} {name}"
+    for name, options in choices.items():
+        command = "make build-tests && " + _lab("sweep", OUTPUT, "--seed $SEED", options)
+        yield Case(f"sweep/{name}", command, ANY_METHOD, WHOLE_MACHINE, 90, has_timers=False, is_from_source=True)
 
 
 def _bridge() -> Iterator[Case]:
@@ -180,5 +185,5 @@ def _from_source() -> Iterator[Case]:
 
 
 def all_cases() -> list[Case]:
-    groups = (_guests, _containers, _driver, _bridge, _relay, _fresh_seeds, _conversion, _commands, _from_source)
-    return [case for group in groups for case in group()]
+    groups = (_guests, _containers, _driver, _bridge, _relay, _fresh_seeds, _conversion, _commands)
+    return [case for group in (*groups, _sweep, _from_source) for case in group()]

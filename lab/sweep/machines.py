@@ -46,6 +46,8 @@ def install(scratch: Path) -> None:
     """Builds the layer that all nodes have over the Debian root."""
     if not ROOTS[0].is_dir() or not os.access(program(), os.X_OK):
         raise LaboratoryError("the Debian root or the program is missing: run `make setup-interop build-tests`")
+    if "=>" not in run(["ldd", program()]).text:
+        raise LaboratoryError("a static program ignores the sweep's LD_PRELOAD: unset RINGBRIDGE to use the test build")
     layer = scratch / "layer"
     for directory in (
         "usr/bin",
