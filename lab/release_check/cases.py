@@ -22,8 +22,9 @@ DRIVER = Part.DRIVER | Part.CHECKS
 CAPTURES = Part.DECODER | Part.ANALYSIS
 ANY_METHOD = DRIVER | Part.BRIDGE | Part.RELAY
 # The cores that one cluster keeps busy, with a margin for its bursts.
-RING_CORES = 0.25
-DRIVEN_CORES = 0.33
+RING_CORES = 0.3
+DRIVEN_CORES = 0.4
+MOVED_NODE_CORES = 0.2
 GUEST_CORES = 1.2
 OUTPUT = '--output "$OUTPUT"'
 PACKAGED = f'--package "$PACKAGE" {OUTPUT}'
@@ -71,7 +72,7 @@ def _guests() -> Iterator[Case]:
 
 
 def _containers() -> Iterator[Case]:
-    yield Case("containers/full-upgrade", _lab("full_upgrade", PACKAGED), DRIVER | RELAY, 0.6, 45)
+    yield Case("containers/full-upgrade", _lab("full_upgrade", PACKAGED), DRIVER | RELAY, 0.8, 45)
     for name in ("course", "mistakes"):
         command = _lab("newcomer", '--daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS"', OUTPUT, name)
         yield Case(f"containers/newcomer-{name}", command, DRIVER, 1, 60, (*RHEL6, Need.RINGBRIDGE_AGENTS))
@@ -80,7 +81,7 @@ def _containers() -> Iterator[Case]:
 def _driver() -> Iterator[Case]:
     for name, move in migration.CASES.items():
         parts = DRIVER | BRIDGE if move.is_bridged else DRIVER
-        yield Case(f"migration/{name}", _lab("migration", PACKAGED, name), parts, DRIVEN_CORES, 30)
+        yield Case(f"migration/{name}", _lab("migration", PACKAGED, name), parts, move.nodes * MOVED_NODE_CORES, 30)
     for name, plan in driver.CASES.items():
         needs = COROSYNC2 * plan.layout.corosync2 + (Need.RINGBRIDGE_PACEMAKER,) * plan.layout.pacemaker1
         yield Case(f"driver/{name}", _lab("driver", PACKAGED, name), DRIVER | RELAY, DRIVEN_CORES, 30, needs)

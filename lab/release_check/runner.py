@@ -20,7 +20,7 @@ STAGGER = 3.0
 def _cores(job: Job) -> float:
     """A second attempt gets twice the room, and the last has the machine to itself."""
     attempt = len(job.discarded) + 1
-    return overload.CORES if attempt == ATTEMPTS else min(job.case.cores * attempt, overload.CORES)
+    return overload.CORES if attempt == ATTEMPTS else min(round(job.case.cores * attempt, 2), overload.CORES)
 
 
 class Runner:
