@@ -10,7 +10,8 @@ CORES = len(os.sched_getaffinity(0))
 PERIOD = 0.1
 LONGEST_STALL = 0.5
 """In seconds: a quarter of the laboratories' usual token timeout, which is the margin that their faults leave."""
-TASKS_PER_CORE = 5
+TASKS_PER_CORE = 8
+"""Daemons wake in bursts, so clusters that just fill the cores already have over seven, without a late timer."""
 WINDOW = round(60 / PERIOD)
 
 

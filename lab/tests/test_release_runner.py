@@ -103,6 +103,6 @@ class RunnerTests(unittest.TestCase):
     def test_a_busy_minute_spoils_a_run_but_a_burst_does_not(self):
         for samples, is_spoiled in ((overload.WINDOW // 10, False), (overload.WINDOW, True)):
             gauge = overload.Gauge()
-            for tasks in [12] * samples + [1] * 3 * overload.WINDOW:
+            for tasks in [20] * samples + [1] * 3 * overload.WINDOW:
                 gauge.add(overload.Sample(0, tasks))
             self.assertEqual(gauge.overload is not None, is_spoiled)
