@@ -43,14 +43,21 @@ def _lost_redundancy(evidence: Evidence, command: Event) -> Iterator[Finding]:
 
 
 def _bans(evidence: Evidence, command: Event) -> Iterator[Finding]:
-    """A ban may stay only while the driver cannot reach the cluster, or while a failback waits for the administrator."""
+    """A ban may stay only while the driver cannot reach the cluster, or while a failback waits for the administrator.
+
+    After a failure, the ban that keeps a stale copy from being promoted stays too.
+    """
     result, start, end = command["result"], command["started"], command["time"]
     is_cut_off = evidence.impaired(start, end) or any(
         fault["mishap"] in SSH_FAULTS and start < fault["time"] < end for fault in evidence.events("fault")
     )
     waits = result.get("reason") == "application" and evidence.events("begin")[0].get("failback")
-    if command.get("bans") and not waits and not (result.get("outcome") == "failed" and is_cut_off):
-        text = f"{result.get('outcome')}, but the CIB still has {', '.join(command['bans'])}"
+    bans = command.get("bans", [])
+    if result.get("outcome") == "failed" and evidence.copies:
+        stale = working_copies(evidence, 0, end) - working_copies(evidence, end - NOTICE, end)
+        bans = [ban for ban in bans if not any(ban.endswith(f"-stale-on-node{node}") for node in stale)]
+    if bans and not waits and not (result.get("outcome") == "failed" and is_cut_off):
+        text = f"{result.get('outcome')}, but the CIB still has {', '.join(bans)}"
         yield evidence.finding("ban-left", Kind.HARM, end, text)
 
 

@@ -183,6 +183,17 @@ class ProtectionTests(DatabaseCase):
         self.event(26, "fault", mishap="block-ssh", node=3)
         self.assert_finds()
 
+    def test_a_failure_leaves_only_a_stale_copy_banned(self):
+        self.hook(25, 26, "after-node", 0, failed=True)
+        self.fails_with("hook-failed", 3)
+        failure = self.journal[-1]
+        failure["bans"] = ["ringbridge-c-stale-on-node3"]
+        self.assert_finds("ban-left")
+        self.stream(12, 1, 2)
+        self.assert_finds()
+        failure["bans"] = ["ringbridge-c-stale-on-node2"]
+        self.assert_finds("ban-left")
+
     def test_a_hold_for_the_application_has_status_4_and_a_command(self):
         commands = [{"node": "node1", "command": "rm lock"}]
         for code, given, checks in ((4, commands, []), (0, commands, ["driver-malformed"]), (4, [], ["false-hold"])):
