@@ -62,19 +62,17 @@ def _row(claim: Claim, cases: Sequence[Case], results: Mapping[str, Result]) -> 
 
 def _coverage(cases: Sequence[Case], results: Mapping[str, Result]) -> list[str]:
     def row(title: str, names: list[str]) -> list[object]:
-        recorded = [results[name] for name in names if name in results and not results[name].by_hand]
-        judged = [result for result in recorded if result.has_verdict]
+        judged = [result for result in _verdicts(names, results) if not result.by_hand]
         counts = Counter(result.outcome for result in judged)
         verdicts = [counts[Outcome.PASSED], counts[Outcome.FAILED], len(names) - len(judged)]
-        repeats = sum(len(result.discarded) + (result.outcome is Outcome.SPOILED) for result in recorded)
-        return [title, len(names), *verdicts, repeats, max((result.load for result in judged), default="")]
+        return [title, len(names), *verdicts, max((result.load for result in judged), default="")]
 
     soak = [case for case in cases if case.name not in GATE]
     rows = [row("**the gate**", sorted(GATE)), row("**the soak**", [case.name for case in soak])]
     for laboratory in sorted({case.laboratory for case in soak}):
         rows.append(row(f"`{laboratory}/*`", [case.name for case in soak if case.laboratory == laboratory]))
     failed = [f"- `{name}` has failed." for name in sorted(results) if results[name].outcome is Outcome.FAILED]
-    headings = ("set", "cases", "passed", "failed", "no verdict", "spoiled runs", "highest load")
+    headings = ("set", "cases", "passed", "failed", "no verdict", "highest load")
     return _table(headings, rows) + (["", *failed] if failed else [])
 
 
