@@ -92,6 +92,8 @@ def _record_by_hand(options: argparse.Namespace) -> None:
     claims = {claim.id: claim.figures for claim in CLAIMS if claim.by_hand}
     if options.name not in [*claims, *(case.name for case in CASES)]:
         raise LaboratoryError(f"{options.name} is neither a case nor one of {', '.join(claims)}")
+    if not results.may_replace_by_hand(results.load().get(options.name)):
+        raise LaboratoryError(f"{options.name} has failed in the runner, and only another run there replaces that")
     missing = claims.get(options.name, set()) - dict(options.figures).keys()
     if missing and options.outcome == Outcome.PASSED:
         raise LaboratoryError(f"add the figures {', '.join(sorted(missing))}")

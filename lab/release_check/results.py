@@ -60,10 +60,21 @@ def _parse(line: str) -> Result:
     return replace(result, outcome=Outcome(result.outcome))
 
 
-def _merge(results: dict[str, Result], result: Result) -> None:
+def may_replace_by_hand(result: Result | None) -> bool:
+    """The runner repeats its own failure with the same seed, which a run by hand need not have used."""
+    return not result or result.by_hand or result.outcome is not Outcome.FAILED
+
+
+def _supersedes(result: Result, other: Result) -> bool:
     """A run without a verdict replaces none, because it would otherwise clear a failure."""
+    if result.by_hand != other.by_hand and not may_replace_by_hand(other if result.by_hand else result):
+        return other.by_hand
+    return (result.has_verdict, result.time) >= (other.has_verdict, other.time)
+
+
+def _merge(results: dict[str, Result], result: Result) -> None:
     earlier = results.get(result.case)
-    if not earlier or (result.has_verdict, result.time) >= (earlier.has_verdict, earlier.time):
+    if not earlier or _supersedes(result, earlier):
         results[result.case] = result
 
 

@@ -35,6 +35,16 @@ class TrackedFileTests(unittest.TestCase):
         self.assertRegex(page, "0 of 1 passed, 3 not run; 1,234 deliveries.*abc, by hand")
         self.assertIn("needs RHEL 6's daemons", page)
 
+    def test_an_entry_by_hand_never_replaces_a_failure_of_the_runner(self):
+        failed = Result("case", Outcome.FAILED, time="1", figures={"damage": 1})
+        for outcome in (Outcome.PASSED, Outcome.FAILED):
+            entered = Result("case", outcome, time="2", by_hand=True)
+            for order in ([failed, entered], [entered, failed]):
+                with tempfile.TemporaryDirectory() as directory:
+                    for result in order:
+                        results.add(result, Path(directory, "results"))
+                    self.assertEqual(results.load(Path(directory, "results")), {"case": failed})
+
     def test_every_name_is_that_of_one_case(self):
         self.assertEqual(len(NAMED), len(CASES))
         by_hand = {claim.id for claim in CLAIMS if claim.by_hand}
