@@ -431,9 +431,9 @@ struct UpgradeAdvice {
             expected: expected,
             twoNode: circumstances.isLegacyTwoNode
         )
-        for (side, margin) in [
-            (status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, status.totem.quorum?.margin),
-        ] {
+        // The ring gets the legacy nodes' votes only once they have admitted a proxy.
+        let ring = status.legacy.quorum == nil && !legacy.isEmpty ? nil : status.totem.quorum?.margin
+        for (side, margin) in [(status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, ring)] {
             guard let rest = margin?.without(node.votes), !rest.isQuorate else { continue }
             return "the \(side.name) side would have \(rest.total) of \(rest.needed) votes needed"
         }
