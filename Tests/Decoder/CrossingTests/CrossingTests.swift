@@ -142,6 +142,20 @@ import WireFormat
         #expect(recording.checked().summary.verdict == .notChecked)
     }
 
+    /// Only a HELLO is missing, but a copy that should not exist would be missing likewise.
+    @Test func aShortSilenceWithSkippedNumbersIsNoticed() throws {
+        var recording = try Recording(fixture: "takeover")
+        recording.hide(.legacy, during: 13..<18)
+        #expect(recording.checked().summary.conclusion.hasPrefix("NOT CHECKED: the legacy side is out of sight"))
+    }
+
+    @Test func aCaptureThatBeginsInAGapDoesNotVouchForIt() throws {
+        var recording = try Recording(fixture: "takeover")
+        recording.frames.removeFirst(1209)
+        let summary = recording.checked().summary
+        #expect(summary.messages[.crossed] > 0 && summary.verdict == .notChecked)
+    }
+
     @Test(arguments: [300..<600, 1136..<1705])
     func aHoleInBothSidesIsNoticed(_ frames: Range<Int>) throws {
         var recording = try Recording(fixture: "changes-sides")

@@ -7,12 +7,12 @@ struct Sight {
     private let roster: Roster
     private var start: Mark?
     private var lastPackets = PerSide<Mark?>(nil)
-    /// The last packet before a side first fell silent while its nodes' proxies went on.
+    /// The last packet before a side first fell silent while its nodes' proxies or its sequence numbers went on.
     private(set) var silences = PerSide<Mark?>(nil)
     /// Those from before the other side's first packet. Their roles may show much later.
     private var earlyMembers: [Member] = []
-    /// From then on the ring's listeners are known, because its members exchange their groups.
-    private var firstRingJoin: Mark?
+    /// From then on a side's listeners are known: a ring exchanges its groups, and the bridge asks the legacy nodes.
+    private var firstJoins = PerSide<Mark?>(nil)
     /// Whether results are unchecked that are harmless if no bridge was at work before both sides showed.
     private var hasEarlyDoubts = false
     private var firstHidden: Mark?
@@ -26,6 +26,12 @@ struct Sight {
     /// Call it after the roster has heard a packet of `member`.
     mutating func hear(_ member: Member, at now: Mark) {
         if start == nil { start = now }
+        if member.side == .legacy, silences.legacy == nil, let last = lastPackets.legacy,
+            now.seconds(since: last) > Roster.rollCall, member.start.frame <= last.frame,
+            roster.hasHole(on: .legacy, of: member.node, between: last, and: now)
+        {
+            silences.legacy = last
+        }
         lastPackets[member.side] = now
         let other = member.side.other
         guard let last = lastPackets[other], now.seconds(since: last) > Roster.longestPause, silences[other] == nil,
@@ -36,7 +42,7 @@ struct Sight {
     }
 
     mutating func add(_ member: Member) {
-        if firstRingJoin == nil, member.side == .ring, member.hasJoined { firstRingJoin = member.start }
+        if firstJoins[member.side] == nil, member.hasJoined { firstJoins[member.side] = member.start }
         if roster.conditions[member.side.other].firstPacket == nil, earlyMembers.count < Roster.nodeLimit {
             earlyMembers.append(member)
         }
@@ -50,7 +56,7 @@ struct Sight {
         case .captureBegins where mark.seconds(since: start) <= Circumstances.patience,
             .sideMissing where Side.allCases.contains { roster.conditions[$0].firstPacket == nil }:
             hasEarlyDoubts = true
-        case .noListener where passage.side == .ring || firstRingJoin?.frame ?? .max < mark.frame: break
+        case .noListener where firstJoins[passage.side.other]?.frame ?? .max < mark.frame: break
         case .captureBegins, .sideMissing, .noListener, .packetsMissing, .roleUnknown, .backlog:
             if mark.frame < firstHidden?.frame ?? .max { firstHidden = mark }
         // The summary counts these wherever they are.
