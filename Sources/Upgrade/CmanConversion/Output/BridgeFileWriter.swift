@@ -21,9 +21,9 @@ package enum BridgeFileWriter {
     }
 
     /// `path` is the absolute path of cluster.conf. The result works where it is written, and also in /etc/ringbridge
-    /// on a node, where the installed files count.
+    /// on a node. The converted file comes first, because a workstation may have another cluster's in /etc.
     static func text(of conf: ClusterConf, at path: String, bridge: BridgeRequest) -> String {
-        let clusterConf = path == installedClusterConf ? path : "[\(installedClusterConf), \(quoted(path))]"
+        let clusterConf = path == installedClusterConf ? path : "[\(quoted(path)), \(installedClusterConf)]"
         let corosyncConf = "[\(ClusterConversion.File.corosyncConf.rawValue), \(installedCorosyncConf)]"
         var lines = ["# Of a list of paths, the bridge reads the first that exists."]
         lines += ["cluster: \(quoted(conf.name))", "legacy:", "  clusterConf: \(clusterConf)"]
