@@ -186,7 +186,10 @@ extension RingSide {
     ) {
         ring.configuration.totem = settings
         for index in ring.all.indices {
-            let new = processorConfiguration(of: ring.all[index].identity, at: now)
+            // Its votes may have changed since it was admitted.
+            var identity = ring.all[index].identity
+            identity.votes = ring.all[index].processor.quorum?.votes[identity.id] ?? identity.votes
+            let new = processorConfiguration(of: identity, at: now)
             run(index, at: now, into: &effects) { $0.reconfigure(new, at: now, into: &$1) }
         }
         reportChanges(at: now)
