@@ -13,9 +13,8 @@ from lab.cluster.waiting import wait_until
 from lab.harness import Host, Laboratory, LaboratoryError, System
 from lab.ports.observations import Observations
 from lab.ports.programs import Child, CmanPrograms, ExamplePrograms, Programs
-from lab.ports.script import NODES
+from lab.ports.script import NODES, UPGRADED
 
-UPGRADED = (3, 4)
 TIMEOUT = 90
 RESTART_SECONDS = 0.2
 """As in the unit of the bridge."""
@@ -51,6 +50,7 @@ class PortCluster:
 
     def __init__(self, laboratory: Laboratory, software: Software, is_bridged: bool) -> None:
         self.is_bridged = is_bridged
+        self.is_emulated = software.daemon is None
         self.observations: Observations = defaultdict(list)
         self.programs: dict[int, Programs] = {}
         self._laboratory = laboratory

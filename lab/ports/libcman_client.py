@@ -9,6 +9,7 @@ from ctypes import CFUNCTYPE, c_int, c_uint8, c_void_p
 
 DISPATCH_ALL = 1
 REASON_PORTCLOSED = 0
+MSG_NOACK = 0x010000
 
 
 def _report(event: str, **details: object) -> None:
@@ -39,6 +40,13 @@ def _obey(cman: ctypes.CDLL, handles: dict[str, c_void_p], words: list[str]) -> 
             cman.cman_finish(handles.pop(port))
         case ["send", port, node, text]:
             cman.cman_send_data(handles[port], text.encode(), len(text), 0, int(port), int(node.replace("all", "0")))
+        case ["noack", port, text]:
+            cman.cman_send_data(handles[port], text.encode(), len(text), MSG_NOACK, int(port), 0)
+        case ["burst", count, port, node, text]:
+            # On the first handle and with MSG_NOACK, so that the daemon neither reorders nor queues them.
+            arguments = (next(iter(handles.values())), text.encode(), len(text), MSG_NOACK, int(port), int(node))
+            for _ in range(int(count)):
+                cman.cman_send_data(*arguments)
         case ["probe", node, port]:
             # On a bound handle, libcman would put messages and closes that arrive meanwhile out of order.
             handle = c_void_p(cman.cman_init(None))

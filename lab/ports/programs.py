@@ -9,7 +9,9 @@ from functools import partial
 from pathlib import Path
 
 from lab.harness import Host
-from lab.ports.observations import CLOSED, Observations, Stream
+from lab.ports.observations import CLOSED, Observations, Stream, digest
+
+UNUSED_PORT = 98
 
 
 class Child:
@@ -43,6 +45,8 @@ class Programs(ABC):
     def __init__(self, node: int, observations: Observations) -> None:
         self.node = node
         self.bound: set[int] = set()
+        self.reading = threading.Lock()
+        """Whoever holds it blocks the programs as soon as their output is full."""
         self._observations = observations
 
     @abstractmethod
@@ -62,8 +66,9 @@ class Programs(ABC):
         """cman_is_listening()"""
 
     def _note(self, port: int, peer: int, text: str, is_answer: bool = False) -> None:
-        if port in self.bound:
-            self._observations[Stream(self.node, port, peer, is_answer)].append(text)
+        with self.reading:
+            if port in self.bound:
+                self._observations[Stream(self.node, port, peer, is_answer)].append(digest(text))
 
 
 class CmanPrograms(Programs):
@@ -91,12 +96,22 @@ class CmanPrograms(Programs):
         """See `Programs`."""
         self._child.say(f"probe {target} {port}")
 
+    def broadcast_unreliably(self, port: int, text: str) -> None:
+        """With MSG_NOACK, which only a real cman offers."""
+        self._child.say(f"noack {port} {text}")
+
+    def use_numbers(self, count: int, target: int) -> None:
+        """Sends to a port without a listener."""
+        self._child.say(f"burst {count} {UNUSED_PORT} {target} x")
+
     def _observe(self, line: str) -> None:
         match json.loads(line):
             case {"event": "joined"}:
                 self.has_joined = True
             case {"event": "message", "port": port, "from": peer, "text": text}:
                 self._note(int(port), peer, text)
+            case {"event": "message", "port": port, "from": peer, "length": length, "fnv1a32": value}:
+                self._note(int(port), peer, f"{length}:{value}")
             case {"event": "port-closed", "port": port, "node": peer}:
                 self._note(port, peer, CLOSED)
             case {"event": "listener", "port": port, "node": peer, "listening": bool(answer)}:

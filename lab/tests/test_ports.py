@@ -3,7 +3,7 @@
 import unittest
 from collections import defaultdict
 
-from lab.ports.observations import CLOSED, Observations, Stream, differences
+from lab.ports.observations import CLOSED, Observations, Stream, differences, digest
 from lab.ports.script import Action, draw
 
 
@@ -17,6 +17,10 @@ class PortTests(unittest.TestCase):
         for wrong in (seen("2"), seen("2", "1"), seen("1", "1", "2"), seen("1", CLOSED, "2"), seen("1", "2", node=2)):
             self.assertTrue(differences(seen("1", "2"), wrong))
         self.assertTrue(differences(seen(), seen()))
+
+    def test_every_byte_of_a_long_message_counts(self) -> None:
+        texts = ["." * 1480, "." * 1479, "." * 1479 + "x", "x" + "." * 1479]
+        self.assertEqual(len(set(map(digest, texts))), len(texts))
 
     def test_a_script_uses_only_bound_ports_and_closes_them(self) -> None:
         for seed in range(50):
