@@ -96,6 +96,22 @@ import TotemSecurity
         let report = try analysis("Tests/Captures/bridge/closed-cman-port.pcap.gz").report()
         let summaries = report.findings.filter { $0.kind != "bridged" }.map(\.summary)
         #expect(summaries == ["the bridge lost the legacy side"])
+        #expect(report.findings[0].advice.contains("firewall"))
+    }
+
+    /// The recording ends while the proxies renew their votes.
+    @Test func aBridgeThatIgnoresAMessageIsNeitherStoppedNorCutOff() throws {
+        let report = try analysis("Tests/Captures/bridge/busy-sender.pcapng.gz").report()
+        #expect(alarms(report) == ["bridge-lost-side []"])
+        #expect(report.findings[0].details.contains { $0.contains("a message of node 1 (frame 988)") })
+        #expect(!report.findings.contains { $0.advice.contains("start") || $0.advice.contains("network") })
+    }
+
+    /// Without the frames in which the proxy and node 1 answer each other, the path between them may have failed.
+    @Test func onlyAnExchangeClearsTheNetwork() throws {
+        let path = "Tests/Captures/bridge/busy-sender.pcapng.gz"
+        let report = try analysis(path) { (1003...1050).contains($0.frame) ? 0 : 1 }.report()
+        #expect(report.findings.contains { $0.advice.contains("network") })
     }
 
     @Test func aNodeThatChangesSidesIsANotice() throws {

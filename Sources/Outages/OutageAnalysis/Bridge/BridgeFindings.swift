@@ -223,7 +223,9 @@ struct BridgeFindings {
             causes,
             at: outage.begin.time,
             summary,
-            frames: [outage.begin.frame] + outage.members.prefix(Incident.listLimit).map(\.end?.mark.frame)
+            details: outage.ignored.map { [sentence(ignored: $0)] } ?? [],
+            frames: [outage.begin.frame] + outage.members.prefix(Incident.listLimit).map(\.end?.mark.frame),
+            advice: advice(for: outage)
         )
         incident.isLoss = true
         incident.until = outage.recovery?.time ?? watch.presence.lastPacket?.time ?? incident.time
@@ -234,6 +236,18 @@ struct BridgeFindings {
             incident.consequences.append(Consequence(kind: .nodeRejoined, moment: recovery, text: text))
         }
         return incident
+    }
+
+    /// Nil unless the capture contradicts the usual advice for the cause.
+    private func advice(for outage: BridgeHistory.Outage) -> String? {
+        if outage.ignored != nil { return "read the bridge's log for that time, and report this with the capture" }
+        guard outage.kind == .stopped, history.hasBridge(after: outage) else { return nil }
+        return "the bridge ran afterwards; if this was not intended, read its log for that time"
+    }
+
+    private func sentence(ignored message: IgnoredMessages.Message) -> String {
+        "the proxy of \(wording.node(message.proxy)) did not acknowledge a message of \(wording.node(message.sender)) "
+            + "(frame \(message.sent.frame)), although the two exchanged other packets meanwhile"
     }
 
     /// Adds a stuck transition to the outage in which it began, or else returns it. Its master is never blamed, because

@@ -43,6 +43,8 @@ struct BridgeHistory {
         /// Until when further losses belong to it.
         var until: Int64
         var kind = Kind.silent
+        /// The message for which the legacy side dropped a proxy that it could reach.
+        var ignored: IgnoredMessages.Message?
     }
 
     let watch: BridgeWatch
@@ -65,6 +67,10 @@ struct BridgeHistory {
     private static let shortestTakeover = 5 * Span.second
     /// Over knet, the ring notices a restart of the bridge only when the links have come up again.
     private static let linkDelay = 15 * Span.second
+    /// A bridge that is back on the legacy side renews the votes of its proxies within this time.
+    private static let renewal = 3 * Span.second
+    /// A bridge that is being stopped sends for at most so long after a proxy has left.
+    private static let farewell = 10 * Span.second
     /// The slower side notices a fault within this time.
     static let detection = 45 * Span.second
     /// Only so many neighbours in time are compared, which keeps the cost linear.
@@ -83,7 +89,7 @@ struct BridgeHistory {
             let neighbours = ended[max(0, index - Self.lookback)...].prefix(2 * Self.lookback)
             endings[ObjectIdentifier(member)] = ending(of: member, among: neighbours)
         }
-        outages = addingAbsences(to: addingResumptions(to: findOutages()))
+        outages = addingAbsences(to: addingResumptions(to: mergingRenewals(in: findOutages())))
     }
 
     /// Nil for a proxy, and for a member that is still there.
@@ -253,6 +259,36 @@ struct BridgeHistory {
         return outages
     }
 
+    /// A proxy leaves the ring and joins again to get its votes back. That is the end of an outage, and not another.
+    private func mergingRenewals(in outages: [Outage]) -> [Outage] {
+        var merged: [Outage] = []
+        for outage in outages {
+            guard let last = merged.indices.last, isRenewal(outage, after: merged[last]) else {
+                merged.append(outage)
+                continue
+            }
+            merged[last].members += outage.members
+            merged[last].until = outage.until
+            merged[last].recovery = outage.recovery
+        }
+        return merged
+    }
+
+    private func isRenewal(_ outage: Outage, after previous: Outage) -> Bool {
+        guard outage.kind == .stopped, outage.members.allSatisfy({ $0.side == .ring }),
+            let recovery = previous.recovery, outage.begin.time - recovery.time < Self.renewal
+        else { return false }
+        return previous.members.prefix(Self.lookback).contains {
+            $0.side == .legacy && $0.role == .proxy && successor(of: $0)?.lastHeard.frame ?? 0 > outage.begin.frame
+        }
+    }
+
+    /// Whether a bridge ran after the proxies of `outage` had left.
+    func hasBridge(after outage: Outage) -> Bool {
+        let end = outage.members.map { Moment($0.end?.mark).time }.max() ?? outage.begin.time
+        return outage.recovery != nil || watch.presence.lastOfBridge?.time ?? 0 > end + Self.farewell
+    }
+
     /// Adds the resumptions that belong to none of `outages`.
     private func addingResumptions(to outages: [Outage]) -> [Outage] {
         var previous: Int64 = 0
@@ -328,7 +364,15 @@ struct BridgeHistory {
             let ofProxies = Set(proxies.map { $0.end?.how == .left ? $0.side.other : $0.side })
             let sides = hasLeftRingFirst(outage) ? [.legacy] : unheard.isEmpty ? ofProxies : unheard
             outage.kind = .lost(Side.allCases.filter(sides.contains))
+            outage.ignored = sides == [.legacy] ? ignoredMessage(before: outage, after: previous) : nil
+            outage.begin = outage.ignored?.sent ?? outage.begin
         }
+    }
+
+    private func ignoredMessage(before outage: Outage, after previous: Int64) -> IgnoredMessages.Message? {
+        let dropped = Set(outage.members.filter { $0.side == .legacy && $0.role == .proxy }.map(\.node))
+        let recent = watch.ignored.found.all.from(max(previous, outage.begin.time - Self.detection), by: \.sent.time)
+        return recent.prefix(Self.lookback).first { $0.sent.time <= outage.begin.time && dropped.contains($0.proxy) }
     }
 
     /// The bridge hears the ring only through its proxies, so the silence after their departure says nothing.

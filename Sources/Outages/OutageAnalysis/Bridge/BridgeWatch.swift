@@ -30,6 +30,7 @@ final class BridgeWatch {
     /// Messages that crossed, thinned out evenly.
     private(set) var samples: [Passage] = []
     private(set) var presence = PresenceWatch()
+    private(set) var ignored = IgnoredMessages()
     /// When another process of the bridge took over the legacy proxies, which stayed members.
     private(set) var resumptions = Bounded<Period>()
 
@@ -52,7 +53,9 @@ final class BridgeWatch {
 
     func process(_ packet: Dissection, frame: CapturedPacket?) {
         check.process(packet)
-        if check.isBridged { presence.process(packet, from: check.sender, frame: frame) }
+        guard check.isBridged else { return }
+        presence.process(packet, from: check.sender, frame: frame)
+        ignored.process(packet, from: check.sender)
     }
 
     /// Nil unless the capture has a bridge. No packet may follow.

@@ -26,8 +26,8 @@ struct PresenceWatch {
     /// Once a proxy has been heard.
     private(set) var lastPacket: Moment?
     private(set) var firstOfBridge: Moment?
+    private(set) var lastOfBridge: Moment?
 
-    private var lastOfBridge: Moment?
     /// The sender of that packet, and whether its node had left the ring by then.
     private var lastProxy: (member: Member, hasNodeLeft: Bool)?
     private var ringNatives: [UInt32: Member] = [:]

@@ -220,7 +220,8 @@ enum Cause: String, CaseIterable {
         case .bridgeDied:
             "read `journalctl -u 'ringbridge-bridge@*'` on the bridge's host, and check its power and network"
         case .bridgeLostSide: "check the network and the firewall between the bridge's host and that side"
-        case .bridgeStopped: "start the bridge again, unless the upgrade is over; without it the cluster is partitioned"
+        case .bridgeStopped:
+            "run `ringbridge status` on the bridge's host; if no bridge runs and the upgrade is not over, start it"
         case .bridgeMistranslated:
             "resynchronise the programs on that port, and report this defect of Ringbridge with the capture"
         case .messagesLost: "`ringbridge status` and the bridge's log say why it refused or missed them"
