@@ -31,6 +31,8 @@ package struct FencingMachine {
         package var answering = PerSide<Set<UInt32>>(both: [])
         /// The votes that each side requires, which an administrator may have raised.
         package var quorum = PerSide<UInt32>(both: 0)
+        /// The votes that members have now. What one has given up may be part of the other side's quorum.
+        package var votes: [UInt32: UInt32] = [:]
         /// Whether a live node on a side would be heard.
         package var isListening = PerSide(both: false)
         /// When the last datagram of each node arrived, on either side.
@@ -178,7 +180,9 @@ package struct FencingMachine {
     private func obstacle(toFencing node: UInt32, on side: SideID, _ evidence: Evidence) -> FencingState? {
         guard natives[side].isEmpty, side == .legacy || !evidence.hostRunsCorosync else { return .leftToPeers }
         guard rules.methods[node] != nil else { return .manual }
-        let heard = votes(of: evidence.answering[side.other].intersection(natives[side.other]))
+        let heard = evidence.answering[side.other].intersection(natives[side.other]).reduce(UInt32(0)) {
+            $0 + min(rules.votes[$1, default: 0], evidence.votes[$1, default: .max])
+        }
         guard heard >= max(rules.majority, evidence.quorum[side.other]) else { return .noQuorum }
         return evidence.isListening[side] ? nil : .notListening
     }

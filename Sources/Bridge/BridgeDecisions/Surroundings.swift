@@ -31,6 +31,7 @@ extension FencingMachine.Evidence {
             guard hasProxy, side.isOperational, let needed = side.quorum?.quorum else { continue }
             quorum[id] = needed
             answering[id] = Set(side.natives.map(\.id))
+            for member in side.natives { votes[member.id] = member.votes }
         }
         // The token vouches for a ring's members, but cman keeps a silent member for longer than the delay.
         answering.legacy = answering.legacy.filter { node in

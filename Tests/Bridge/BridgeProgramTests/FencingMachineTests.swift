@@ -99,6 +99,14 @@ private final class Bench {
         #expect(bench.machine.witness(on: .totem) == nil)
     }
 
+    @Test func votesThatWereGivenUpOrAddedDoNotCount() {
+        bench.kill1()
+        bench.evidence.votes = [2: 2, 3: 0]
+        #expect(bench.wait() == nil && state == .noQuorum)
+        bench.evidence.votes = [2: 1, 3: 1]
+        #expect(bench.wait() == 15)
+    }
+
     @Test func theDelayStartsAgainWhenACutHeals() {
         bench.kill1()
         #expect(bench.wait(14) == nil && state == .waiting)
