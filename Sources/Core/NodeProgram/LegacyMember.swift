@@ -233,7 +233,8 @@ final class LegacyMember: ClusterMember {
             tracking.leave()
             output.report(NodeReport("left").with("reason", "\(reason)"))
         case .memberUp(let member):
-            output.report(NodeReport("member-up").with("id", member.id).with("name", member.name))
+            let report = NodeReport("member-up").with("id", member.id).with("name", member.name)
+            output.report(report.with("votes", member.votes))
         case .memberDown(let member, let reason):
             output.report(
                 NodeReport("member-down").with("id", member.id).with("name", member.name).with("reason", "\(reason)")
