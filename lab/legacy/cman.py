@@ -13,8 +13,9 @@ from lab.harness import Host
 from lab.legacy.ccsd import Ccsd, Document
 from lab.legacy.system import CLUSTER_CONF, Generation
 
+NODE_VOTES = 2
 CONFIG_VERSION = 3
-"""The parameter of kernel cman's RECONFIG."""
+"""The parameters of kernel cman's RECONFIG."""
 FROM_CCSD = "/run/cluster.conf"
 """`ringbridge node` reads a file where cman asks ccsd."""
 DIALECTS = {Generation.RHEL5: "openais-0.80", Generation.RHEL6: "corosync-1"}
@@ -42,6 +43,8 @@ class Cman:
         self.members: dict[str, int] = {}
         """The ids by name, including this node's. It is empty unless the node is a member."""
         self.arrivals: dict[str, Arrival] = {}
+        self.votes: dict[int, int] = {}
+        """By id. Only kernel cman lists them."""
         self.ring = 0
         self.quorum: dict[str, Any] = {"quorate": False, "needed": 0, "votes": 0, "expected": 0}
         self.configuration = ElementTree.Element("cluster")
@@ -108,6 +111,8 @@ class Cman:
         self.is_in_transition = False
         self.has_left = False
         self._read()
+        nodes = self.configuration.iter("clusternode")
+        self.votes = {int(each.get("nodeid", 0)): int(each.get("votes", 1)) for each in nodes}
         self.version = int(self.configuration.attrib["config_version"])
         self._spawn()
 
@@ -165,6 +170,7 @@ class Cman:
         match event["event"]:
             case "joined" | "member-up":
                 name = event.get("name", self.host.name)
+                self.votes = self.votes | {event["id"]: event.get("votes", self.votes.get(event["id"], 1))}
                 self.arrivals = self.arrivals | {name: Arrival(event["id"], time.time(), self.ring)}
                 self.members = self.members | {name: event["id"]}
             case "member-down":
@@ -183,6 +189,8 @@ class Cman:
                 self.version = event["version"]
             case "reconfigured" if event["parameter"] == CONFIG_VERSION:
                 self.version = event["value"]
+            case "reconfigured" if event["parameter"] == NODE_VOTES:
+                self.votes = self.votes | {event["by"]: event["value"]}
             case "left":
                 self.has_left = True
                 self.members = {}

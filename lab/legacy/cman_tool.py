@@ -78,6 +78,8 @@ def run(node: OldNode, words: list[str]) -> Answer | None:
             return leave(node, "remove" in words)
         case ["expected", "-e", votes] if votes.isdigit():
             return _expect(cman, int(votes))
+        case ["votes", "-v", votes] if is_kernel and votes.isdigit():
+            return _set_votes(cman, int(votes))
         case ["version"]:
             return 0, f"{PROTOCOLS[node.generation]} config {cman.version}\n"
         case ["version", "-r", "-S"] if node.generation is Generation.RHEL6:
@@ -126,6 +128,16 @@ def _expect(cman: Cman, expected: int) -> Answer:
     return DONE
 
 
+def _set_votes(cman: Cman, votes: int) -> Answer:
+    """cnxman.c:1604-1631@cman-kernel"""
+    own = cman.members[cman.host.name]
+    if cman.quorum["expected"] // 2 + 1 > cman.quorum["votes"] - cman.votes[own] + votes:
+        return _die("can't set votes: Invalid argument")
+    cman.votes = cman.votes | {own: votes}
+    cman.tell(f"votes {votes}")
+    return DONE
+
+
 def _reload(cman: Cman) -> Answer:
     """:781-824@rhel6"""
     if not (file := Document.read(cman.host.path(CLUSTER_CONF))):
@@ -166,7 +178,8 @@ def _status(node: OldNode) -> str:
 def _kernel_nodes(cman: Cman) -> str:
     """The kernel knows only the nodes that it has met."""
     rows = [
-        f"{arrival.id:4}    1  {cman.quorum['expected']:3}   {'M' if name in cman.members else 'X'}   {name}\n"
+        f"{arrival.id:4}  {cman.votes[arrival.id]:3}  {cman.quorum['expected']:3}"
+        f"   {'M' if name in cman.members else 'X'}   {name}\n"
         for name, arrival in sorted(cman.arrivals.items(), key=lambda item: item[1].id)
     ]
     return "Node  Votes Exp Sts  Name\n" + "".join(rows) * cman.is_member

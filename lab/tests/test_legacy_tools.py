@@ -9,6 +9,19 @@ from lab.legacy.system import Generation
 from lab.tests.old_nodes import OldCluster
 
 
+class VoteTests(unittest.TestCase):
+    def test_the_kernel_refuses_votes_without_a_quorum_and_forgets_them_in_a_reboot(self):
+        cluster = OldCluster(self, Generation.RHEL4)
+        cluster.set_members("node1")
+        self.assertEqual(cluster.run("node1", "cman_tool votes -v 1")[0], 1)
+        self.assertEqual(cluster.run("node1", "cman_tool votes -v 2")[0], 0)
+        self.assertIn("   1    2    3   M   node1", cluster.run("node1", "cman_tool nodes")[1])
+        cman = cluster.nodes["node1"].cman
+        cman.tell("leave")
+        cman.join()
+        self.assertIn("   1    1    3   M   node1", cluster.run("node1", "cman_tool nodes")[1])
+
+
 class CcsdTests(unittest.TestCase):
     def setUp(self):
         self.cluster = OldCluster(self, Generation.RHEL4)

@@ -29,7 +29,9 @@ package struct CmanStatus {
         membership.isQuorate = number("quorum") != nil && fields["quorum"]?.count == 1
         membership.version = number("config version")
         for row in CmanOutput.rows(nodes) where row.dropLast().contains("M") {
-            if let name = row.last, let id = UInt32(row[0]) { membership.members[name] = id }
+            guard let name = row.last, let id = UInt32(row[0]) else { continue }
+            membership.members[name] = id
+            if isKernel { membership.votesByID[id] = UInt8(row[1]).map(Int.init) }
         }
         return membership
     }

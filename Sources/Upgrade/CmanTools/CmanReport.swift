@@ -11,6 +11,8 @@ package struct CmanReport: Codable, Sendable {
         package var version: Int?
         /// The ids of the members, by name.
         package var members: [String: UInt32] = [:]
+        /// Only kernel cman lists its members' votes.
+        package var votesByID: [UInt32: Int] = [:]
 
         package init() {}
     }

@@ -13,6 +13,8 @@ package enum ShellChange: Codable, Sendable {
     case join(CmanGeneration)
     case enableAtBoot([InitScript])
     case expectVotes(Int)
+    /// The node's own votes, until its cman stops.
+    case setVotes(Int)
     /// Withdraws fenced's pending reboot of a node that is off. That of RHEL 4 cannot be told.
     case acknowledgeFencing(node: String, id: UInt32, CmanGeneration)
     case write(ClusterConfRevision, path: String)
@@ -54,6 +56,7 @@ package enum ShellChange: Codable, Sendable {
         case .join(let generation): Self.joining(generation)
         case .enableAtBoot(let scripts): scripts.map { .settingBoot(of: $0.rawValue, to: true) }
         case .expectVotes(let votes): [ShellCommand("cman_tool expected -e \(votes)")]
+        case .setVotes(let votes): [ShellCommand("cman_tool votes -v \(votes)")]
         case .acknowledgeFencing(let node, let id, let generation):
             [
                 ShellCommand(

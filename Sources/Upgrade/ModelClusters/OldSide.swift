@@ -23,20 +23,20 @@ final class OldSide {
     /// What rgmanager has loaded.
     private(set) var inEffect = ClusterConfRevision(version: 1)
     private(set) var expected: Int
-    private var quorum: Int
+    private(set) var quorum: Int
     private var owners: [String: String] = [:]
 
     init(of cluster: TwoSidedCluster, _ generation: CmanGeneration) {
         self.cluster = cluster
         self.generation = generation
-        expected = cluster.nodes.count == 2 ? 1 : cluster.nodes.count
+        expected = cluster.nodes.count == 2 ? 1 : cluster.configuredVotes
         quorum = expected / 2 + 1
     }
 
     var members: [Node] { cluster.nodes.filter { $0.isOn && $0.hasCman } }
     /// A kernel rejects a join with another version (membership.c:2406@cman-kernel).
     var proxies: [Node] { cluster.bridges.isEmpty || members.isEmpty || bridgeVersion != version ? [] : cluster.ring }
-    var isQuorate: Bool { members.count + proxies.count >= quorum }
+    var isQuorate: Bool { (members + proxies).votes >= quorum }
 
     /// Those of all disks, of each member's ccsd, and of cman.
     var versions: Set<Int> {
@@ -69,10 +69,14 @@ final class OldSide {
         let own = (serve(node) ?? node.file).version
         if members.isEmpty { version = own }
         node.hasCman = own == version
+        node.votes = node.configuredVotes
         guard node.hasCman, cluster.nodes.count > 2 else { return }
         expected = max(expected, members.count)
         quorum = max(quorum, members.count / 2 + 1)
     }
+
+    /// A transition never lowers the quorum (membership.c:1592-1598@cman-kernel).
+    func countVotes() { quorum = max(quorum, (members + proxies).votes / 2 + 1) }
 
     /// Ends the gaps whose timers have run out.
     func advance(to now: Double) {
@@ -106,6 +110,12 @@ final class OldSide {
         case .expectVotes(let votes):
             expected = votes
             quorum = max(votes, members.count) / 2 + 1
+        case .setVotes(let votes):
+            // cnxman.c:1604-1631@cman-kernel
+            let total = (members + proxies).votes - node.votes + votes
+            guard node.hasCman, expected / 2 < total else { return false }
+            node.votes = votes
+            quorum = max(expected, total) / 2 + 1
         case .write(let revision, NodePaths.clusterConf): node.file = revision
         case .write(let revision, _): if cluster.bridges.isEmpty { bridgeVersion = revision.version }
         case .activate(let activation): return activate(activation, on: node)
@@ -125,8 +135,11 @@ final class OldSide {
         report.file = .init(version: node.file.version, services: services, isAsPlanned: true)
         guard node.hasCman else { return report }
         var membership = CmanReport.Membership()
-        for member in members + proxies { membership.members[member.name] = member.id }
-        membership.votes = membership.members.count
+        for member in members + proxies {
+            membership.members[member.name] = member.id
+            membership.votesByID[member.id] = member.votes
+        }
+        membership.votes = (members + proxies).votes
         membership.expectedVotes = expected
         membership.quorum = quorum
         membership.isSettled = true
@@ -238,6 +251,10 @@ final class OldSide {
         }
         return true
     }
+}
+
+extension [TwoSidedCluster.Node] {
+    var votes: Int { reduce(0) { $0 + $1.votes } }
 }
 
 extension String {

@@ -20,6 +20,12 @@ final class TwoSidedCluster: UpgradeSite {
         var timer: Double?
         var units: Set<ServiceUnit> = []
         var active: Set<String> = []
+        var configuredVotes = 1
+        /// Those in effect, in either stack.
+        var votes = 1
+        /// The digest of its corosync.conf, which in this model is the number of its votes, or empty.
+        var ringFile: String?
+        var storedVotes: Int? { ringFile.map { Int($0) ?? configuredVotes } }
         var name: String { "n\(id)" }
 
         init(_ id: UInt32) { self.id = id }
@@ -57,6 +63,8 @@ final class TwoSidedCluster: UpgradeSite {
     private(set) var held: Set<String> = []
     /// Runs after each entry of the journal.
     var onEntry: (JournalEntry) -> Void = { _ in }
+    /// Runs after each change.
+    var onChange: () -> Void = {}
     var areAllBridgesActive = false
     /// The first is the active one.
     var bridges: [String] = []
@@ -64,6 +72,8 @@ final class TwoSidedCluster: UpgradeSite {
     /// Each step that has begun, each gate that has opened, and each command.
     var trace: [String] = []
     private(set) var started: Set<String> = []
+    /// The most votes that the ring has counted since its last reload (exec/votequorum.c, `recalculate_quorum`).
+    private var mostRingVotes = 0
     private var starting: Set<String> = []
     private var records: [String: any PlanRecord] = [:]
     private let onHarm: (String) -> Void
@@ -109,6 +119,22 @@ final class TwoSidedCluster: UpgradeSite {
         plan.hasPacemaker = true
         plan.system = .init(release: nil, needsReboot: true)
         self.plan = plan
+        if method == .bridge { planVotes(nodes.map(\.configuredVotes)) } else { rebootOldNodes() }
+    }
+
+    var configuredVotes: Int { nodes.reduce(0) { $0 + $1.configuredVotes } }
+    var ringQuorum: Int { max(configuredVotes, mostRingVotes) / 2 + 1 }
+
+    /// Starts the old cluster with these votes.
+    func planVotes(_ votes: [Int]) {
+        for (node, count) in zip(nodes, votes) {
+            node.configuredVotes = count
+            plan.cman?.nodes[node.name]?.votes = count
+        }
+        var planned = VotePlan(votes: votes, positions: plan.cman?.handovers.map(\.position) ?? [])
+        planned?.addRings { .init(name: "votes-\($1)", path: "/file", digest: "\($1)") }
+        plan.cman?.votes = planned
+        oldSide = OldSide(of: self, oldSide.generation)
         rebootOldNodes()
     }
 
@@ -213,6 +239,7 @@ final class TwoSidedCluster: UpgradeSite {
         node.hasCman = false
         node.active = []
         node.units = []
+        node.ringFile = nil
         node.boots += 1
         node.ccsd = .stopped
         node.file = ClusterConfRevision(version: 1)
@@ -238,6 +265,16 @@ final class TwoSidedCluster: UpgradeSite {
         for node in old where !started.isDisjoint(with: node.file.services + oldSide.inEffect.services) {
             onHarm("\(node.name) could start one of \(started)")
         }
+        guard plan.method == .bridge else { return }
+        oldSide.countVotes()
+        mostRingVotes = max(mostRingVotes, (proxied.isEmpty ? ring : proxied).votes)
+        // Any node may reboot, and then has the votes of its file.
+        let possible = nodes.filter(\.isOn).map { node in
+            let isMember = node.hasCman || node.units.contains(.corosync)
+            let atBoot = node.isNew ? node.storedVotes ?? 0 : node.startsAtBoot ? node.configuredVotes : 0
+            return max(isMember ? node.votes : 0, atBoot)
+        }
+        expect(possible.reduce(0, +) / 2 <= configuredVotes / 2, else: "the votes \(possible) permit two quorums")
     }
 
     private func reply(to request: AgentRequest, on node: Node) -> AgentReply {
@@ -250,7 +287,10 @@ final class TwoSidedCluster: UpgradeSite {
             guard life >= 0 else { return .failure(Obstacle(.stepFailed, "killed")) }
             now += 0.1
             trace += change.operations.map { "    \(node.name)# \($0.text)" }
-            defer { checkSafety() }
+            defer {
+                checkSafety()
+                onChange()
+            }
             guard case .shell(let change) = change else {
                 make(change, on: node)
                 return .done
@@ -262,7 +302,12 @@ final class TwoSidedCluster: UpgradeSite {
     private func make(_ change: NodeChange, on node: Node) {
         expect(node.isNew, else: "the old system of \(node.name) got a change for a new one")
         switch change {
+        case .install(let files, _, _), .write(let files): node.ringFile = files.first?.digest
+        case .reload:
+            for member in ring { member.votes = member.storedVotes ?? member.votes }
+            mostRingVotes = 0
         case .start(let units):
+            if !node.units.contains(.corosync) { node.votes = node.storedVotes ?? node.configuredVotes }
             node.units.formUnion(units)
             schedule()
         case .stop: node.units = []
@@ -367,15 +412,15 @@ final class TwoSidedCluster: UpgradeSite {
         let new = ring
         var report = NodeReport()
         report.system.corosync = "3.1.7"
-        report.digests = [UpgradePlan.configurationPath: ""]
+        report.digests = [UpgradePlan.configurationPath: node.ringFile ?? ""]
         report.addresses = plan.cman?.nodes[node.name]?.addresses ?? []
         report.units[.pacemaker, default: .init()].isInstalled = true
         guard node.units.contains(.corosync) else { return report }
         var ring = CorosyncState()
-        ring.members = (proxied.isEmpty ? new : proxied).map { .init(id: $0.id, votes: 1) }
+        ring.members = (proxied.isEmpty ? new : proxied).map { .init(id: $0.id, votes: UInt32($0.votes)) }
         ring.pacemakerNodes = new.filter { $0.units.contains(.pacemaker) }.map(\.id)
-        let expected = plan.method == .bridge ? nodes.count : new.count
-        ring.quorum = QuorumMargin(total: UInt64(ring.members.count), expected: UInt64(expected))
+        let expected = plan.method == .bridge ? max(configuredVotes, mostRingVotes) : new.count
+        ring.quorum = QuorumMargin(total: ring.members.reduce(0) { $0 + UInt64($1.votes) }, expected: UInt64(expected))
         report.observed.corosync = .running(ring)
         guard node.units.contains(.pacemaker) else { return report }
         var pacemaker = PacemakerState()

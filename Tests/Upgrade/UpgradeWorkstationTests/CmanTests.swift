@@ -209,6 +209,7 @@ import UpgradeModel
             nodes: "Node  Votes Exp Sts  Name\n   1    1    3   M   a\n   2    1    3   X   M\n"
         )
         #expect(kernel.isKernel && alone?.isQuorate == false && alone?.votes == 1 && alone?.members == ["a": 1])
+        #expect(alone?.votesByID == [1: 1])
         let daemon = CmanStatus("Version: 6.2.0\nConfig Version: 9\nMembership state: Cluster-Member\nQuorum: 1  \n")
         let quorate = daemon.membership(nodes: "   2   M     12   2026-01-01 10:00:00  b\n")
         #expect(!daemon.isKernel && quorate?.isQuorate == true && quorate?.version == 9 && quorate?.members == ["b": 2])

@@ -1,5 +1,6 @@
 import Configuration
 import Preflight
+import Reporting
 import Testing
 import UpgradeDriver
 
@@ -39,6 +40,33 @@ import UpgradeDriver
         let device = Self.device.replacing("algorithm: lms", with: "algorithm: lms\(setting)")
         let ring = try CorosyncConf(text: text(votes: [1, 1], device), file: "")
         #expect(ring.quorumServer == Endpoint("192.0.2.9", port: port))
+    }
+
+    @Test(arguments: [
+        ([1, 1, 1], "", true), ([2, 1, 1], "wait_for_all: 1", true), ([1, 1, 0], "", false),
+        ([1, 1, 1], "expected_votes: 5", false), ([1, 1, 1, 1], "auto_tie_breaker: 1", false),
+    ])
+    func onlyAPlainMajorityIsShifted(votes: [Int], settings: String, isShifted: Bool) throws {
+        let text = text(votes: votes, settings)
+        let ring = try CorosyncConf(text: text, file: "")
+        let byID = Dictionary(uniqueKeysWithValues: zip(UInt32(1)..., votes))
+        #expect(ring.permitsShifting(byID, quorum: votes.reduce(0, +) / 2 + 1) == isShifted)
+        let edited = try CorosyncConf(text: ConfigurationEdit.settingVotes(0, of: 2, in: text, ring), file: "")
+        #expect(edited.nodes[1].votes == 0 && edited.expectedVotes == ring.expectedVotes)
+    }
+
+    @Test(
+        arguments: [
+            ([1, 1, 1, 1], [2, 2], nil), ([1, 1, 1, 1], [1, 2], "upgrade of b,"),
+            ([1, 1, 1, 1], [2, 4], "upgrade of c,"),
+            ([1, 1, 2, 1], [2], "upgrade of c,"),
+        ] as [([Int], [Int], String?)]
+    )
+    func aLayoutThatNeedsTheBridgeIsNamed(votes: [Int], positions: [Int], text: String?) throws {
+        let handovers = positions.map { CmanPlan.Handover([.init(name: "db", group: "db")], position: $0) }
+        let plan = try #require(VotePlan(votes: votes, positions: positions))
+        let summaries = plan.findings(for: handovers, order: ["a", "b", "c", "d"]).map(\.summary)
+        #expect(summaries.map { $0.contains(text ?? "") } == (text == nil ? [] : [true]))
     }
 
     private func text(votes: [Int], _ settings: String) -> String {

@@ -110,6 +110,7 @@ OF_NODES = [
     Hazard("cluster-conf/edited", "script first/publish", a.edited("node1", CLUSTER_CONF, '"pdu"', '"apc"'), LEAVE),
     Hazard("quorum-lowered/unchanged", "script first/stop", a.state(quorum=2), "node1: cman_tool version"),
     Hazard("quorum-margin/bridge", "bridge first/publish", a.state(quorum=3), LEAVE),
+    Hazard("votes/kept", "bridge repair/begin", a.says("node2: corosync-cfgtool -R", ""), "node1: cman_tool votes"),
     Hazard("quorum-disk/no-votes", "qdisk rollback/end", a.stuck_everywhere("qdiskd"), SUCCESS),
     Hazard("quorum-server/closed", "qdevice finish", a.inactive("node2", Part.SERVER), RELOAD),
     Hazard("system/other-host", "script first/upgrade-system", a.says("node2: uname -n", "localhost\n"), JOIN),

@@ -24,6 +24,11 @@ def answer(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             return failure("Could not connect to CMAN: No such file or directory")
         case ["cman_tool", "status"]:
             return Reply(_status(cluster, node))
+        case ["cman_tool", "nodes"] if state.generation is Generation.RHEL4:
+            rows = [f"   {each.number}    {each.votes}    3   M   {each.name}\n" for each in _members(cluster, node)]
+            return Reply("Node  Votes Exp Sts  Name\n" + "".join(rows))
+        case ["cman_tool", "votes", "-v", votes]:
+            node.votes = int(votes)
         case ["cman_tool", "nodes"]:
             rows = [
                 f"   {each.number}   M      4   2012-01-01 00:00:00  {each.name}\n" for each in _members(cluster, node)
@@ -105,7 +110,7 @@ def _status(cluster: Cluster, node: Node) -> str:
     state = cluster.state
     assert state.generation
     count = len(_members(cluster, node))
-    votes = count + bool(cluster.running("qdiskd"))
+    votes = sum(each.votes for each in _members(cluster, node)) + bool(cluster.running("qdiskd"))
     values: dict[str, object] = {
         "protocol": PROTOCOLS[state.generation],
         "version": state.version,

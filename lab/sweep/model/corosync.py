@@ -1,5 +1,7 @@
 """corosync's tools."""
 
+import re
+
 from lab.sweep.calls import DONE, Reply, failure
 from lab.sweep.model.cman import BRIDGE
 from lab.sweep.model.state import Cluster, Node
@@ -17,6 +19,8 @@ def answer(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             return failure("Failed to initialize the cmap API. Error CS_ERR_LIBRARY")
         case ["corosync-cfgtool", "-R"]:
             cluster.state.has_reloaded = True
+            for each in cluster.running("corosync"):
+                read_votes(cluster, each)
             return DONE
         case ["corosync-cmapctl", "-m", "stats", *prefixes]:
             keys = [
@@ -37,6 +41,14 @@ def answer(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             ]
             return Reply("GRP_NAME|PID|NODEID\n" + "".join(rows))
     return None
+
+
+def read_votes(cluster: Cluster, node: Node) -> None:
+    """corosync takes a node's votes from its own file."""
+    if cluster.running(BRIDGE):
+        text = cluster.machines.read(node.name, CONFIGURATION)
+        found = re.search(rf"nodeid: {node.number}\b[^}}]*quorum_votes: (\d+)", text)
+        node.votes = int(found[1]) if found else 1
 
 
 def _keys(listed: list[Node], ring: list[Node]) -> str:
@@ -60,9 +72,10 @@ def _keys(listed: list[Node], ring: list[Node]) -> str:
 
 
 def _quorum(node: Node, ring: list[Node]) -> str:
-    votes = len(ring)
+    votes = sum(each.votes for each in ring)
     return (
         f"Nodes: {len(ring)}\nNode ID: {node.number}\nRing ID: 1.8\nQuorate: Yes\n"
         f"Expected votes: {votes}\nHighest expected: {votes}\nTotal votes: {votes}\nQuorum: 1\n"
-        "    Nodeid      Votes Name\n" + "".join(f"  {each.number}  1 192.0.2.{each.number}\n" for each in ring)
+        "    Nodeid      Votes Name\n"
+        + "".join(f"  {each.number}  {each.votes} 192.0.2.{each.number}\n" for each in ring)
     )

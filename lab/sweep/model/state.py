@@ -44,6 +44,7 @@ class Node:
     addresses: frozenset[str] | None = None
     """Once the driver has changed them. The lane's network stays as it is."""
     ccsd_version: int = 7
+    votes: int = 1
     has_locks: bool = False
     has_firewall_open: bool = True
     reaches_switch: bool = True

@@ -105,6 +105,8 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             (node.enabled.add if verb == "enable" else node.enabled.discard)(unit.removesuffix(".service"))
         case ["systemctl", "start" | "stop" as verb, *_, unit]:
             node.run(unit.removesuffix(".service"), verb == "start")
+            if unit == "corosync.service" and verb == "start":
+                corosync.read_votes(cluster, node)
             if unit == "corosync.service" and cluster.machines.path(node.name, RELAY_DROP_IN).exists():
                 node.run(programs.RELAY, verb == "start")
             pacemaker.settle(cluster)

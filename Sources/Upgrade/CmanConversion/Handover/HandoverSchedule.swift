@@ -140,12 +140,7 @@ package struct HandoverSchedule {
             let keepsQuorum = isBridged ? order.count - 2 > order.count / 2 : !isOld || side.count > 2
             return side.count(where: service.nodes.contains) < 2 || !keepsQuorum
         }
-        let dependent = order.indices.filter { index in
-            isBridged && (index < position ? order.count - index - 1 : index) <= order.count / 2
-        }
-        return [("no failover", exposed), ("quorum only through the bridge", dependent)].compactMap { cost, steps in
-            steps.isEmpty ? nil : "\(cost) during the upgrade of \(Phrase.list(steps.map { order[$0] }))"
-        }
+        return exposed.isEmpty ? [] : ["no failover during the upgrade of \(Phrase.list(exposed.map { order[$0] }))"]
     }
 
     private static func sets(of services: [LegacyService], sharingLocks: Bool) -> [[LegacyService]] {

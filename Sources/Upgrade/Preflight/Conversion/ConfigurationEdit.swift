@@ -84,6 +84,16 @@ package enum ConfigurationEdit {
         return lines.text
     }
 
+    /// Gives one node other votes, and keeps the expected votes.
+    package static func settingVotes(_ votes: Int, of id: UInt32, in text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        for (section, node) in zip(conf.nodeSections, conf.nodes) where node.id == id {
+            lines.set("quorum_votes", "\(votes)", in: section)
+        }
+        if let quorum = conf.root.section("quorum") { lines.set("expected_votes", "\(conf.expectedVotes)", in: quorum) }
+        return lines.text
+    }
+
     package static func settingKeyFile(_ path: String, in text: String, _ conf: CorosyncConf) -> String {
         var lines = ConfigurationLines(text)
         if let totem = conf.root.section("totem") { lines.set("keyfile", path, in: totem) }

@@ -16,6 +16,7 @@ package enum CmanChange: Codable, Sendable {
     case withdraw(CIBChange)
     case startBridge([UpgradePlan.File], spareAddress: InterfaceAddress?)
     case handBridgeOver
+    case confirmToBridge(node: String)
     case removeBridge
 
     var operations: [NodeOperation] {
@@ -40,6 +41,9 @@ package enum CmanChange: Codable, Sendable {
             ]
         case .handBridgeOver:
             return [NodeOperation(.runProgram(["bridge", "--config", NodePaths.bridgeConfiguration, "--hand-over"]))]
+        case .confirmToBridge(let node):
+            let words = ["bridge", "--config", NodePaths.bridgeConfiguration, "--confirm-fenced=\(node)"]
+            return [NodeOperation(.runProgram(words))]
         case .removeBridge:
             var operations = ["disable", "stop"].map {
                 NodeOperation(.run(["systemctl", $0, unit]), if: .writtenByDriver(path: NodePaths.bridgeUnitFile))

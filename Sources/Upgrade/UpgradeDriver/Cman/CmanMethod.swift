@@ -127,7 +127,17 @@ final class CmanMethod: MethodProcedure {
             let text = "the hook \(Hook.convertData.rawValue) is still running, and needs the storage: wait for it"
             throw driver.failure(at: nil, nil, [Obstacle(.hookRunning, text)])
         }
-        for id in steps().map(\.id) { try driver.run(steps().filter { $0.id == id }) }
+        try shiftVotes()
+        for id in steps().map(\.id) {
+            try driver.run(steps().filter { $0.id == id })
+            if state.awaitsVoteShift { try shiftVotes() }
+        }
+    }
+
+    /// Also returns the votes that an old node has lost in a reboot.
+    private func shiftVotes() throws {
+        guard state.hasShiftedVotes || state.awaitsVoteShift else { return }
+        if let step = state.shiftingVotes(seen: sides(of: driver.surveyCluster())) { try driver.run([step]) }
     }
 
     // MARK: The end
@@ -172,8 +182,8 @@ final class CmanMethod: MethodProcedure {
         return state.rollbackPhase
     }
 
-    /// Each phase of the rollback ends with a gate.
-    func verifyRollback() {}
+    /// Each phase of the rollback ends with a gate, but a shift of the votes may follow that.
+    func verifyRollback() throws { try shiftVotes() }
 
     /// From `add-node` on, cman may expect the node.
     func canCancel(_ visit: Visit) -> Bool { !visit.hasStarted(.addNode) }
@@ -187,6 +197,7 @@ final class CmanMethod: MethodProcedure {
 
     func returnToService() throws {
         guard let node = state.visited else { return }
+        try shiftVotes()
         try driver.run(state.visit(node, .upgrade, hooks: site.hooks).cancellation)
     }
 }

@@ -16,7 +16,7 @@ extension CmanSnapshot {
         let loss = Obstacle(Problem(.noMargin, "would lose quorum without \(node.name): bring all other nodes back"))
         let old = obstacles(on: state.oldNodes.filter { $0 != node }) { report in
             guard let cman = report.membership, cman.members[node.name] != nil else { return [] }
-            return cman.votes - votes < cman.quorum ? [loss] : []
+            return cman.votes - cman.votesByID[node.id, default: votes] < cman.quorum ? [loss] : []
         }
         return old
             + cluster.obstacles(on: state.newNodes.filter { $0 != node }) { _, report in
@@ -86,6 +86,7 @@ extension CmanSnapshot {
         if isMember(node) || cluster.state(of: node) == .unclean {
             found.append(Obstacle(.notMoved, node: node.name, "is still a member, or unclean: check its fence device"))
         }
+        guard node != state.heavyOldNode else { return found }
         for (host, bridge) in activeBridges where bridge.proxied.union(bridge.unfenced).contains(node.id) {
             let text = "the bridge has not fenced \(node.name) yet: see `ringbridge status` there"
             found.append(Obstacle(.bridge, node: host, text))

@@ -25,6 +25,12 @@ extension CmanMethod: MethodObservation {
             let text = "the old side has different versions of cluster.conf: `apply` or `rollback` repairs that"
             problems.append(Obstacle(.filesChanged, text))
         }
+        if !isRunning, state.hasShiftedVotes || state.awaitsVoteShift,
+            state.shiftingVotes(seen: sides(of: snapshot)) != nil
+        {
+            let text = "the votes are not as planned, so services may need the bridge: `apply` or `rollback` sets them"
+            problems.append(Obstacle(Problem(.noMargin, text)))
+        }
         if !isRunning, let move = state.journal.failover.openMove {
             let text = "the failover test of \(move.service) has left constraints: `apply` or `finish` removes them"
             problems.append(Obstacle(.ban, text))

@@ -109,6 +109,12 @@ extension CmanSnapshot {
     func projection(hooks: Set<Hook>) -> [Step] {
         var state = state
         var result: [Step] = []
+        func shiftVotes() {
+            guard state.awaitsVoteShift, let step = state.shiftingVotes() else { return }
+            result.append(step)
+            state.progress.add(step.entry(.done, at: 0))
+        }
+        shiftVotes()
         while !state.progress.hasEnded {
             let phase = state.nextPhase ?? .conclusion(state.progress.isBeingAbandoned ? .rollback : .upgrade)
             for id in state.steps(of: phase, hooks: hooks).map(\.id) {
@@ -119,6 +125,7 @@ extension CmanSnapshot {
                 var entry = step.entry(.done, at: 0)
                 if id == .validate, let index = step.stage { entry.services = enabledServices(of: index) }
                 state.progress.add(entry)
+                shiftVotes()
             }
             // What follows these depends on the administrator's next command.
             if case .visit(_, .rollback) = phase { break }

@@ -162,6 +162,8 @@ package struct CmanPlan: Codable, Sendable {
     package var quorumDiskVotes: Int?
     /// Whether the driver keeps `SystemRecords`; nil in a plan of an earlier release.
     package var hasRecords: Bool?
+    /// Nil if the nodes keep their votes, as in a plan of release a8b5fba.
+    package var votes: VotePlan?
 
     package init(_ generation: CmanGeneration, clusterConf: UpgradePlan.File, version: Int) {
         self.generation = generation
@@ -171,14 +173,17 @@ package struct CmanPlan: Codable, Sendable {
 
     package var services: [Service] { handovers.flatMap(\.services) }
 
+    var weightedRings: [UpgradePlan.File] { votes?.rings.map(\.file) ?? [] }
+
     var files: [UpgradePlan.File] {
         let single: [UpgradePlan.File] = [clusterConf, cib, finalRing].compactMap(\.self)
-        return Array((rings + [single, bridgeFiles, agents ?? []]).joined())
+        return Array((rings + [single, bridgeFiles, agents ?? [], weightedRings]).joined())
     }
 
     func isConsistent(with order: [String]) -> Bool {
         Set(nodes.keys) == Set(order) && rings.count == order.count && cib != nil
             && handovers.allSatisfy { $0.position > 0 && $0.position <= order.count }
+            && votes.map { $0.configured.count == order.count && $0.turn > 0 && $0.turn < order.count } != false
     }
 
     subscript(node: UpgradePlan.Node) -> Node { nodes[node.name] ?? Node() }

@@ -45,6 +45,9 @@ struct CmanProgress: Sendable {
     private(set) var joiningNode: String?
     /// The nodes that the administrator has switched off.
     private(set) var fencedNodes: Set<String> = []
+    /// The result of the last complete `shift-votes`, and whether another has begun.
+    private(set) var votes: [Int]?
+    private(set) var isShiftingVotes = false
     /// The publication that has begun, and not ended.
     private var openPublication: UpgradeStep?
     private var observedVersion: Int?
@@ -72,6 +75,10 @@ struct CmanProgress: Sendable {
 
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
+        if entry.step == .shiftVotes {
+            isShiftingVotes = entry.state != .done
+            if entry.state == .done { votes = entry.votes }
+        }
         if let version = entry.configVersion {
             observedVersion = version
             laterVersions = 0

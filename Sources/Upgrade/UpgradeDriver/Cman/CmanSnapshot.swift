@@ -11,6 +11,7 @@ enum CmanCondition: Sendable, Equatable {
     case expectsMore(than: Int)
     case agentAnswers(String)
     case hasActiveBridge(String)
+    case awaitsFence(UpgradePlan.Node, by: String)
     case pacemakerHasFailures
 
     var text: String {
@@ -22,6 +23,7 @@ enum CmanCondition: Sendable, Equatable {
         case .expectsMore: "cman still expects the node's votes"
         case .agentAnswers(let node): "\(node) answers"
         case .hasActiveBridge(let node): "\(node) has the active bridge"
+        case .awaitsFence(let node, _): "its bridge waits to fence \(node.name)"
         case .pacemakerHasFailures: "an action has failed"
         }
     }
@@ -59,6 +61,7 @@ struct CmanSnapshot {
         case .expectsMore(let votes): !excessQuorum(over: votes).isEmpty
         case .agentAnswers(let node): survey[node] != nil
         case .hasActiveBridge(let node): activeBridges[node] != nil
+        case .awaitsFence(let node, let host): activeBridges[host]?.unfenced.contains(node.id) == true
         case .pacemakerHasFailures: cluster.nodesWithDC().first?.pacemaker.failures.isEmpty == false
         }
     }

@@ -85,7 +85,7 @@ struct CmanVisit {
 
     /// The node may reboot at any time, so a resumed run repeats all but the installation.
     private var joiningRing: [Step] {
-        let files = state.cman.rings[position]
+        let files = state.ringFiles(at: position)
         // A new system may have started the stack with a configuration of its own.
         let installation = NodeChange.install(files, enabled: [], relayPorts: nil)
         let fit = gate(.corosync, state.checksOfNewHost)

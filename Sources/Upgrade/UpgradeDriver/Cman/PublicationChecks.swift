@@ -18,7 +18,9 @@ extension CmanSnapshot {
             return file.isAsPlanned ? [] : [Obstacle(.filesChanged, text).final]
         }
         let planned = Set(
-            (state.cman.rings.joined() + [state.cman.finalRing].compactMap(\.self)).map(\.digest)
+            (state.cman.rings.joined() + state.cman.weightedRings + [state.cman.finalRing].compactMap(\.self)).map(
+                \.digest
+            )
         )
         let edited = state.newNodes.filter {
             survey[$0.name].map { $0.digests[UpgradePlan.configurationPath].map(planned.contains) != true } == true

@@ -5,7 +5,7 @@ extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
         .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .recorded, .prepared,
-        .ringAddress,
+        .ringAddress, .votesAsDue,
     ]
 
     static let cmanAnswers = Check(
@@ -41,6 +41,16 @@ extension Check {
         requires: "cman no longer expects the votes of the node",
         remedy: "Lower cman's expected votes"
     ) { try $0.sides.excessQuorum(over: $0.sides.state.votesOfOldSide) }
+
+    static let votesAsDue = Check(
+        "votes",
+        requires: "both sides count the planned votes for each node",
+        remedy: "Start the bridge, and repeat the command"
+    ) { try $0.sides.wrongVotes(!=) + $0.sides.raisedQuorums() }
+
+    static let votesKnown = votesAsDue.variant { try $0.sides.wrongVotes { _, _ in false } }
+
+    static let votesGivenUp = votesAsDue.variant { try $0.sides.wrongVotes(>) }
 
     static let quorumDisk = Check(
         "quorum-disk",

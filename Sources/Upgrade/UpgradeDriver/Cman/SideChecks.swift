@@ -6,7 +6,7 @@ import UpgradeModel
 extension CmanSnapshot {
     private static let noCman = Obstacle(.cman, "cman does not run: start it")
     /// For how many seconds a change of the quorum may take to reach every member.
-    private static let quorumLag = 90.0
+    static let quorumLag = 90.0
 
     static func noList(in report: CmanReport) -> Obstacle {
         let cause = report.clustatFailure.map { " (\($0))" } ?? ""

@@ -2,7 +2,7 @@
 package enum Gate: String, Codable, Sendable {
     case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire, failback, trial, retreat, recover
     case pointOfNoReturn = "point-of-no-return"
-    case cman, system, publish, handover, release, finish, failover
+    case cman, system, publish, handover, release, finish, failover, votes
 
     var purpose: String {
         switch self {
@@ -20,6 +20,7 @@ package enum Gate: String, Codable, Sendable {
         case .recover: "while the services recover"
         case .links, .wire: "after the reload"
         case .cman: "while cman's membership changes"
+        case .votes: "while the votes change"
         case .system: "before the node's system is replaced"
         case .publish: "during a change of cluster.conf"
         case .handover: "before the services stop"

@@ -49,6 +49,8 @@ struct Step: Sendable {
     var suspects: [String]?
     /// For a step of the failover test.
     var move: FailoverMove?
+    /// What a shift of the votes gives each node.
+    var votes: [Int]?
 
     init(
         _ id: UpgradeStep,
@@ -81,6 +83,7 @@ struct Step: Sendable {
         entry.stage = stage
         entry.suspects = suspects
         entry.move = move
+        entry.votes = votes
         if id == .begin || node == nil { entry.purpose = purpose }
         return entry
     }

@@ -28,6 +28,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     // The steps of a move from cman.
     case publish, republish, relocate, include, exclude, validate
     case lowerQuorum = "lower-quorum"
+    case shiftVotes = "shift-votes"
     case removeNode = "remove-node"
     case addNode = "add-node"
     case startBridge = "start-bridge"
@@ -135,6 +136,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .publish: "give the old nodes a new version of cluster.conf"
         case .republish: "give the old nodes one version of cluster.conf again"
         case .lowerQuorum: "check that the quorum has fallen"
+        case .shiftVotes: "set the votes"
         case .relocate: "move rgmanager's services to other nodes"
         case .include: "let Pacemaker use the node"
         case .exclude: "keep Pacemaker away from the node"

@@ -41,6 +41,7 @@ extension CmanPlanner {
         settings.set(["admin"], to: NodePaths.bridgeSocket)
         if root["recordings"] == nil { settings.set(["recordings"], to: NodePaths.bridgeRecordings) }
         try check(settings, ringText: ringText, ring)
+        try planVotes(ringText, ring)
 
         settings.set(["legacy", "clusterConf"], to: NodePaths.bridgeClusterConf)
         settings.set(["totem", "corosyncConf"], to: NodePaths.bridgeCorosyncConf)

@@ -21,7 +21,6 @@ extension CmanPlanner {
         }
         let stopped = Set(cman.services.filter { !$0.wasRunning }.map(\.name))
         lines += schedule.costsByService.filter { !stopped.contains($0.service) }.map { "\($0.service): \($0.cost)" }
-        lines += dependenceOnBridge
         lines += storageOutlook
         if cman.services.isEmpty {
             lines.append("rgmanager has no service to hand over")
@@ -29,17 +28,6 @@ extension CmanPlanner {
             lines.append("No service fails over between old and new nodes, even while `apply` holds")
         }
         return lines.map { "\($0)." } + planner.portOutlook + measurementOutlook
-    }
-
-    /// rgmanager stops its services without quorum, and the old side has none of its own once half the nodes have left.
-    private var dependenceOnBridge: [String] {
-        let tipping = (plan.order.count - 1) / 2
-        guard let host = cman.bridgeHosts.first, plan.order.indices.contains(tipping) else { return [] }
-        let exposed = cman.handovers.filter { $0.position > tipping }.flatMap(\.services).filter(\.wasRunning)
-        return exposed.map {
-            "\($0.name): stopped by rgmanager if the bridge on \(host.name) fails between "
-                + "the stop of \(plan.order[tipping]) and the move to Pacemaker"
-        }
     }
 
     var scheduleText: String {
