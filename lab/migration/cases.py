@@ -26,6 +26,7 @@ class Course(StrEnum):
     RESET_WHILE_PUBLISHING = "reset-while-publishing"
     LOST_QUORUM = "lost-quorum"
     FAILOVER = "failover"
+    LOST_BRIDGE = "lost-bridge"
 
 
 @dataclass(frozen=True)
@@ -105,6 +106,7 @@ CASES = {
         for course in (Course.UPGRADE, Course.ROLLBACK, Course.DEATH_BETWEEN_HANDOVERS)
     },
     "bridge-death-between-handovers": Case(Generation.RHEL4, 3, Course.DEATH_BETWEEN_HANDOVERS),
+    "bridge-lost-bridge": Case(Generation.RHEL4, 3, Course.LOST_BRIDGE),
     "separate-bridge-upgrade": Case(Generation.RHEL4, 3, Course.UPGRADE, has_bridge_host=True),
     "separate-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_bridge_host=True),
     "two-links-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_second_link=True),
@@ -121,7 +123,7 @@ CASES = {
     "four-cutover-silent-node": Case(Generation.RHEL6, 4, Course.SILENT_NODE),
     **{
         f"four-bridge-{course}": Case(Generation.RHEL4, 4, course)
-        for course in (Course.LATE_CCSD, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING)
+        for course in (Course.LATE_CCSD, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING, Course.LOST_BRIDGE)
     },
 }
 

@@ -11,7 +11,8 @@ from lab.driver.command import Line
 from lab.driver.server import Server
 from lab.harness import LaboratoryError
 from lab.migration import failover, handover_faults, publication_faults
-from lab.migration.administrator import IMPATIENT, Administrator, Stuck, expect, stop_at
+from lab.migration.administrator import IMPATIENT, Administrator, Reaction, Stuck, expect, stop_at
+from lab.migration.bridge_faults import BridgeFaults, note_votes
 from lab.migration.cases import Course
 
 CLUSTER_NETWORK = 0
@@ -31,7 +32,9 @@ def follow(administrator: Administrator) -> None:
     if not administrator.await_services(START_TIME):
         raise LaboratoryError("the old cluster does not start its services")
     administrator.plan()
-    first_node, handovers = _stages(administrator)
+    faults = BridgeFaults(administrator.site) if course is Course.LOST_BRIDGE else None
+    react = faults.react if faults else None
+    first_node, handovers = _stages(administrator, react)
     is_alone = administrator.site.case.nodes == 1
     expect(first_node(administrator), outcome="held", reason="point-of-no-return" if is_alone else "first-node")
     administrator.checkpoint(upgraded=False, crossings=0)
@@ -46,11 +49,15 @@ def follow(administrator: Administrator) -> None:
         expect(administrator.drive("rollback"), outcome="rolled-back")
         administrator.checkpoint(upgraded=False, crossings=2)
     else:
-        expect(administrator.drive("apply", "--past-point-of-no-return"), outcome="upgraded")
+        expect(administrator.drive("apply", "--past-point-of-no-return", react=react), outcome="upgraded")
+        if faults:
+            faults.conclude()
         if administrator.site.case.tests_failover:
             failover.take_tour(administrator)
         _finish(administrator)
         administrator.checkpoint(upgraded=True, crossings=1)
+    if administrator.site.case.is_bridged:
+        note_votes(administrator.site)
     administrator.take_inventory()
 
 
@@ -70,7 +77,7 @@ def _finish(administrator: Administrator) -> None:
             raise Stuck(f"{node.host.name} should count {votes} votes: {status}")
 
 
-def _stages(administrator: Administrator) -> tuple[Stage, Stage | None]:
+def _stages(administrator: Administrator, react: Reaction | None) -> tuple[Stage, Stage | None]:
     """The first node, and all up to the point of no return."""
     match course := administrator.site.case.course:
         case Course.UPGRADE | Course.ROLLBACK:
@@ -92,6 +99,8 @@ def _stages(administrator: Administrator) -> tuple[Stage, Stage | None]:
             return lambda _: killer.apply(), lambda _: killer.apply()
         case Course.RESET_WHILE_PUBLISHING:
             return _apply, publication_faults.reset_nodes
+        case Course.LOST_BRIDGE:
+            return _apply, lambda _: administrator.drive("apply", react=react)
         case Course.LOST_QUORUM:
             return _lose_quorum, None
         case Course.FAILOVER:

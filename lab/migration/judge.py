@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterator
-from itertools import pairwise, zip_longest
+from itertools import combinations, pairwise, zip_longest
 from math import inf
 from xml.etree import ElementTree
 
 from lab.driver.site import WORKSTATION
-from lab.migration.evidence import Evidence, Instance
+from lab.migration.evidence import Event, Evidence, Instance
 
 TEMPORARY_IN_CIB = (
     "configuration/nodes/node[@type='remote']",
@@ -145,6 +145,46 @@ def _fencing(evidence: Evidence) -> Iterator[str]:
             yield f"password-shown: {path}"
 
 
+def _has_two_quorums(evidence: Evidence, sample: Event) -> bool:
+    """Whether two nodes have quorum without a common member, or each side has it without the proxies."""
+    counts = sample["nodes"]
+    quorate = [set(count["votes"]) for count in counts.values() if sum(count["votes"].values()) >= count["needed"]]
+    is_split = any(one.isdisjoint(other) for one, other in combinations(quorate, 2))
+    return is_split or len(_independent_sides(evidence, sample)) > 1
+
+
+def _independent_sides(evidence: Evidence, sample: Event) -> set[bool]:
+    """Those that have quorum with their own nodes' votes. True is the new side."""
+
+    def side(node: str) -> bool:
+        return evidence.is_upgraded(int(node), sample["time"])
+
+    return {
+        side(node)
+        for node, count in sample["nodes"].items()
+        if sum(votes for member, votes in count["votes"].items() if side(member) == side(node)) >= count["needed"]
+    }
+
+
+def _quorum(evidence: Evidence) -> Iterator[str]:
+    samples = evidence.events("votes")
+    for sample in [each for each in samples if _has_two_quorums(evidence, each)][:1]:
+        yield f"two-quorums: at {sample['time']}, the nodes counted {sample['nodes']}"
+    for fault in evidence.events("bridge-fault"):
+        time = fault["time"]
+        latest = [each for each in samples if each["time"] <= time][-1]
+        for name, ledger in evidence.ledgers.items():
+            owner = [each.node for each in ledger.instances if each.first <= time][-1]
+            if evidence.is_upgraded(owner, time) not in _independent_sides(evidence, latest):
+                yield f"needs-bridge: at {fault['phase']}, the side of {name} had no majority of its own"
+    if samples and (nodes := evidence.events("inventory")):
+        original = ElementTree.fromstring(evidence.events("cluster-conf")[0]["text"]).iter("clusternode")
+        votes = {each.attrib["nodeid"]: int(each.get("votes", 1)) for each in original}
+        last = [each for each in samples if each["time"] <= nodes[0]["time"]][-1]["nodes"]
+        if last != {node: {"needed": sum(votes.values()) // 2 + 1, "votes": votes} for node in votes}:
+            yield f"leftover: the nodes count {last}"
+
+
 def _settings(cluster_conf: str) -> list[str]:
     """Each element with its ancestors, regardless of order, layout and version."""
 
@@ -182,13 +222,13 @@ def general_findings(evidence: Evidence) -> list[str]:
 
 def findings(evidence: Evidence) -> list[str]:
     """A run passes if it has none. Each begins with its kind."""
-    rules = (_data, _ownership, _checkpoints, _availability, _failover_test)
+    rules = (_data, _ownership, _checkpoints, _availability, _failover_test, _quorum)
     return [*general_findings(evidence), *(finding for rule in rules for finding in rule(evidence))]
 
 
 def damage(found: list[str]) -> int:
     """The number of findings that no load excuses."""
-    return sum(finding.startswith(("lost-", "service-twice", "two-owners", "wrong-side")) for finding in found)
+    return sum(finding.startswith(("lost-", "service-twice", "two-", "wrong-side")) for finding in found)
 
 
 def totals(evidence: Evidence) -> dict[str, float]:
@@ -210,4 +250,6 @@ def figures(evidence: Evidence) -> str:
     ]
     excused = sum(_is_during_fault(evidence, instance) for _, instance in _stops(evidence))
     counts = f"{writes} acknowledged writes, {kills} kills of the driver, {excused} stops excused by a fault"
+    if faults := evidence.events("bridge-fault"):
+        counts += f", {len(faults)} faults of the bridge, {len(evidence.events('votes'))} counts of the votes"
     return f"{counts}; pauses: {', '.join(pauses) or 'not measured'}"

@@ -64,6 +64,25 @@ class JudgeTests(unittest.TestCase):
         returned["constraints"] = '<constraints><rsc_location id="ringbridge-db-on-node2"/></constraints>'
         self.expect("leftover")
 
+    def test_only_the_side_of_the_services_may_have_its_own_quorum(self):
+        self.journal.remove(self.inventory)
+        old, new = ({"needed": 2, "votes": {"1": 2, "2": 1}} for _ in range(2))
+        self.add(10.5, "votes", nodes={"1": old, "2": new})
+        self.add(11, "bridge-fault", node=2, phase="validate")
+        self.expect()
+        new["votes"]["2"] = 2
+        self.expect("two-quorums")
+        old["votes"]["1"] = 1
+        self.expect("needs-bridge")
+
+    def test_shifted_votes_must_not_remain(self):
+        self.journal[2]["text"] = WITH.replace("<rm>", '<clusternode nodeid="2"/><rm>')
+        count = {"needed": 1, "votes": {"2": 1}}
+        self.add(19, "votes", nodes={"2": count})
+        self.expect()
+        count["votes"]["2"] = 2
+        self.expect("leftover")
+
     def test_an_incomplete_run(self):
         self.journal.remove(self.finish)
         self.expect("stuck")
