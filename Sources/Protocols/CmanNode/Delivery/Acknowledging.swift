@@ -76,6 +76,14 @@ extension CmanNode {
         }
     }
 
+    /// Forgets a message whose acknowledgement was held, so that a retransmission of it is reported again.
+    package mutating func disregard(_ tag: CmanTag) {
+        for index in table.records.indices where table[index].held?.tag == tag {
+            table[index].held = nil
+            table[index].lastReceived = table[index].lastAcknowledgeable
+        }
+    }
+
     /// Sends all held acknowledgements and holds no further ones. This node is about to leave, so senders need not wait
     /// for it.
     package mutating func stopHolding(at now: Instant, into effects: inout CmanEffects) {

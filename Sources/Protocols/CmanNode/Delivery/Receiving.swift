@@ -203,9 +203,8 @@ extension CmanNode {
         guard !header.flags.contains(.noAck), table[index].lastReceived != 0, !table[index].isRestored else {
             return false
         }
-        let lifetime = configuration.timers.acknowledgementTimeout
         return table[index].lastReceived &- header.sequence <= Self.lateCopyWindow
-            && now - table[index].lastReceivedAt < lifetime
+            && now - table[index].lastReceivedAt < configuration.timers.longestReordering
     }
 
     /// Notes a reliable message as received, so that its copies are recognised.

@@ -98,9 +98,17 @@ extension CmanNode {
         }
     }
 
+    /// A member would discard a message with the number of its last one as a copy, however much later it came
+    /// (cnxman.c:860-869@cman-kernel). A proxy therefore skips those numbers.
+    private mutating func advanceSequence() {
+        repeat {
+            sequence = max(1, sequence &+ 1)
+        } while sharedLink != nil && table.records.indices.contains(where: { table[$0].lastSent == sequence })
+    }
+
     /// Numbers a message and puts it on the wire.
     private mutating func launch(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        sequence = sequence == .max ? 1 : sequence + 1
+        advanceSequence()
         var header = header(port: message.targetPort, sourcePort: message.sourcePort, flags: message.flags)
         header.sequence = sequence
         header.sourceID = Int32(bitPattern: id)

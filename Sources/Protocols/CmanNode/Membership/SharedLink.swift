@@ -44,6 +44,10 @@ struct ForeignView: Sendable {
 extension CmanTimers {
     /// How long a sender waits for acknowledgements before it declares silent nodes dead.
     package var acknowledgementTimeout: Interval { retransmit * Int64(maxRetries + 1) }
+
+    /// For how long a slightly lower sequence number marks a late copy. A busy sender's counter can also have gone
+    /// round, so this ends while it still retransmits.
+    package var longestReordering: Interval { acknowledgementTimeout / 2 }
 }
 
 extension CmanNode {
@@ -284,6 +288,14 @@ extension CmanNode {
     }
 
     // MARK: Being dropped
+
+    /// Whether the sender of `hello` has dropped members that this node still counts, perhaps this node itself.
+    package func hasMissedRemoval(before hello: CmanHello) -> Bool {
+        guard Int(hello.members) < table.memberCount else { return false }
+        // The members count a joining node at slightly different times.
+        let isRemoving = role.isInTransition && transition.reason != .newNode
+        return hello.generation > currentGeneration || isRemoving && hello.generation == currentGeneration
+    }
 
     /// Leaves after three identical HELLOs in which a member with a link of its own describes a different view.
     /// Inquorate members do not notify a node that they have dropped (docs/protocol/cman-membership.md#hello-checks).
