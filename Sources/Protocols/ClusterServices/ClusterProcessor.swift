@@ -314,6 +314,18 @@ public struct ClusterProcessor: NodeEngine {
         return true
     }
 
+    /// Sets the votes of a proxy, even if that ends the quorum. A daemon checks that only for its own clients, and
+    /// obeys the message of any member (votequorum.c:2223-2231@cs3).
+    package mutating func announce(
+        votes: UInt32,
+        of node: UInt32,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) {
+        services.announce(votes: votes, of: node, into: &effects)
+        carryOut(at: now, into: &effects)
+    }
+
     // MARK: Effects
 
     /// Passes the ring's events to the services, and the services' messages to the ring, until neither has any left.

@@ -38,6 +38,13 @@ extension ServiceStack {
         return corosync1VoteQuorum?.reconfigure(votes: votes, of: node, into: &clientMessages) ?? false
     }
 
+    /// See `ClusterProcessor.announce(votes:of:at:into:)`.
+    mutating func announce(votes: UInt32, of node: UInt32, into effects: inout ProcessorEffects) {
+        voteQuorum?.announce(votes: votes, of: node, into: &clientMessages)
+        cman?.announce(votes: votes, of: node, into: &serviceMessages, &effects)
+        _ = firstCman?.reconfigure(votes: votes, of: node, into: &serviceMessages)
+    }
+
     /// Asks every member to reload its configuration file. Returns false before corosync 2, which introduced the
     /// request.
     package mutating func orderReload() -> Bool {

@@ -121,12 +121,19 @@ extension CmanOnTotemService {
             nodes[node]?.votes = old
             return false
         }
+        announce(votes: votes, of: node, into: &outbox, &effects)
+        return true
+    }
+
+    /// See `ClusterProcessor.announce(votes:of:at:into:)`.
+    mutating func announce(votes: UInt32, of node: UInt32, into outbox: inout Outbox, _ effects: inout ProcessorEffects)
+    {
+        nodes[node]?.votes = votes
         recalculate(allowDecrease: true, into: &outbox, &effects)
         sendCommand(
             .reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))),
             into: &outbox
         )
-        return true
     }
 
     /// The quorum device of this node has `votes`, or is gone when they are 0.

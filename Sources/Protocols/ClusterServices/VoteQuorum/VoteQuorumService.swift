@@ -265,8 +265,14 @@ package struct VoteQuorumService: Sendable {
             nodes[node]?.votes = old
             return false
         }
-        outbox.add(VoteQuorumReconfigure(.nodeVotes, value: votes, nodeid: node))
+        announce(votes: votes, of: node, into: &outbox)
         return true
+    }
+
+    /// See `ClusterProcessor.announce(votes:of:at:into:)`.
+    mutating func announce(votes: UInt32, of node: UInt32, into outbox: inout Outbox) {
+        nodes[node]?.votes = votes
+        outbox.add(VoteQuorumReconfigure(.nodeVotes, value: votes, nodeid: node))
     }
 
     /// Applies the votes, expected votes and `two_node` of a reloaded configuration, and announces them
